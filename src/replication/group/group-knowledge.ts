@@ -106,7 +106,8 @@ export class GroupKnowledge {
     const { id, formerId, promised, record, recordOffset } = kept;
     this.promisedTerm = promised;
     this.known = record;
-    this.formerId = this.isRecorded(id) ? id : formerId;
+    this.formerId = formerId;
+    this.giveUpId(id);
     this.recordOffset = recordOffset;
     // If the dataset is from before the record, the term of the record says nothing about it.
     this.loadedOffset = datasetOffset < recordOffset ? 0 : datasetOffset;
@@ -167,7 +168,7 @@ export class GroupKnowledge {
     this.temporaryId = null;
     // After an attempt that failed, the master was told the temporary id. It holds the former one for lost.
     if (introducedId === temporaryId) {
-      if (this.isRecorded(id)) this.formerId = id;
+      this.giveUpId(id);
       this.id = temporaryId;
       this.file.save();
     }
@@ -191,6 +192,11 @@ export class GroupKnowledge {
 
   close(): void {
     this.file.close();
+  }
+
+  /** The others may know an id that no record here names, because the record that names it may not have reached this disk. */
+  private giveUpId(id: MemberId): void {
+    if (this.isRecorded(id) || this.formerId === null) this.formerId = id;
   }
 
   /** The last record names a member with this id. */
