@@ -6,7 +6,7 @@ import { bytesFromText } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import { Batch, ResumeFileError, type BatchOptions } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
-import { drawPlainPlan, drawPlan } from './plan/draw-plan.js';
+import { drawFastMovesPlan, drawPlainPlan, drawPlan } from './plan/draw-plan.js';
 import { RUN_KINDS, type RunKind } from './plan/plan.js';
 import { outcomeReport } from './report/outcome-report.js';
 import { shrink } from './report/shrink.js';
@@ -20,6 +20,7 @@ interface Flags {
   readonly resume?: string;
   readonly seed?: string;
   readonly plain?: true;
+  readonly fastMoves?: true;
   readonly durable?: DurablePlans;
   readonly trace?: true;
   readonly mermaid?: true;
@@ -44,6 +45,7 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
         DURABLE_PLANS,
       ),
     )
+    .option('--fast-moves', 'every cluster has fast elections and moves whole slots')
     .option('--trace', 'with --seed: also print the logs of the members')
     .option('--mermaid', 'print a timeline as a Mermaid sequence diagram')
     .option('--no-shrink', 'print a failure with its whole plan')
@@ -100,8 +102,9 @@ function runOne(terminal: Terminal, kind: RunKind, seed: string, flags: Omit<Fla
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-function drawingOf({ plain, durable }: Pick<Flags, 'plain' | 'durable'>): BatchOptions['draw'] {
+function drawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOptions['draw'] {
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
+  if (fastMoves === true) return drawFastMovesPlan;
   return plain === true ? drawPlainPlan : drawPlan;
 }
 

@@ -57,6 +57,14 @@ export function drawPlan(kind: RunKind, seed: string): Plan {
   return new SeededRandom(`${kind}/${seed}/mounts`).chance(MOUNT_SHARE) ? onMounts(guarded) : guarded;
 }
 
+/** The same plan, but every cluster has fast elections and moves of whole slots. */
+export function drawFastMovesPlan(kind: RunKind, seed: string): Plan {
+  const plan = drawPlan(kind, seed);
+  if (plan.kind !== 'cluster') return plan;
+  const fast: ClusterPlan = { ...plan, topology: { ...plan.topology, electionDelay: 'fast' } };
+  return plan.faults.some((fault) => fault.kind === 'whole-slot-move') ? fast : withWholeSlotMoves(fast, 1);
+}
+
 /** The files of all voters are mount points. */
 function onMounts(plan: Plan): Plan {
   const { chaosMs } = plan;
@@ -94,10 +102,10 @@ export function withElectionDelay(plan: ClusterPlan): ClusterPlan {
 }
 
 /** In some clusters operators move whole slots, and sometimes cancel that. */
-function withWholeSlotMoves(plan: ClusterPlan): ClusterPlan {
+function withWholeSlotMoves(plan: ClusterPlan, share = WHOLE_SLOTS_SHARE): ClusterPlan {
   const random = new SeededRandom(`${plan.kind}/${plan.seed}/whole-slots`);
   const { topology, chaosMs } = plan;
-  if (!random.chance(WHOLE_SLOTS_SHARE)) return plan;
+  if (!random.chance(share)) return plan;
   const masters = numbered('m', topology.masters, '');
   const moves = Array.from({ length: between(random, 1, MAX_WHOLE_MOVES) }, (): Fault => {
     const slot = keySlot(oneOf(random, TAGS));
