@@ -85,6 +85,8 @@ async function writeBundle(rolldown, entry, path) {
   });
   const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   let code = output[0].code.replace(/[^\0-\x7f]/g, escape);
+  // The bundler declares classes as variables, which V8 has to read and check at every use.
+  code = code.replace(/^var (?=[\w$]+ = class\b)/gm, 'const ');
   if (path === CLI) code = loadingWhenUsed(code);
   // bin/compiled-bundle.js needs the hash in the first line, and ASCII text.
   const hash = createHash('sha256').update(code).digest('hex').slice(0, 16);

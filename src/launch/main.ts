@@ -1,13 +1,17 @@
 /**
- * The entry point of vedette-server and vedette-sentinel. It provides the real platform and loads the code of the
- * server.
+ * The entry point of vedette-server and vedette-sentinel. It provides the real platform and the code of the server.
+ *
+ * No module of a server may be imported with `import()`. The bundler would turn its constants and classes into variables,
+ * which V8 has to read and check at every use.
  */
 
 import { createHostProcess } from '../platform/node/host-process.js';
 import { createNodePlatform } from '../platform/node/index.js';
 import { whyNoServers } from '../platform/node/runtime.js';
 import { createNodeTerminal } from '../platform/node/terminal.js';
+import { composeDataServer } from './data-server.js';
 import { launch } from './launch.js';
+import { composeSentinelServer } from './sentinel-server.js';
 
 /** Runs the server or sentinel that this process's command line asks for. */
 export function main(): void {
@@ -19,7 +23,7 @@ export function main(): void {
     return;
   }
   launch(platform, createHostProcess(), {
-    server: () => import('./data-server.js').then(({ composeDataServer }) => composeDataServer),
-    sentinel: () => import('./sentinel-server.js').then(({ composeSentinelServer }) => composeSentinelServer),
+    server: () => Promise.resolve(composeDataServer),
+    sentinel: () => Promise.resolve(composeSentinelServer),
   });
 }
