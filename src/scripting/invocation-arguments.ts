@@ -2,7 +2,7 @@
 import { parseSafeInteger } from '../resp/numbers.js';
 
 export type InvocationArguments =
-  | { readonly kind: 'valid'; readonly keys: readonly string[]; readonly values: readonly string[] }
+  | { readonly kind: 'valid'; readonly keys: string[]; readonly values: string[] }
   | { readonly kind: 'invalid'; readonly text: string };
 
 /** @param notANumber the error text for a number of keys that is not an integer */

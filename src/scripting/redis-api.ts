@@ -100,6 +100,7 @@ function callForReply({ running }: ScriptHost, machine: Machine, args: LuaValue[
   if (args.length === 0) {
     return errorTable(machine, 'ERR Please specify at least one argument for this redis lib call');
   }
+  if (args.every(isText)) return running.call(args);
   const words: string[] = [];
   for (const arg of args) {
     const bytes = argumentBytes(arg);
@@ -109,6 +110,10 @@ function callForReply({ running }: ScriptHost, machine: Machine, args: LuaValue[
     words.push(bytes);
   }
   return running.call(words);
+}
+
+function isText(value: LuaValue): value is string {
+  return typeof value === 'string';
 }
 
 function errorText(text: string): string {

@@ -51,7 +51,8 @@ function writeTable(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolV
   }
   const status = table.getString('ok');
   if (typeof status === 'string') {
-    reply.simple(status.replace(/[\r\n]/g, ' '));
+    if (status === 'OK') reply.ok();
+    else reply.simple(status.replace(/[\r\n]/g, ' '));
     return;
   }
   const double = table.getString('double');

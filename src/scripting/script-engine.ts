@@ -77,10 +77,9 @@ export class ScriptEngine {
     this.machine.globals.set(name, value);
   }
 
-  list(items: readonly string[]): LuaTable {
-    const table = new LuaTable(this.machine.heap);
-    table.setList(1, items);
-    return table;
+  /** A table of these strings. It keeps the array. */
+  list(items: string[]): LuaTable {
+    return new LuaTable(this.machine.heap, items);
   }
 
   /** The memory that the machine holds between two scripts. */

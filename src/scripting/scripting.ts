@@ -167,8 +167,8 @@ export class Scripting implements ScriptHost {
   /** The error with which a gate would refuse a write of the client, or null. */
   private gateRefusal(client: Client, rank: GateRank): string | null {
     const { gates, commands } = this.server;
-    const write = commands.find('set');
-    if (gates.isEmpty || client.isTrusted || write === undefined) return null;
+    const write = gates.has(rank) ? commands.find('set') : undefined;
+    if (client.isTrusted || write === undefined) return null;
     return gates.refusalInScript(client, write, ['set', '', ''], true, (other) =>
       other === rank ? null : 'ignore',
     );

@@ -42,10 +42,9 @@ export class CommandTable {
    * argument.
    */
   findCalled(args: readonly string[]): Command | undefined {
-    const [name = '', subcommand] = args;
-    const found = this.find(name);
-    if (found === undefined || found.subcommands === null || subcommand === undefined) return found;
-    return found.subcommands.get(toLowerAscii(subcommand));
+    const found = this.find(args[0] ?? '');
+    if (found === undefined || found.subcommands === null || args.length === 1) return found;
+    return found.subcommands.get(toLowerAscii(args[1]));
   }
 
   /** Finds a command by `name` or `container|subcommand`. */

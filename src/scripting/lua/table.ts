@@ -10,22 +10,31 @@ const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
+/** Up to this number of keys are searched one by one, which costs less than making a Map. */
+const MOST_UNINDEXED_KEYS = 4;
+/** The keys and values of all tables that have none. It is never changed. */
+const NOTHING: LuaValue[] = [];
 
 export class LuaTable {
   readonly typeName = 'table';
   /** The elements 1..n. The last one is never nil. */
-  readonly array: LuaValue[] = [];
+  readonly array: LuaValue[];
   metatable: LuaTable | null = null;
   /** Scripts cannot change the table. The machine and the library functions check this, {@link set} does not. */
   isReadOnly = false;
 
   private slots: Map<LuaValue, number> | null = null;
-  private keys: LuaValue[] = [];
-  private values: LuaValue[] = [];
+  private keys = NOTHING;
+  private values = NOTHING;
   private emptySlots = 0;
 
-  constructor(private readonly heap: Heap) {
-    heap.allocatedBytes += TABLE_BYTES;
+  /** @param array the elements 1..n, none of them nil. The table keeps the array. */
+  constructor(
+    private readonly heap: Heap,
+    array: LuaValue[] = [],
+  ) {
+    this.array = array;
+    heap.allocatedBytes += TABLE_BYTES + array.length * ARRAY_ELEMENT_BYTES;
   }
 
   get(key: LuaValue): LuaValue {
@@ -33,14 +42,12 @@ export class LuaTable {
       const element = this.array[key - 1];
       if (element !== undefined) return element;
     }
-    if (this.slots === null) return undefined;
-    const slot = this.slots.get(key);
+    const slot = this.slotOf(key);
     return slot === undefined ? undefined : this.values[slot];
   }
 
   getString(key: string): LuaValue {
-    if (this.slots === null) return undefined;
-    const slot = this.slots.get(key);
+    const slot = this.slotOf(key);
     return slot === undefined ? undefined : this.values[slot];
   }
 
@@ -68,13 +75,13 @@ export class LuaTable {
 
   /** Adds an element after the last one. */
   append(value: LuaValue): void {
-    const { array, slots } = this;
+    const { array } = this;
     array.push(value);
     this.heap.allocatedBytes += ARRAY_ELEMENT_BYTES;
-    if (slots === null || slots.size === 0) return;
+    if (this.keys.length === 0) return;
     this.setHashed(array.length, undefined);
     // Elements in the hash that now follow the array move into it.
-    for (let next = slots.get(array.length + 1); next !== undefined; next = slots.get(array.length + 1)) {
+    for (let next = this.slotOf(array.length + 1); next !== undefined; next = this.slotOf(array.length + 1)) {
       const moved = this.values[next];
       if (moved === undefined) break;
       this.setHashed(array.length + 1, undefined);
@@ -112,7 +119,7 @@ export class LuaTable {
   positionAfter(key: LuaValue): number {
     if (key === undefined) return 0;
     if (typeof key === 'number' && Number.isInteger(key) && key >= 1 && key <= this.array.length) return key;
-    const slot = this.slots?.get(key);
+    const slot = this.slotOf(key);
     if (slot !== undefined) return this.array.length + slot + 1;
     // The array may have become shorter during the traversal.
     return typeof key === 'number' && key > this.array.length ? this.array.length : -1;
@@ -149,9 +156,15 @@ export class LuaTable {
     return TABLE_BYTES + this.array.length * ARRAY_ELEMENT_BYTES + this.keys.length * HASH_ENTRY_BYTES;
   }
 
+  private slotOf(key: LuaValue): number | undefined {
+    const { slots, keys } = this;
+    if (slots !== null) return slots.get(key);
+    for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot;
+    return undefined;
+  }
+
   private setHashed(key: LuaValue, value: LuaValue): void {
-    const slots = (this.slots ??= new Map<LuaValue, number>());
-    const slot = slots.get(key);
+    const slot = this.slotOf(key);
     if (slot !== undefined) {
       if (value === undefined && this.values[slot] !== undefined) this.emptySlots++;
       else if (value !== undefined && this.values[slot] === undefined) this.emptySlots--;
@@ -159,25 +172,27 @@ export class LuaTable {
       return;
     }
     if (value === undefined) return;
-    if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.keys.length / 2) this.compact(slots);
-    slots.set(key, this.keys.length);
+    this.heap.allocatedBytes += HASH_ENTRY_BYTES;
+    if (this.keys === NOTHING) {
+      this.keys = [key];
+      this.values = [value];
+      return;
+    }
+    if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.keys.length / 2) this.compact();
+    this.slots?.set(key, this.keys.length);
     this.keys.push(key);
     this.values.push(value);
-    this.heap.allocatedBytes += HASH_ENTRY_BYTES;
+    if (this.slots === null && this.keys.length > MOST_UNINDEXED_KEYS) {
+      this.slots = new Map(this.keys.map((each, position) => [each, position]));
+    }
   }
 
-  private compact(slots: Map<LuaValue, number>): void {
+  private compact(): void {
     const { keys, values } = this;
-    this.keys = [];
-    this.values = [];
+    this.keys = keys.filter((_, slot) => values[slot] !== undefined);
+    this.values = values.filter((value) => value !== undefined);
     this.emptySlots = 0;
-    slots.clear();
-    for (let slot = 0; slot < keys.length; slot++) {
-      if (values[slot] === undefined) continue;
-      slots.set(keys[slot], this.keys.length);
-      this.keys.push(keys[slot]);
-      this.values.push(values[slot]);
-    }
+    this.slots = null;
   }
 
   private dropTail(): void {
