@@ -90,6 +90,11 @@ export interface Connection {
    * caller may reuse the buffer at once.
    */
   write(bytes: Buffer): void;
+  /**
+   * A cheaper way to send the first `length` bytes of a buffer. Returns how many of them the kernel has accepted, which
+   * may be none. The caller gives the others to `write`.
+   */
+  tryWrite?(bytes: Buffer, length: number): number;
   /** Stops reading from the peer. */
   pause(): void;
   resume(): void;

@@ -3,15 +3,20 @@
  *
  * Reads go directly into a buffer that all connections share (net.Socket's `onread`). This saves an allocation and a
  * pass through the readable stream per read: about a tenth less CPU per read than 'data' events, measured with
- * redis-benchmark against a server that replies +OK. Bypassing net.Socket for writes brings no gain.
+ * redis-benchmark against a server that replies +OK.
+ *
+ * An accepted connection writes to its file descriptor while nothing is buffered. That takes no request object and no
+ * callback. The socket gets only the bytes that the kernel does not accept at once.
  */
+import { writeSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
+import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-to-the-end-socket.js';
 import { checkSocketPath } from './socket-path.js';
 
-/** The most that libuv reads in one call. */
-export const READ_BUFFER_BYTES = 64 * 1024;
+/** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
+const HAS_SYSTEM_DESCRIPTORS = process.versions.bun === undefined && process.versions.deno === undefined;
 
 /** The libuv handle below a socket; net.Socket takes one as an option and keeps it in `_handle`. */
 export interface StreamHandle {
@@ -42,13 +47,19 @@ export const NO_OWNER_YET: ConnectionHandler = {
  * Wraps a connection that a server (made with `pauseOnConnect` and `noDelay`) has accepted.
  * @param localPath the path of the listening Unix socket, or null for TCP
  */
-export function acceptConnection(accepted: Socket, readBuffer: Buffer, localPath: string | null): Connection {
+export function acceptConnection(
+  accepted: Socket,
+  readBuffer: ReadBuffer,
+  localPath: string | null,
+): Connection {
   // `onread` can only be given to a new socket, so the handle is moved to one. The old socket, now without a handle, is
   // destroyed to keep the server's count of open connections right.
   const handle = takeHandle(accepted);
-  return new NodeConnection(NO_OWNER_YET, readBuffer, localPath, (onread) => {
+  const connection = new NodeConnection(NO_OWNER_YET, readBuffer, localPath, (onread) => {
     return new Socket({ ...socketOptions(onread), handle, readable: true, writable: true } as SocketOptions);
   });
+  if (HAS_SYSTEM_DESCRIPTORS) connection.directDescriptor = connection.descriptor;
+  return connection;
 }
 
 /** Takes the handle of an accepted socket, and destroys the socket. */
@@ -65,7 +76,7 @@ export function openConnection(
   address: Address,
   options: ConnectOptions,
   handler: ConnectionHandler,
-  readBuffer: Buffer,
+  readBuffer: ReadBuffer,
 ): Connection {
   const path = 'path' in address ? address.path : null;
   // A peer may refuse a connection that this process opened: it sends the reason and closes while this side writes.
@@ -86,6 +97,8 @@ function socketOptions(onread: OnReadOpts): SocketOptions {
 }
 
 export class NodeConnection implements Connection {
+  /** The descriptor for {@link tryWrite}. Negative if all bytes must pass the socket, as on Windows and with TLS. */
+  directDescriptor = -1;
   protected readonly socket: Socket;
   private error: Error | null = null;
   /** Whether `write` had to buffer and the owner waits for `onDrain`. */
@@ -95,14 +108,14 @@ export class NodeConnection implements Connection {
 
   constructor(
     public handler: ConnectionHandler,
-    readBuffer: Buffer,
+    readBuffer: ReadBuffer,
     private readonly localPath: string | null,
     createSocket: (onread: OnReadOpts) => Socket,
   ) {
     const onread: OnReadOpts = {
-      buffer: readBuffer,
-      callback: (length, buffer) => {
-        if (!this.finished) this.handler.onData((buffer as Buffer).subarray(0, length));
+      buffer: readBuffer.bytes,
+      callback: (length) => {
+        if (!this.finished) this.handler.onData(readBuffer.filled(length));
         return true;
       },
     };
@@ -155,13 +168,27 @@ export class NodeConnection implements Connection {
   }
 
   get bufferedBytes(): number {
-    return this.socket.writableLength;
+    return this.awaitingDrain ? this.socket.writableLength : 0;
   }
 
   write(bytes: Buffer): void {
     if (this.finished) return;
-    this.socket.write(bytes);
+    const written = this.tryWrite(bytes, bytes.length);
+    if (written === bytes.length) return;
+    this.socket.write(written === 0 ? bytes : bytes.subarray(written));
     if (this.socket.writableLength !== 0) this.awaitingDrain = true;
+  }
+
+  tryWrite(bytes: Buffer, length: number): number {
+    // The descriptor of a destroyed socket may belong to another connection already.
+    if (this.directDescriptor < 0 || this.awaitingDrain || this.finished || this.socket.destroyed) return 0;
+    try {
+      return writeSync(this.directDescriptor, bytes, 0, length);
+    } catch (error) {
+      // The socket gets these bytes next. If the connection is broken, the socket reports that to the owner.
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
+      return 0;
+    }
   }
 
   pause(): void {

@@ -14,7 +14,8 @@ import type {
   ListenOptions,
   Network,
 } from '../platform.js';
-import { acceptConnection, openConnection, READ_BUFFER_BYTES } from './connection.js';
+import { acceptConnection, openConnection } from './connection.js';
+import { ReadBuffer } from './read-buffer.js';
 import { checkSocketPath } from './socket-path.js';
 import { acceptTlsConnection } from './tls/accept.js';
 import { HandshakeQueue } from './tls/handshake-queue.js';
@@ -30,7 +31,7 @@ export class NodeNetwork implements Network {
    * The read buffer of all connections. One is enough, because libuv requests it, fills it and delivers it in one step,
    * and `onData` must not keep it. On Windows reads are pending, so each connection has its own buffer.
    */
-  private readonly sharedReadBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+  private readonly sharedReadBuffer = new ReadBuffer();
   private readonly handshakes = new HandshakeQueue();
 
   listen(
@@ -99,8 +100,8 @@ export class NodeNetwork implements Network {
     lookup(host, (error, address) => callback(error, error === null ? address : ''));
   }
 
-  private readBuffer(): Buffer {
-    return process.platform === 'win32' ? Buffer.allocUnsafeSlow(READ_BUFFER_BYTES) : this.sharedReadBuffer;
+  private readBuffer(): ReadBuffer {
+    return process.platform === 'win32' ? new ReadBuffer() : this.sharedReadBuffer;
   }
 }
 

@@ -4,8 +4,10 @@ import type { TLSSocket, TLSSocketOptions } from 'node:tls';
 import type { Connection, TlsListenOptions } from '../../platform.js';
 import { TlsError, type TlsServerSettings } from '../../tls.js';
 import { NO_OWNER_YET, takeHandle, type StreamHandle } from '../connection.js';
+import type { ReadBuffer } from '../read-buffer.js';
 import { TlsConnection } from './connection.js';
 import { certificateError } from './errors.js';
+import type { Handshake, HandshakeBrake } from './handshake-brake.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import { tlsLibrary } from './library.js';
 import { secureContextOf } from './secure-context.js';
@@ -23,12 +25,12 @@ export interface Acceptance {
 
 export function acceptTlsConnection(
   { socket, settings, onConnection, onFailure }: Acceptance,
-  readBuffer: Buffer,
+  readBuffer: ReadBuffer,
   queue: HandshakeQueue,
 ): void {
   const peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
   queue.enter(peer.host, (leave) => {
-    shakeHands(takeHandle(socket), settings, readBuffer, (connection, error) => {
+    shakeHands(takeHandle(socket), settings, readBuffer, queue.brake, (connection, error) => {
       leave();
       if (error === null) onConnection(connection);
       else onFailure(error, peer);
@@ -39,7 +41,8 @@ export function acceptTlsConnection(
 function shakeHands(
   handle: StreamHandle,
   settings: TlsServerSettings,
-  readBuffer: Buffer,
+  readBuffer: ReadBuffer,
+  brake: HandshakeBrake,
   done: (connection: TlsConnection, error: TlsError | null) => void,
 ): void {
   let socket!: TLSSocket;
@@ -47,7 +50,9 @@ function shakeHands(
     socket = serverSocket(handle, settings, onread);
     return socket;
   });
+  const handshake = putUnderBrake(socket, brake);
   const fail = (error: Error | null): void => {
+    brake.remove(handshake);
     clearTimeout(timer);
     connection.handler = NO_OWNER_YET;
     connection.destroy();
@@ -63,6 +68,8 @@ function shakeHands(
   }, LONGEST_HANDSHAKE_MS);
   connection.handler = { ...NO_OWNER_YET, onEnd: () => fail(null), onClose: fail };
   socket.once('secure', () => {
+    brake.remove(handshake);
+    brake.noteStep();
     const problem = settings.clientCertificates === 'ignored' ? null : clientProblem(socket);
     if (problem !== null) {
       fail(problem);
@@ -78,9 +85,32 @@ function shakeHands(
 /** The members of Node's TLSSocket that are not in its types. */
 interface TlsSocketInternals {
   connecting: boolean;
-  _handle: { verifyError(): (Error & { code: string }) | null } | null;
+  _handle: {
+    verifyError(): (Error & { code: string }) | null;
+    readStart(): void;
+    readStop(): void;
+    /** Called when the client's first message has arrived. */
+    onhandshakestart(nowMs: number): void;
+  } | null;
   /** Lets errors after the handshake reach the owner. */
   _releaseControl(): void;
+}
+
+/** The handle itself is stopped, because a paused socket goes on with its handshake. */
+function putUnderBrake(socket: TLSSocket, brake: HandshakeBrake): Handshake {
+  const internals = socket as unknown as TlsSocketInternals;
+  const handle = internals._handle!;
+  const onStart = handle.onhandshakestart.bind(handle);
+  handle.onhandshakestart = (nowMs) => {
+    brake.noteStep();
+    onStart(nowMs);
+  };
+  const handshake = {
+    stopReading: () => internals._handle?.readStop(),
+    startReading: () => internals._handle?.readStart(),
+  };
+  brake.add(handshake);
+  return handshake;
 }
 
 function clientProblem(socket: TLSSocket): TlsError | null {

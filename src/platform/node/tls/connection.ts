@@ -9,6 +9,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import { NodeConnection, type SocketInternals, type StreamHandle } from '../connection.js';
 import type { ConnectionHandler } from '../../platform.js';
+import type { ReadBuffer } from '../read-buffer.js';
 import { connectionError } from './errors.js';
 
 /** The handle of a TLSSocket, and the TCP handle below it. */
@@ -36,13 +37,17 @@ export class TlsConnection extends NodeConnection {
   private held: Buffer[] = [];
   private holdsEnd = false;
 
-  constructor(handler: ConnectionHandler, readBuffer: Buffer, createSocket: (onread: OnReadOpts) => Socket) {
+  constructor(
+    handler: ConnectionHandler,
+    readBuffer: ReadBuffer,
+    createSocket: (onread: OnReadOpts) => Socket,
+  ) {
     super(handler, readBuffer, null, (onread) =>
       createSocket({
-        buffer: readBuffer,
+        buffer: readBuffer.bytes,
         callback: (length, buffer) => {
           if (!this.isPaused && this.held.length === 0) return onread.callback(length, buffer);
-          this.held.push(Buffer.from((buffer as Buffer).subarray(0, length)));
+          this.held.push(Buffer.from(readBuffer.filled(length)));
           return true;
         },
       }),

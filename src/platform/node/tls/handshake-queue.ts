@@ -9,6 +9,7 @@
  * that host itself, nothing tells it from a client before its handshake. So the oldest and the newest connection of a host
  * are served in turn, and one that comes after a thousand others waits for few of them.
  */
+import { HandshakeBrake } from './handshake-brake.js';
 
 /** More would only make a turn of the event loop longer, because each handshake needs this process's time. */
 const MOST_AT_ONCE = 2;
@@ -28,6 +29,8 @@ interface Waiting {
 }
 
 export class HandshakeQueue {
+  /** For the handshakes that have begun. */
+  readonly brake = new HandshakeBrake();
   private underWay = 0;
   /** By host. The host whose turn it is comes first. */
   private readonly waiting = new Map<string, Waiting>();

@@ -3,6 +3,7 @@ import { isIP, Socket, type OnReadOpts } from 'node:net';
 import type { ConnectionOptions, DetailedPeerCertificate, PeerCertificate, TLSSocket } from 'node:tls';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../../platform.js';
 import { TlsError, type TlsClientSettings } from '../../tls.js';
+import type { ReadBuffer } from '../read-buffer.js';
 import { readToTheEnd } from '../read-to-the-end-socket.js';
 import { TlsConnection } from './connection.js';
 import { certificateError, subjectOf } from './errors.js';
@@ -23,7 +24,7 @@ export function openTlsConnection(
   options: ConnectOptions,
   settings: TlsClientSettings,
   handler: ConnectionHandler,
-  readBuffer: Buffer,
+  readBuffer: ReadBuffer,
 ): Connection {
   const host = 'host' in address ? address.host : '';
   const name = settings.serverName ?? host;

@@ -1,0 +1,17 @@
+/** The buffer that connections read into. */
+
+/** The most that libuv reads in one call. */
+const READ_BUFFER_BYTES = 64 * 1024;
+/** Views below this length are kept. Making one would be a noticeable part of the cost of a short request. */
+const KEPT_VIEW_BYTES = 2048;
+
+export class ReadBuffer {
+  readonly bytes = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+  private readonly views = new Array<Buffer | undefined>(KEPT_VIEW_BYTES);
+
+  /** The bytes of the last read. */
+  filled(length: number): Buffer {
+    if (length >= KEPT_VIEW_BYTES) return this.bytes.subarray(0, length);
+    return (this.views[length] ??= this.bytes.subarray(0, length));
+  }
+}

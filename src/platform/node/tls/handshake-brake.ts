@@ -1,0 +1,40 @@
+/**
+ * Limits the steps of handshakes in one turn of the event loop. The queue lets handshakes begin one after the other, but
+ * slow clients stay under way, and hundreds of them may then answer at the same moment.
+ */
+
+/** A step is the answer to a client's first or second message. Each takes about a millisecond. */
+const STEPS_PER_TURN = 4;
+
+export interface Handshake {
+  stopReading(): void;
+  startReading(): void;
+}
+
+export class HandshakeBrake {
+  private readonly underWay = new Set<Handshake>();
+  private stopped = new Set<Handshake>();
+  private steps = 0;
+
+  add(handshake: Handshake): void {
+    this.underWay.add(handshake);
+  }
+
+  remove(handshake: Handshake): void {
+    this.underWay.delete(handshake);
+    if (this.stopped.delete(handshake)) handshake.startReading();
+  }
+
+  noteStep(): void {
+    if (++this.steps === 1) setImmediate(() => this.endTurn());
+    if (this.steps !== STEPS_PER_TURN) return;
+    this.stopped = new Set(this.underWay);
+    for (const handshake of this.stopped) handshake.stopReading();
+  }
+
+  private endTurn(): void {
+    this.steps = 0;
+    for (const handshake of this.stopped) handshake.startReading();
+    this.stopped.clear();
+  }
+}
