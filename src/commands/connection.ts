@@ -4,6 +4,7 @@
  */
 import { REDIS_VERSION } from '../config/version.js';
 import { isWord } from '../resp/ascii.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/client.js';
 import type { CommandFlag, CommandSpec } from '../server/command.js';
 import { integerArgument, parseInteger } from './arguments.js';
@@ -126,19 +127,19 @@ function writeGreeting(client: Client): void {
   reply.arrayHeader(0);
 }
 
-function ping(client: Client, args: string[]): void {
+function ping(client: Client, request: Request): void {
   const { reply } = client;
-  if (args.length > 2) {
+  if (request.count > 2) {
     reply.error(wrongArgumentCount('ping'));
   } else if (client.subscriptions !== null && reply.protocol === 2) {
     // In RESP2 a subscriber can receive only arrays.
     reply.arrayHeader(2);
     reply.bulk('pong');
-    reply.bulk(args[1] ?? '');
-  } else if (args.length === 1) {
+    reply.bulk(request.count === 1 ? '' : request.text(1));
+  } else if (request.count === 1) {
     reply.simple('PONG');
   } else {
-    reply.bulk(args[1]);
+    reply.bulk(request.text(1));
   }
 }
 
@@ -233,7 +234,7 @@ export const pingCommand: CommandSpec = {
   arity: -1,
   flags: ['fast'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-  handler: ping,
+  requestHandler: ping,
 };
 
 export const connectionCommands: readonly CommandSpec[] = [

@@ -9,7 +9,7 @@ import { sliceBytes } from '../resp/short-bytes.js';
 import type { Keyspace } from './keyspace.js';
 import { Entry } from './store/entry.js';
 import { KeyTable } from './store/key-table.js';
-import type { Packed } from './store/packed-collections.js';
+import { Packed, type StoredValue } from './store/packed-collections.js';
 import type { Value } from './values/value.js';
 
 /** The receiver of a notification when a watched key changes. */
@@ -46,10 +46,15 @@ export class Database {
 
   /** The value for reading. Counts a hit or miss and marks the access. */
   read(key: string): Value | undefined {
-    const address = this.findForRead(key);
-    if (address === 0) return undefined;
-    if (this.keyspace.marksAccess) this.markAccess(address);
-    return this.entries.records.value(address);
+    const address = this.access(key);
+    return address === 0 ? undefined : this.entries.records.value(address);
+  }
+
+  /** As {@link read}, but a value that is in its record stays there. */
+  readStored(key: string): Value | StoredValue | undefined {
+    const address = this.access(key);
+    const { records } = this.entries;
+    return address === 0 ? undefined : (records.stored(address) ?? records.value(address));
   }
 
   /** The entry for reading. Counts a hit or miss, but does not mark the access (TTL, TYPE, EXISTS). */
@@ -85,6 +90,10 @@ export class Database {
    */
   findBytes(bytes: Buffer, start: number, end: number): number {
     const address = this.entries.findBytes(bytes, start, end);
+    if (address === 0 && !this.keyspace.hooks.isListening()) {
+      this.keyspace.misses++;
+      return 0;
+    }
     if (address === 0 || this.hasExpired(address)) {
       return this.findForRead(sliceBytes(bytes, start, end - start));
     }
@@ -94,23 +103,36 @@ export class Database {
   }
 
   /**
-   * The short way for the most frequent change: another string in the place of one that does not expire, while nobody
-   * waits for events of keys. Key and value are given as bytes. Returns false if {@link set} must be used.
+   * The short way for the most frequent change: a string for a new key, or in the place of one that does not expire,
+   * while nobody waits for events of keys. Key and value are given as bytes. Returns false if {@link set} must be used.
    */
-  replaceBytes(bytes: Buffer, keyStart: number, keyEnd: number, start: number, end: number): boolean {
-    const address = this.findPlain(bytes, keyStart, keyEnd);
-    if (address === 0 || !this.entries.records.setBytes(address, bytes, start, end - start)) return false;
+  setBytes(bytes: Buffer, keyStart: number, keyEnd: number, start: number, end: number): boolean {
+    const { records } = this.entries;
+    const length = end - start;
+    if (!records.canHoldText(keyEnd - keyStart, length)) return false;
+    let address = this.findQuiet(bytes, keyStart, keyEnd);
+    if (address === 0) {
+      records.setBytes(this.addEmpty(bytes, keyStart, keyEnd, Packed.Not, length), bytes, start, length);
+      this.keyspace.dirty++;
+      return true;
+    }
+    if (address === USE_STRINGS || !records.isPlain(address)) return false;
+    if (!records.setBytes(address, bytes, start, length)) {
+      address = this.entries.resize(address, length);
+      records.setBytes(address, bytes, start, length);
+    }
     this.changedQuietly(address, 1);
     return true;
   }
 
   /**
-   * Adds to an integer, under the conditions of {@link replaceBytes}. Returns the sum, or NaN if the short way is not
+   * Adds to an integer, under the conditions of {@link findQuiet}. Returns the sum, or NaN if the short way is not
    * possible.
    */
   addToInteger(bytes: Buffer, keyStart: number, keyEnd: number, amount: number): number {
-    const address = this.findPlain(bytes, keyStart, keyEnd);
-    const sum = address === 0 ? NaN : this.entries.records.addToInteger(address, amount);
+    const address = this.findQuiet(bytes, keyStart, keyEnd);
+    if (address === 0 || address === USE_STRINGS) return NaN;
+    const sum = this.entries.records.addToInteger(address, amount);
     if (Number.isNaN(sum)) return NaN;
     this.changedQuietly(address, 1);
     return sum;
@@ -123,7 +145,7 @@ export class Database {
    */
   findQuiet(bytes: Buffer, start: number, end: number): number {
     const { entries, keyspace } = this;
-    if (this.watchers.size > 0 || keyspace.hooks.isListening) return USE_STRINGS;
+    if (this.watchers.size > 0 || keyspace.hooks.isListening()) return USE_STRINGS;
     const address = entries.findBytes(bytes, start, end);
     if (address === 0) return 0;
     const isSaved =
@@ -142,10 +164,10 @@ export class Database {
     this.keyspace.dirty += changes;
   }
 
-  /** Adds a key that {@link findQuiet} has not found, with an empty packed collection; see {@link KeyTable.addPacked}. */
-  addPacked(bytes: Buffer, start: number, end: number, kind: Packed, length: number): number {
+  /** Adds a key that {@link findQuiet} has not found, with an empty value; see {@link KeyTable.addEmpty}. */
+  addEmpty(bytes: Buffer, start: number, end: number, kind: Packed, length: number): number {
     const { accessMark, snapshotNumber } = this.keyspace;
-    return this.entries.addPacked(bytes, start, end, kind, length, accessMark, snapshotNumber);
+    return this.entries.addEmpty(bytes, start, end, kind, length, accessMark, snapshotNumber);
   }
 
   /** Removes the record of a key that {@link findQuiet} has found, after its last element was removed. */
@@ -311,6 +333,12 @@ export class Database {
     return 0;
   }
 
+  private access(key: string): number {
+    const address = this.findForRead(key);
+    if (address !== 0 && this.keyspace.marksAccess) this.markAccess(address);
+    return address;
+  }
+
   private findForRead(key: string): number {
     const address = this.live(key);
     if (address !== 0) {
@@ -329,12 +357,6 @@ export class Database {
     const saved = this.entries.unpack(this.saveForSnapshot(key, address));
     this.entries.records.openValue(saved);
     return saved;
-  }
-
-  /** A string that can change without any other effect; 0 if there is none with this key. */
-  private findPlain(bytes: Buffer, start: number, end: number): number {
-    const address = this.findQuiet(bytes, start, end);
-    return address === 0 || address === USE_STRINGS || !this.entries.records.isPlain(address) ? 0 : address;
   }
 
   private entryAt(key: string, address: number): Entry | undefined {

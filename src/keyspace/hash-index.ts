@@ -12,6 +12,7 @@
  */
 
 import type { Randomness } from '../platform/platform.js';
+import { keepRead } from './prefetchable.js';
 
 /** The number of slots in a new index. It doubles up to {@link SEGMENT_SLOTS}; then the segment splits. */
 const FIRST_SLOT_BITS = 4;
@@ -134,6 +135,20 @@ export class HashIndex {
       slot = (slot + 1) & mask;
     }
     return -1;
+  }
+
+  /** Replaces each hash by its first reference, or by 0. The processor waits for the memory of all of them at once. */
+  findAll(hashes: Int32Array, count: number): void {
+    let sum = 0;
+    for (let i = 0; i < count; i++) {
+      const segment = this.directory[hashes[i] >>> this.directoryShift];
+      sum ^= segment.cells[2 * segment.home(hashes[i])];
+    }
+    keepRead(sum);
+    for (let i = 0; i < count; i++) {
+      const slot = this.find(hashes[i], -1);
+      hashes[i] = slot === -1 ? 0 : this.referenceAt(hashes[i], slot);
+    }
   }
 
   /** The reference in a slot that {@link find} returned for this hash. */

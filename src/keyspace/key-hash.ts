@@ -5,16 +5,17 @@
  * The SipHash family has this property (stock Redis uses SipHash-1-2). The half-width form computes with
  * 32-bit words, which JavaScript handles fast; it costs about as much as FNV.
  */
+import { allocateBytes, viewOf } from '../resp/byte-ranges.js';
 
 /** Up to this length a loop over characters is faster than a call into C++. */
 const SHORT_KEY_LENGTH = 32;
 
-let scratch = Buffer.allocUnsafeSlow(1024);
+let scratch = allocateBytes(1024);
 
 /** The bytes of a key, from position 0 on in a buffer that the next call overwrites. */
 export function bytesOfKey(key: string): Buffer {
   const { length } = key;
-  if (length > scratch.length) scratch = Buffer.allocUnsafeSlow(length * 2);
+  if (length > scratch.length) scratch = allocateBytes(length * 2);
   const bytes = scratch;
   if (length > SHORT_KEY_LENGTH) bytes.latin1Write(key, 0, length);
   else for (let i = 0; i < length; i++) bytes[i] = key.charCodeAt(i);
@@ -32,6 +33,7 @@ export function hashKey(key: string, seed: number): number {
  */
 export function hashBytes(bytes: Buffer, start: number, end: number, seed: number): number {
   const length = end - start;
+  const view = viewOf(bytes);
   let v0 = seed;
   let v1 = Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995;
   let v2 = 0x6c796765 ^ v0;
@@ -42,10 +44,10 @@ export function hashBytes(bytes: Buffer, start: number, end: number, seed: numbe
   for (;;) {
     let word: number;
     if (i < lastWord) {
-      word = bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);
+      word = view.getInt32(i, true);
     } else {
       word = length << 24;
-      for (let shift = 0, j = i; j < end; j++, shift += 8) word |= bytes[j] << shift;
+      for (let shift = 0, j = i; j < end; j++, shift += 8) word |= view.getUint8(j) << shift;
     }
     v3 ^= word;
     v0 = (v0 + v1) | 0;

@@ -12,7 +12,7 @@ export type ExpiryMode = 'delete' | 'hide' | 'see';
 /** The events that a keyspace reports to the server. */
 export interface KeyspaceHooks {
   /** False while no event but {@link keyExpired} has an effect. The others need not be reported then. */
-  readonly isListening: boolean;
+  isListening(): boolean;
   keyAdded(database: Database, key: string, value: Value): void;
   /** A read did not find the key. */
   keyMissed(database: Database, key: string): void;
@@ -31,7 +31,7 @@ export interface SnapshotObserver {
 }
 
 const SILENT_HOOKS: KeyspaceHooks = {
-  isListening: false,
+  isListening: () => false,
   keyAdded: () => undefined,
   keyMissed: () => undefined,
   keyRemoved: () => undefined,

@@ -10,7 +10,7 @@ import type { Database } from '../keyspace/database.js';
 import type { Entry } from '../keyspace/store/entry.js';
 import { Deque } from '../keyspace/values/deque.js';
 import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
-import { isLargeValue } from '../persistence/rdb/value-encoder.js';
+import { smallValueOf } from '../persistence/rdb/value-encoder.js';
 import type { KeyHold } from '../server/key-holds.js';
 import type { Server } from '../server/server.js';
 import type { AbandonedLink } from './abandoned-links.js';
@@ -180,13 +180,14 @@ export class KeySender {
       return 0;
     }
     this.closeAbandonedLinks();
-    if (isLargeValue(entry.value)) {
+    const small = smallValueOf(entry);
+    if (small === null) {
       const payload = new LargePayload(entry.value, this.context.dumpOptions());
       this.large = new KeyInTransit(key, replaces, entry, hold, payload);
       return 0;
     }
     const sent = new KeyInTransit(key, replaces, entry, hold, null);
-    const payloadBytes = dumps.prepare(entry.value);
+    const payloadBytes = dumps.prepare(small);
     this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
     if (messages.isBatchFull) this.closeBatch();
     return sent.sizeBytes;

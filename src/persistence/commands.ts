@@ -159,7 +159,7 @@ function backgroundSave({ saving, aof }: Persistence, client: Client, args: read
 }
 
 function dump({ snapshots }: Persistence, client: Client, args: readonly string[]): void {
-  const value = client.database.read(args[1]);
+  const value = client.database.readStored(args[1]);
   if (value === undefined) {
     client.reply.nullBulk();
     return;

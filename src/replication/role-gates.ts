@@ -30,6 +30,7 @@ export function readOnlyGate(config: ServerConfig): Gate {
     rank: GateRank.ReadOnlyReplica,
     refusal: (client, command) =>
       config.values['replica-read-only'] && writesKeys(client, command) ? READONLY : null,
+    admits: (_client, command) => !command.isWrite,
   };
 }
 

@@ -9,7 +9,7 @@ export const INT64_MAX = 9223372036854775807n;
 export const INT64_MIN = -9223372036854775808n;
 
 /** With this many digits every value is a safe integer. */
-const SAFE_DIGITS = 15;
+export const SAFE_DIGITS = 15;
 
 /**
  * Parses a canonical decimal integer in the safe range.

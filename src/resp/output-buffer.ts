@@ -3,19 +3,19 @@
  * the chunk has room.
  */
 import type { Connection } from '../platform/platform.js';
-import { copyBytes } from './copy-bytes.js';
+import { allocateBytes, copyBytes } from './byte-ranges.js';
 import { formatDouble } from './numbers.js';
 import type { ProtocolVersion, ReplySink } from './reply-sink.js';
 
 const CHUNK_BYTES = 16 * 1024;
-/** The size of the further chunks of a client whose replies exceed the first one. Fewer writes to the socket cost less. */
-const LARGE_CHUNK_BYTES = 64 * 1024;
+/** A client whose replies exceed the first chunk gets one of this size instead, because each write to a socket is costly. */
+const LARGE_CHUNK_BYTES = 80 * 1024;
 /** Up to this length a loop over characters is faster than a call into C++. */
 const SHORT_STRING_LENGTH = 24;
 /** Strings longer than this get a separate buffer instead of filling chunks. */
 const OWN_BUFFER_LENGTH = CHUNK_BYTES / 2;
 const POOL_LIMIT = 256;
-const LARGE_POOL_LIMIT = 32;
+const LARGE_POOL_LIMIT = 64;
 
 const CARRIAGE_RETURN = 13;
 const LINE_FEED = 10;
@@ -26,11 +26,11 @@ export class ChunkPool {
   private readonly freeLarge: Buffer[] = [];
 
   take(): Buffer {
-    return this.free.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES);
+    return this.free.pop() ?? allocateBytes(CHUNK_BYTES);
   }
 
   takeLarge(): Buffer {
-    return this.freeLarge.pop() ?? Buffer.allocUnsafeSlow(LARGE_CHUNK_BYTES);
+    return this.freeLarge.pop() ?? allocateBytes(LARGE_CHUNK_BYTES);
   }
 
   release(chunk: Buffer): void {
@@ -48,7 +48,11 @@ export class OutputBuffer implements ReplySink {
   isMuted = false;
 
   private chunk: Buffer | null = null;
+  /** The length of the chunk. Reading it from a Buffer takes longer. */
+  private chunkBytes = 0;
   private used = 0;
+  /** The last output did not fit into a small chunk, so the next one probably does not either. */
+  private wasLarge = false;
   /** Complete pieces that precede the current chunk. */
   private pieces: Buffer[] = [];
   /** The chunks that the pieces are in; null for buffers that belong to somebody else. */
@@ -124,11 +128,11 @@ export class OutputBuffer implements ReplySink {
   }
 
   /** Copies bulk strings that are encoded already. */
-  encodedBulks(bytes: Buffer): void {
+  encodedBulks(bytes: Buffer, start: number, end: number): void {
     if (this.isMuted) return;
-    for (let at = 0; at < bytes.length;) {
-      if (this.chunk === null || this.used === this.chunk.length) this.reserve(1);
-      const copied = Math.min(bytes.length - at, this.chunk!.length - this.used);
+    for (let at = start; at < end;) {
+      this.reserve(1);
+      const copied = Math.min(end - at, this.chunkBytes - this.used);
       copyBytes(bytes, at, this.chunk!, this.used, copied);
       this.used += copied;
       at += copied;
@@ -247,21 +251,35 @@ export class OutputBuffer implements ReplySink {
     const chunk = this.chunk;
     if (chunk === null) return;
     const used = this.used;
+    this.wasLarge = used > CHUNK_BYTES;
     this.chunk = null;
     this.used = 0;
     if (used === 0) {
       this.pool.release(chunk);
       return;
     }
-    connection.write(chunk.subarray(0, used));
+    const written = connection.tryWrite?.(chunk, used) ?? 0;
+    if (written < used) connection.write(chunk.subarray(written, used));
     if (connection.bufferedBytes === 0) this.pool.release(chunk);
   }
 
   private reserve(bytes: number): void {
-    if (this.chunk !== null && this.chunk.length - this.used >= bytes) return;
+    if (this.chunk !== null && this.chunkBytes - this.used >= bytes) return;
+    this.makeRoom(bytes);
+    this.chunkBytes = this.chunk!.length;
+  }
+
+  private makeRoom(bytes: number): void {
+    const { chunk, pool } = this;
+    if (chunk?.length === CHUNK_BYTES && bytes <= CHUNK_BYTES) {
+      this.chunk = pool.takeLarge();
+      chunk.copy(this.chunk, 0, 0, this.used);
+      pool.release(chunk);
+      return;
+    }
     this.closeChunk();
-    if (bytes > CHUNK_BYTES) this.chunk = Buffer.allocUnsafeSlow(bytes);
-    else this.chunk = this.pieces.length === 0 ? this.pool.take() : this.pool.takeLarge();
+    if (bytes > CHUNK_BYTES) this.chunk = allocateBytes(bytes);
+    else this.chunk = this.pieces.length === 0 && !this.wasLarge ? pool.take() : pool.takeLarge();
   }
 
   private closeChunk(): void {
@@ -282,6 +300,7 @@ export class OutputBuffer implements ReplySink {
   }
 
   private clearPieces(): void {
+    if (this.pieces.length === 0) return;
     this.pieces = [];
     this.pieceChunks = [];
     this.pieceBytes = 0;

@@ -6,7 +6,7 @@
  * Error texts are Redis's. After an error the connection cannot be decoded any further.
  */
 import { splitWords } from './ascii.js';
-import { MOST_RANGES, Request } from './request.js';
+import { Request } from './request.js';
 import { sliceBytes } from './short-bytes.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
 
@@ -36,8 +36,6 @@ const LARGE_BULK_BYTES = 32 * 1024;
 const LARGE_BULK_START_BYTES = 1024 * 1024;
 
 const LONGEST_REUSED_NAME = 24;
-/** Longer arguments are not located, because they are stored as strings anyway. */
-const LONGEST_LOCATED_BYTES = 8 * 1024;
 
 /** The first two bytes of a TLS connection. No command begins with them. */
 const TLS_HANDSHAKE = 0x16;
@@ -47,6 +45,13 @@ export const TLS_ON_PLAIN_PORT = 'ERR Protocol error: the client uses TLS, and t
 const LF = 10;
 const CR = 13;
 const EMPTY = Buffer.alloc(0);
+
+/**
+ * Buffers in which the rest of one chunk is joined with the next chunk. A decoder has one from `feed` until `retain`, so long
+ * pipelines leave no garbage of their own size.
+ */
+const JOINED_BYTES = 96 * 1024;
+const freeJoinBuffers: Buffer[] = [];
 
 export class RequestDecoder {
   /** The command found by `next`. Each command has a new array, which the caller may keep. */
@@ -64,6 +69,7 @@ export class RequestDecoder {
   private position = 0;
   /** The rest of earlier chunks, with room for more; null while `buffer` is the caller's chunk. */
   private store: Buffer | null = null;
+  private joinBuffer: Buffer | null = null;
   /** The start of the current command in `buffer`, and the number of its bytes that are no longer in `buffer`. */
   private commandStart = 0;
   private commandBytesBefore = 0;
@@ -127,6 +133,9 @@ export class RequestDecoder {
       this.buffer = rest;
       this.store = rest;
     }
+    if (this.joinBuffer === null) return;
+    freeJoinBuffers.push(this.joinBuffer);
+    this.joinBuffer = null;
   }
 
   /** Frees the memory reserved for bytes that have not arrived. It is allocated again when they do. */
@@ -162,39 +171,8 @@ export class RequestDecoder {
    * completely, or has an unusual form. Nothing is consumed: the caller then calls {@link skip} or {@link next}.
    */
   locate(): Request | null {
-    const { buffer, position: start } = this;
-    const end = buffer.length;
-    if (this.remaining > 0 || end - start < 4 || buffer[start] !== 42) return null;
     const request = this.previousRequest;
-    const { starts, ends } = request;
-    let count = buffer[start + 1] - 48;
-    let at = start + 2;
-    if (count < 1 || count > 9) return null;
-    if (buffer[at] !== CR) {
-      const digit = buffer[at++] - 48;
-      count = count * 10 + digit;
-      if (digit < 0 || digit > 9 || count > MOST_RANGES || buffer[at] !== CR) return null;
-    }
-    at += 2;
-    for (let i = 0; i < count; i++) {
-      if (at + 4 > end || buffer[at] !== 36) return null;
-      let length = buffer[at + 1] - 48;
-      if (length < 0 || length > 9) return null;
-      at += 2;
-      while (at < end && buffer[at] !== CR) {
-        const digit = buffer[at++] - 48;
-        if (digit < 0 || digit > 9 || length === 0) return null;
-        length = length * 10 + digit;
-        if (length > LONGEST_LOCATED_BYTES) return null;
-      }
-      at += 2;
-      if (at + length + 2 > end) return null;
-      starts[i] = at;
-      ends[i] = at + length;
-      at += length + 2;
-    }
-    request.located(buffer, count, start, at);
-    return request;
+    return this.remaining === 0 && request.locate(this.buffer, this.position) ? request : null;
   }
 
   /** Consumes the command that {@link locate} has just found. */
@@ -232,12 +210,15 @@ export class RequestDecoder {
     }
     const rest = buffer.length - this.position;
     const needed = rest + chunk.length;
-    const grown = Buffer.allocUnsafeSlow(rest > chunk.length ? needed * 2 : needed);
+    const isJoined = rest <= chunk.length && needed <= JOINED_BYTES;
+    const grown = isJoined
+      ? (this.joinBuffer ??= freeJoinBuffers.pop() ?? Buffer.allocUnsafeSlow(JOINED_BYTES))
+      : Buffer.allocUnsafeSlow(rest > chunk.length ? needed * 2 : needed);
     buffer.copy(grown, 0, this.position);
     chunk.copy(grown, rest);
     this.rebase();
     this.buffer = grown.subarray(0, needed);
-    this.store = grown;
+    this.store = isJoined ? null : grown;
   }
 
   private fail(text: string): Decoded {
@@ -260,7 +241,7 @@ export class RequestDecoder {
         : Decoded.Incomplete;
     }
     const stop = end > this.position && this.buffer[end - 1] === CR ? end - 1 : end;
-    const words = splitWords(this.buffer.latin1Slice(this.position, stop));
+    const words = splitWords(sliceBytes(this.buffer, this.position, stop - this.position));
     if (words === null) return this.fail('ERR Protocol error: unbalanced quotes in request');
     this.position = end + 1;
     this.args = words;

@@ -2,14 +2,25 @@
  * A command as ranges of bytes. Frequent commands read their arguments where these lie, and make strings only of those
  * that they need as text. The ranges are valid until the command has been executed.
  */
+import { allocateBytes, viewOf } from './byte-ranges.js';
+import { parseDouble, SAFE_DIGITS } from './numbers.js';
 import { writeLatin1 } from './output-buffer.js';
 import { sliceBytes } from './short-bytes.js';
 
-/** The most arguments of a command that {@link RequestDecoder.locate} finds. */
-export const MOST_RANGES = 64;
+/** The most arguments of a command that {@link Request.locate} finds. */
+const MOST_RANGES = 64;
+/** Longer arguments are not located, because they are stored as strings anyway. */
+const LONGEST_LOCATED_BYTES = 8 * 1024;
+const SHORTEST_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
+/** A line end as a little-endian word. */
+const CRLF = 0x0a0d;
+
+/** A larger buffer for arguments that came as strings is not kept for the next command. */
+const MOST_KEPT_BYTES = 4 * 1024 * 1024;
+const NO_BYTES = allocateBytes(0);
 
 export class Request {
-  buffer: Buffer = Buffer.alloc(0);
+  buffer = NO_BYTES;
   count = 0;
   /** Argument `i` lies from `starts[i]` up to but not including `ends[i]`. */
   starts = new Int32Array(MOST_RANGES);
@@ -25,13 +36,46 @@ export class Request {
     return this.buffer.subarray(this.start, this.end);
   }
 
-  /** The ranges were changed. */
-  located(buffer: Buffer, count: number, start: number, end: number): void {
-    this.buffer = buffer;
+  /**
+   * Finds the arguments of the command that begins at `start`. Returns false if it is incomplete or has an unusual form.
+   * Every line end is checked, because the bytes of the command go unchanged to the log and the replicas.
+   */
+  locate(buffer: Buffer, start: number): boolean {
+    const view = viewOf(buffer);
+    const end = view.byteLength;
+    if (end - start < SHORTEST_COMMAND_BYTES) return false;
+    const { starts, ends } = this;
+    let count = view.getUint8(start + 1) - 48;
+    let at = start + 2;
+    if (view.getUint8(start) !== 42 || count < 1 || count > 9) return false;
+    if (view.getUint16(at, true) !== CRLF) {
+      const digit = view.getUint8(at++) - 48;
+      count = count * 10 + digit;
+      if (digit < 0 || digit > 9 || count > MOST_RANGES || view.getUint16(at, true) !== CRLF) return false;
+    }
+    at += 2;
+    for (let i = 0; i < count; i++) {
+      if (at + 4 > end || view.getUint8(at) !== 36) return false;
+      let length = view.getUint8(at + 1) - 48;
+      if (length < 0 || length > 9) return false;
+      at += 2;
+      for (let pair = view.getUint16(at, true); pair !== CRLF; pair = view.getUint16(at, true)) {
+        const digit = (pair & 0xff) - 48;
+        if (digit < 0 || digit > 9 || length === 0) return false;
+        length = length * 10 + digit;
+        if (length > LONGEST_LOCATED_BYTES || ++at + 2 > end) return false;
+      }
+      starts[i] = at + 2;
+      ends[i] = at += 2 + length;
+      if (at + 2 > end || view.getUint16(at, true) !== CRLF) return false;
+      at += 2;
+    }
+    if (buffer !== this.buffer) this.buffer = buffer;
     this.count = count;
     this.start = start;
-    this.end = end;
+    this.end = at;
     this.strings = null;
+    return true;
   }
 
   /** Takes arguments that exist as strings, for a command that reads ranges. */
@@ -43,7 +87,8 @@ export class Request {
     }
     let bytes = 0;
     for (let i = 0; i < count; i++) bytes += args[i].length;
-    if (bytes > this.buffer.length) this.buffer = Buffer.allocUnsafeSlow(bytes * 2);
+    if (bytes > this.buffer.length)
+      this.buffer = allocateBytes(Math.max(bytes, Math.min(bytes * 2, MOST_KEPT_BYTES)));
     let at = 0;
     for (let i = 0; i < count; i++) {
       this.starts[i] = at;
@@ -54,10 +99,28 @@ export class Request {
     return this;
   }
 
+  /** Ends the use of the arguments of {@link take}, so that large ones do not stay in memory. */
+  release(): void {
+    this.strings = null;
+    if (this.buffer.length > MOST_KEPT_BYTES) this.buffer = NO_BYTES;
+  }
+
   text(index: number): string {
     if (this.strings !== null) return this.strings[index];
     const start = this.starts[index];
     return sliceBytes(this.buffer, start, this.ends[index] - start);
+  }
+
+  /** An argument as {@link parseDouble} reads it. A few digits need no string. */
+  double(index: number): number {
+    const start = this.starts[index];
+    const end = this.ends[index];
+    let value = end > start && end - start <= SAFE_DIGITS ? 0 : -1;
+    for (let at = start; at < end && value >= 0; at++) {
+      const digit = this.buffer[at] - 48;
+      value = digit < 0 || digit > 9 ? -1 : value * 10 + digit;
+    }
+    return value >= 0 ? value : parseDouble(this.text(index));
   }
 
   /** All arguments as strings. */

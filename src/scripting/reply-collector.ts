@@ -4,6 +4,7 @@
  */
 import { OutputBuffer, type ChunkPool } from '../resp/output-buffer.js';
 import { formatDouble } from '../resp/numbers.js';
+import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../resp/string-limits.js';
 import type { Heap } from './lua/heap.js';
 import { LuaTable } from './lua/table.js';
@@ -39,7 +40,7 @@ export class ReplyCollector extends OutputBuffer {
   takeValue(): LuaValue {
     const { value } = this;
     this.value = undefined;
-    this.containers.length = 0;
+    if (this.containers.length > 0) this.containers = [];
     return value;
   }
 
@@ -74,11 +75,11 @@ export class ReplyCollector extends OutputBuffer {
 
   override bulkBuffer(bytes: Buffer, start = 0, end = bytes.length): void {
     if (end - start > LONGEST_STRING_BYTES) this.error(STRING_TOO_LONG);
-    else this.bulk(bytes.latin1Slice(start, end));
+    else this.bulk(sliceBytes(bytes, start, end - start));
   }
 
-  override encodedBulks(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length;) {
+  override encodedBulks(bytes: Buffer, from: number, to: number): void {
+    for (let at = from; at < to;) {
       const start = bytes.indexOf(LINE_FEED, at) + 1;
       const end = start + Number(bytes.latin1Slice(at + 1, start - 2));
       this.bulkBuffer(bytes, start, end);
@@ -183,7 +184,7 @@ export class ReplyCollector extends OutputBuffer {
   /** Adds a complete element to the innermost container. Without a container the element is the reply. */
   private put(element: LuaValue): void {
     const { containers } = this;
-    const container = containers[containers.length - 1];
+    const container = containers.at(-1);
     if (container === undefined) {
       this.value = element;
       return;

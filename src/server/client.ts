@@ -13,6 +13,7 @@ import type { Request } from '../resp/request.js';
 import type { User } from './acl/user.js';
 import type { BlockedState } from './blocking.js';
 import type { Command } from './command.js';
+import { prefetchKeys } from './prefetch.js';
 import type { Server } from './server.js';
 import type { TrackingState } from './tracking.js';
 import type { Transaction } from './transaction.js';
@@ -286,6 +287,14 @@ export class Client implements ConnectionHandler {
     }
   }
 
+  /** Lets other clients be served before more is read. Node would read megabytes from one fast sender in a turn. */
+  readAgainNextTurn(): void {
+    if (this.readingStopped || !this.mayProceed()) return;
+    this.readingStopped = true;
+    this.connection?.pause();
+    this.server.resumeLater(this);
+  }
+
   onDrain(): void {
     this.server.clients.outputShrank(this);
     if (this.reply.pendingBytes > 0) this.scheduleFlush();
@@ -315,9 +324,13 @@ export class Client implements ConnectionHandler {
     const { decoder, server } = this;
     const { dispatcher } = server;
     let mayProcessRequests = dispatcher.mayProcessRequests(this);
+    let prefetchedUntil = 0;
     while (this.mayProceed()) {
       if (mayProcessRequests) {
         const request = decoder.locate();
+        if (request !== null && request.start >= prefetchedUntil) {
+          prefetchedUntil = prefetchKeys(this.database.entries, request);
+        }
         if (request !== null && dispatcher.processRequest(this, request)) {
           decoder.skip(request);
           if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
@@ -339,10 +352,14 @@ export class Client implements ConnectionHandler {
         break;
       }
     }
-    dispatcher.timing.endRun();
-    // The input buffer is about to be used again.
-    if (this.request !== null) this.args = NO_ARGUMENTS;
+    this.endInput();
     this.processing = false;
+  }
+
+  /** Called when no further command is executed now, before the input buffer is used again. */
+  endInput(): void {
+    this.server.dispatcher.timing.endRun();
+    if (this.request !== null) this.args = NO_ARGUMENTS;
   }
 
   /** Continues with the received input after a wait. */

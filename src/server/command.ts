@@ -253,7 +253,9 @@ export class Command {
     this.mayReplicate = has('may_replicate');
     this.isFast = has('fast');
     this.isTimedInRuns =
-      (this.isFast || spec.complexity === 'O(1)') && (this.isWrite || this.isReadOnly) && !has('blocking');
+      (this.isFast || spec.complexity === 'O(1)') &&
+      (this.isWrite || this.isReadOnly || this.requestHandler !== null) &&
+      !has('blocking');
     this.deniedInMulti = has('no_multi');
     this.allowedWhenBusy = has('allow_busy');
     this.deniedInScripts = has('noscript');

@@ -106,30 +106,28 @@ export class Dispatcher {
 
   /**
    * Whether only the commands themselves have to look at the arguments of this client's next commands. That is so for
-   * most clients: there is no transaction, no rule, no gate and no observer. {@link processRequest} may then be used.
+   * most clients: there is no transaction, no rule and no observer. {@link processRequest} may then be used.
    */
   mayProcessRequests(client: Client): boolean {
     const { server } = this;
     return (
       client.authenticated &&
       client.user.allowsEverything &&
-      client.kind === 'normal' &&
-      client.replyMode === 'on' &&
+      client.kind !== 'replica' &&
+      (client.replyMode === 'on' || client.replyMode === 'off') &&
       client.transaction === null &&
       client.subscriptions === null &&
       client.tracking === null &&
       !client.noTouch &&
-      server.gates.isEmpty &&
       !server.pause.isActive &&
       server.keyHolds.isIdle &&
-      server.monitors.size === 0 &&
-      !server.heldReplies.sparesPlainReplies
+      server.monitors.size === 0
     );
   }
 
   /**
    * Executes a command that reads its arguments as bytes. Returns false, and does nothing, if {@link process} must be
-   * used: for other commands, and for those with a wrong number of arguments.
+   * used: for other commands, for those with a wrong number of arguments, and for those that a gate may refuse.
    */
   processRequest(client: Client, request: Request): boolean {
     const { server } = this;
@@ -137,6 +135,12 @@ export class Dispatcher {
     const command = this.lookupRequest(client, request);
     if (command === undefined || command.requestHandler === null) return false;
     if (!command.acceptsArgumentCount(request.count)) return false;
+    if (!server.gates.isEmpty && !client.isTrusted && !server.gates.admit(client, command, request))
+      return false;
+    if (server.heldReplies.sparesPlainReplies) {
+      if (!command.tellsOfData) return false;
+      client.usesData = true;
+    }
     client.scheduleFlush();
     this.timing.begin(command);
     const errorsBefore = client.reply.errorCount;
@@ -290,8 +294,12 @@ export class Dispatcher {
   }
 
   private run(client: Client, command: Command, args: string[]): void {
-    if (command.requestHandler === null) command.handler!(client, args);
-    else command.requestHandler(client, this.givenRequest.take(args));
+    if (command.requestHandler === null) {
+      command.handler!(client, args);
+      return;
+    }
+    command.requestHandler(client, this.givenRequest.take(args));
+    this.givenRequest.release();
   }
 
   /**

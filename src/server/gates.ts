@@ -2,6 +2,7 @@
  * Gates are conditions under which commands are refused. A gate is registered only while its condition is possible
  * (this server is a replica, a file is loading, a disk failed), so a healthy master checks no gates.
  */
+import type { Request } from '../resp/request.js';
 import type { Client } from './client.js';
 import type { Command } from './command.js';
 
@@ -23,6 +24,11 @@ export interface Gate {
   readonly rank: GateRank;
   /** The error text, or null if the command may run. `writes`: the command, or its transaction, writes. */
   refusal(client: Client, command: Command, args: readonly string[], writes: boolean): string | null;
+  /**
+   * Whether a command outside of a transaction surely passes, judged without strings and without any effect. Otherwise,
+   * and for a gate without this method, {@link refusal} decides.
+   */
+  admits?(client: Client, command: Command, request: Request): boolean;
 }
 
 export class Gates {
@@ -47,6 +53,12 @@ export class Gates {
       if (text !== null) return text;
     }
     return null;
+  }
+
+  /** Whether all gates admit a command; see {@link Gate.admits}. */
+  admit(client: Client, command: Command, request: Request): boolean {
+    for (const gate of this.gates) if (gate.admits?.(client, command, request) !== true) return false;
+    return true;
   }
 
   /** Whether a gate of this rank is registered. */

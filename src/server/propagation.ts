@@ -89,8 +89,8 @@ export class Propagation {
       for (const sink of sinks) this.sendSome(sink, narrowed, separate);
       this.narrowed = null;
     }
-    commands.length = 0;
-    this.databaseIndexes.length = 0;
+    this.commands = [];
+    this.databaseIndexes = [];
     if (this.scratch.length > SCRATCH_LIMIT_BYTES)
       this.scratch = Buffer.allocUnsafeSlow(INITIAL_SCRATCH_BYTES);
   }

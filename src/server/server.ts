@@ -492,15 +492,12 @@ export class Server {
   }
 
   private keyspaceHooks(): KeyspaceHooks {
-    const isListening = (): boolean =>
-      this.blocking.blockedClients > 0 ||
-      this.tracking.clientCount > 0 ||
-      !this.keyHolds.isIdle ||
-      this.notifications.areEnabled;
     return {
-      get isListening() {
-        return isListening();
-      },
+      isListening: () =>
+        this.blocking.blockedClients > 0 ||
+        this.tracking.clientCount > 0 ||
+        !this.keyHolds.isIdle ||
+        this.notifications.areEnabled,
       keyAdded: (database, key) => {
         this.blocking.keyReady(database, key);
         this.notify(EventClass.NewKey, 'new', key, database.index);

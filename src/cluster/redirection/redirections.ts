@@ -7,6 +7,7 @@
  * look-up.
  */
 import { keySlot } from '../../keyspace/key-slot.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/client.js';
 import type { Command } from '../../server/command.js';
 import { GateRank, type Gate } from '../../server/gates.js';
@@ -92,6 +93,16 @@ export class Redirections implements Gate, SlotRules {
       return null;
     const verdict = this.judge(client, command, args);
     return verdict.kind === 'here' ? null : verdict.text;
+  }
+
+  admits(client: Client, command: Command, request: Request): boolean {
+    if (client.isAsking) return client.isImportingSlots;
+    const routing = this.routingOf(command);
+    return (
+      routing.kind === 'range' &&
+      routing.first === routing.last &&
+      this.isServedHere(request.text(routing.first))
+    );
   }
 
   scriptRefusal(

@@ -2,6 +2,7 @@
  * Encodes the commands that create keys at the target of a slot migration, and collects them in large buffers. Small
  * strings are sent as SET, which costs both sides the least. Other values are sent as RESTORE.
  */
+import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import type { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
 import { writeHeader, writeLatin1 } from '../../resp/output-buffer.js';
 import { encodeCommand } from '../../server/propagation.js';
@@ -28,6 +29,19 @@ export class CommandBatch {
     for (const arg of args) bound += arg.length + ARGUMENT_FRAME_BYTES;
     this.reserve(bound);
     this.advance(encodeCommand(this.buffer, this.used, args));
+  }
+
+  /** @param expireAtMs 0: the key does not expire */
+  set(key: string, value: string | StoredValue, expireAtMs: number): void {
+    const length = typeof value === 'string' ? value.length : value.end - value.start;
+    this.reserve(key.length + length + FRAME_BYTES);
+    const { buffer } = this;
+    const head = `*${expireAtMs === 0 ? 3 : 5}\r\n${bulk('SET')}${bulk(key)}`;
+    const at = writeHeader(buffer, writeLatin1(buffer, this.used, head), BULK, length);
+    if (typeof value === 'string') writeLatin1(buffer, at, value);
+    else value.bytes.copy(buffer, at, value.start, value.end);
+    const tail = expireAtMs === 0 ? '\r\n' : `\r\n${bulk('PXAT')}${bulk(String(expireAtMs))}`;
+    this.advance(writeLatin1(buffer, at + length, tail));
   }
 
   /** @param expireAtMs 0: the key does not expire */
@@ -69,12 +83,8 @@ export class CommandBatch {
 
   /** The command up to the payload. Returns the position of the payload. */
   private restoreHead(key: string, expireAtMs: number, payloadBytes: number): number {
-    let at = writeLatin1(this.buffer, this.used, '*6\r\n$7\r\nRESTORE\r\n');
-    at = writeHeader(this.buffer, at, BULK, key.length);
-    at = writeLatin1(this.buffer, at, key);
-    const time = String(expireAtMs);
-    at = writeLatin1(this.buffer, at, `\r\n$${time.length}\r\n${time}\r\n`);
-    return writeHeader(this.buffer, at, BULK, payloadBytes);
+    const head = `*6\r\n${bulk('RESTORE')}${bulk(key)}${bulk(String(expireAtMs))}`;
+    return writeHeader(this.buffer, writeLatin1(this.buffer, this.used, head), BULK, payloadBytes);
   }
 
   private advance(to: number): void {
@@ -87,4 +97,8 @@ export class CommandBatch {
     this.flush();
     if (count > this.buffer.length) this.buffer = Buffer.allocUnsafeSlow(Math.max(BATCH_BYTES, count));
   }
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
 }

@@ -13,10 +13,12 @@ import type { Database } from '../../keyspace/database.js';
 import { keySlot, SLOT_COUNT } from '../../keyspace/key-slot.js';
 import type { SlotIndex } from '../../keyspace/slot-index.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
-import { bytesOfString, copyOf, isStringValue } from '../../keyspace/values/value.js';
+import { Packed } from '../../keyspace/store/packed-collections.js';
+import { copyOf } from '../../keyspace/values/value.js';
 import { LargePayload } from '../../migration/large-payload.js';
 import { DumpEncoder, type DumpOptions } from '../../persistence/rdb/dump-payload.js';
-import { isLargeValue } from '../../persistence/rdb/value-encoder.js';
+import { isStored } from '../../persistence/rdb/stored-encoder.js';
+import { smallValueOf } from '../../persistence/rdb/value-encoder.js';
 import { Request } from '../../resp/request.js';
 import type { PropagationSink } from '../../server/propagation.js';
 import type { Server } from '../../server/server.js';
@@ -234,15 +236,14 @@ export class SlotStream implements PropagationSink {
       this.postponed = 0;
       return true;
     }
-    const { value, expiresAtMs } = entry;
-    if (isLargeValue(value)) {
+    const value = smallValueOf(entry);
+    if (value === null) {
       remaining.add(key);
       return ++this.postponed <= remaining.size;
     }
-    const expireAtMs = expiresAtMs ?? 0;
-    if (isStringValue(value)) {
-      const text = bytesOfString(value);
-      batch.add(expireAtMs === 0 ? ['SET', key, text] : ['SET', key, text, 'PXAT', String(expireAtMs)]);
+    const expireAtMs = entry.expiresAtMs ?? 0;
+    if (typeof value === 'string' || (isStored(value) && value.kind === Packed.Not)) {
+      batch.set(key, value, expireAtMs);
     } else {
       batch.restore(key, expireAtMs, dumps, dumps.prepare(value));
     }

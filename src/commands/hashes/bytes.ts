@@ -1,9 +1,10 @@
 /**
- * HSET, HMSET and HGET with their arguments as bytes. They change the hash where it lies, unless a change has effects that
+ * HSET, HMSET, HGET and HGETALL with their arguments as bytes. They change the hash where it lies, unless a change has effects that
  * need strings.
  */
 import { USE_STRINGS, type Database } from '../../keyspace/database.js';
-import { findField, setPackedFields } from '../../keyspace/packed/hashes.js';
+import { countElements, findField } from '../../keyspace/packed/changes.js';
+import { setPackedFields } from '../../keyspace/packed/hashes.js';
 import { Packed } from '../../keyspace/store/packed-collections.js';
 import { elementEnd, elementStart } from '../../keyspace/store/packed-elements.js';
 import { HashValue } from '../../keyspace/values/hash-value.js';
@@ -59,4 +60,26 @@ export function getField({ database, reply }: Client, { buffer, starts, ends }: 
   const hash = records.object(address);
   if (hash instanceof HashValue) hash.writeValue(reply, buffer, starts[2], ends[2]);
   else reply.error(WRONG_TYPE);
+}
+
+export function getAll({ database, reply }: Client, { buffer, starts, ends }: Request): void {
+  const address = database.findBytes(buffer, starts[1], ends[1]);
+  const { records } = database.entries;
+  if (address === 0) return reply.mapHeader(0);
+  if (records.packedKind(address) === Packed.Hash) {
+    const bytes = records.bytes(address);
+    const count = countElements(database, address);
+    reply.mapHeader(count / 2);
+    for (let i = 0, at = records.valueStart(address); i < count; i++, at = elementEnd(bytes, at)) {
+      reply.bulkBuffer(bytes, elementStart(bytes, at), elementEnd(bytes, at));
+    }
+    return;
+  }
+  const hash = records.object(address);
+  if (!(hash instanceof HashValue)) return reply.error(WRONG_TYPE);
+  reply.mapHeader(hash.size);
+  hash.forEach((field, value) => {
+    reply.bulk(field);
+    reply.bulk(value);
+  });
 }

@@ -1,6 +1,6 @@
 /** The declarations of the hash commands. */
 import { keyAt, type CommandSpec } from '../../server/command.js';
-import { getField, setFields, setFieldsReplyOk } from './bytes.js';
+import { getField, setFields, setFieldsReplyOk, getAll } from './bytes.js';
 import {
   deleteFields,
   fieldLength,
@@ -10,7 +10,7 @@ import {
   incrementFieldByFloat,
   setFieldIfMissing,
 } from './fields.js';
-import { fieldNames, fieldValues, getAll, hashLength, randomFields, scanFields } from './whole.js';
+import { fieldNames, fieldValues, hashLength, randomFields, scanFields } from './whole.js';
 
 export const hashCommands: readonly CommandSpec[] = [
   {
@@ -87,7 +87,7 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: getAll,
+    requestHandler: getAll,
   },
   {
     name: 'hkeys',

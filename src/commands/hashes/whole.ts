@@ -12,17 +12,6 @@ export function hashLength(client: Client, args: string[]): void {
   if (hash !== null) client.reply.integer(hash?.size ?? 0);
 }
 
-export function getAll(client: Client, args: string[]): void {
-  const { reply } = client;
-  const hash = readCollection(client, args[1], 'hash');
-  if (hash === null) return;
-  reply.mapHeader(hash?.size ?? 0);
-  hash?.forEach((field, value) => {
-    reply.bulk(field);
-    reply.bulk(value);
-  });
-}
-
 export function fieldNames(client: Client, args: string[]): void {
   const hash = readCollection(client, args[1], 'hash');
   if (hash === null) return;

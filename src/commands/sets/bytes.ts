@@ -1,9 +1,15 @@
-/** SADD with its arguments as bytes. It changes the set where it lies, unless the change has effects that need strings. */
+/**
+ * SADD and SISMEMBER with their arguments as bytes. They use the set where it lies, unless a change has effects that need
+ * strings.
+ */
 import { USE_STRINGS, type Database } from '../../keyspace/database.js';
-import { addPackedMembers } from '../../keyspace/packed/sets.js';
+import { hasInteger } from '../../keyspace/packed/integer-sets.js';
+import { addPackedMembers, hasMember } from '../../keyspace/packed/sets.js';
+import { Packed } from '../../keyspace/store/packed-collections.js';
 import { SetValue } from '../../keyspace/values/set-value.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/client.js';
+import { WRONG_TYPE } from '../error-texts.js';
 import { storeMembers } from './members.js';
 
 export function addMembers(client: Client, request: Request): void {
@@ -23,4 +29,16 @@ function addInPlace(database: Database, request: Request): number {
   for (let i = 2; i < count; i++) if (set.addBytes(buffer, starts[i], ends[i])) added++;
   if (added > 0) database.changedQuietly(address, added);
   return added;
+}
+
+export function isMember({ database, reply }: Client, request: Request): void {
+  const { buffer, starts, ends } = request;
+  const address = database.findBytes(buffer, starts[1], ends[1]);
+  if (address === 0) return reply.integer(0);
+  const kind = database.entries.records.packedKind(address);
+  const set = database.entries.records.object(address);
+  if (kind === Packed.Set) reply.integer(hasMember(database, address, buffer, starts[2], ends[2]) ? 1 : 0);
+  else if (kind === Packed.IntegerSet) reply.integer(hasInteger(database, address, request.text(2)) ? 1 : 0);
+  else if (set instanceof SetValue) reply.integer(set.has(request.text(2)) ? 1 : 0);
+  else reply.error(WRONG_TYPE);
 }

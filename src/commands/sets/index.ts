@@ -1,7 +1,7 @@
 /** The declarations of the set commands. */
 import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/command.js';
-import { addMembers } from './bytes.js';
-import { areMembers, isMember, members, moveMember, removeMembers, scanMembers, setSize } from './members.js';
+import { addMembers, isMember } from './bytes.js';
+import { areMembers, members, moveMember, removeMembers, scanMembers, setSize } from './members.js';
 import { countIntersection, difference, intersection, reply, store, union } from './operations.js';
 import { popMembers, randomMembers } from './random.js';
 
@@ -54,7 +54,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: isMember,
+    requestHandler: isMember,
   },
   {
     name: 'smismember',

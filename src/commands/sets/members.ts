@@ -69,11 +69,6 @@ export function moveMember(client: Client, args: string[]): void {
   reply.integer(1);
 }
 
-export function isMember(client: Client, args: string[]): void {
-  const set = readCollection(client, args[1], 'set');
-  if (set !== null) client.reply.integer(set?.has(args[2]) === true ? 1 : 0);
-}
-
 export function areMembers(client: Client, args: string[]): void {
   const set = readCollection(client, args[1], 'set');
   if (set === null) return;

@@ -25,7 +25,11 @@ export function popMembers(client: Client, request: Request): void {
 function popOneInPlace(client: Client, request: Request): boolean {
   const { database, reply, server } = client;
   const address = database.findQuiet(request.buffer, request.starts[1], request.ends[1]);
-  const set = address === 0 || address === USE_STRINGS ? null : database.entries.records.object(address);
+  if (address === 0) {
+    reply.nullBulk();
+    return true;
+  }
+  const set = address === USE_STRINGS ? null : database.entries.records.object(address);
   const member = set instanceof SetValue ? set.randomMember(server.platform.random) : undefined;
   if (!(set instanceof SetValue) || member === undefined) return false;
   set.delete(member);

@@ -1,14 +1,16 @@
 /**
- * ZADD and ZPOPMIN with their arguments as bytes. They change the sorted set where it lies, unless they have options or a
+ * ZADD, ZPOPMIN and ZSCORE with their arguments as bytes. They use the sorted set where it lies, unless they have options or a
  * change has effects that need strings.
  */
 import { USE_STRINGS, type Database } from '../../keyspace/database.js';
+import { findField } from '../../keyspace/packed/changes.js';
 import { popPackedMinimum, setPackedScore } from '../../keyspace/packed/sorted-sets.js';
 import { Packed } from '../../keyspace/store/packed-collections.js';
+import { scoreAt } from '../../keyspace/store/packed-elements.js';
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import { parseDouble } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/client.js';
+import { WRONG_TYPE } from '../error-texts.js';
 import { addTexts } from './members.js';
 import { MINIMUM, popTexts } from './pops.js';
 
@@ -20,7 +22,7 @@ export function addMembers(client: Client, request: Request): void {
 
 function addInPlace(database: Database, request: Request): number {
   const { buffer, starts, ends } = request;
-  const score = parseDouble(request.text(2));
+  const score = request.double(2);
   if (Number.isNaN(score)) return USE_STRINGS;
   const address = database.findQuiet(buffer, starts[1], ends[1]);
   if (address === USE_STRINGS) return USE_STRINGS;
@@ -59,4 +61,22 @@ function popInPlace({ database, reply }: Client, { buffer, starts, ends }: Reque
   database.changedQuietly(address, 1);
   if (set.size === 0) database.removeQuietly(address);
   return true;
+}
+
+export function memberScore({ database, reply }: Client, request: Request): void {
+  const { buffer, starts, ends } = request;
+  const address = database.findBytes(buffer, starts[1], ends[1]);
+  const { records } = database.entries;
+  if (address === 0) return reply.nullBulk();
+  if (records.packedKind(address) === Packed.SortedSet) {
+    const at = findField(database, address, buffer, starts[2], ends[2]);
+    if (at === -1) reply.nullBulk();
+    else reply.double(scoreAt(records.bytes(address), records.valueStart(address) + at));
+    return;
+  }
+  const set = records.object(address);
+  if (!(set instanceof SortedSetValue)) return reply.error(WRONG_TYPE);
+  const score = set.score(request.text(2));
+  if (score === undefined) reply.nullBulk();
+  else reply.double(score);
 }

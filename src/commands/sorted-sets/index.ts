@@ -1,11 +1,10 @@
 /** The declarations of the sorted set commands. */
 import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/command.js';
-import { addMembers, popMinimum } from './bytes.js';
+import { addMembers, popMinimum, memberScore } from './bytes.js';
 import {
   incrementMember,
   memberCount,
   memberRank,
-  memberScore,
   memberScores,
   removeMembers,
   scanMembers,
@@ -81,7 +80,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: memberScore,
+    requestHandler: memberScore,
   },
   {
     name: 'zmscore',

@@ -143,11 +143,6 @@ export function memberCount(client: Client, args: string[]): void {
   if (set !== null) client.reply.integer(set?.size ?? 0);
 }
 
-export function memberScore(client: Client, args: string[]): void {
-  const set = readCollection(client, args[1], 'zset');
-  if (set !== null) writeScore(client, set, args[2]);
-}
-
 export function memberScores(client: Client, args: string[]): void {
   const set = readCollection(client, args[1], 'zset');
   if (set === null) return;

@@ -25,7 +25,7 @@ export function set(client: Client, request: Request): void {
     setWithOptions(client, request.texts());
     return;
   }
-  if (!client.database.replaceBytes(buffer, starts[1], ends[1], starts[2], ends[2])) {
+  if (!client.database.setBytes(buffer, starts[1], ends[1], starts[2], ends[2])) {
     store(client, request.text(1), request.text(2));
   }
   client.reply.ok();
@@ -160,7 +160,7 @@ export function setMany(client: Client, request: Request): void {
     return;
   }
   for (let i = 1; i < count; i += 2) {
-    if (!client.database.replaceBytes(buffer, starts[i], ends[i], starts[i + 1], ends[i + 1])) {
+    if (!client.database.setBytes(buffer, starts[i], ends[i], starts[i + 1], ends[i + 1])) {
       store(client, request.text(i), request.text(i + 1));
     }
   }

@@ -7,8 +7,14 @@
  */
 import type { Request } from '../../resp/request.js';
 import type { Database } from '../database.js';
-import { MOST_PACKED_BYTES, Packed } from '../store/packed-collections.js';
-import { elementEnd, packedElementBytes, SCORE_BYTES, writeElement } from '../store/packed-elements.js';
+import { MOST_PACKED_BYTES, type Packed } from '../store/packed-collections.js';
+import {
+  countIn,
+  elementEnd,
+  isElement,
+  packedElementBytes,
+  writeElement,
+} from '../store/packed-elements.js';
 
 /** The size of arguments as packed elements; infinite if one is longer than the limit. */
 export function sizeOfArguments({ starts, ends, count }: Request, from: number, longest: number): number {
@@ -34,24 +40,41 @@ export function mayHold(
   const { records } = database.entries;
   if (records.packedKind(address) !== kind) return false;
   if (records.valueLength(address) + addedBytes > MOST_PACKED_BYTES) return false;
+  // An element takes at least one byte.
+  if (records.valueLength(address) + addedElements <= mostElements) return true;
   return addedElements === 0 || countElements(database, address) + addedElements <= mostElements;
 }
 
-/** The number of elements. A field with its value counts as two, a member with its score as one. */
+/** The number of elements. A field with its value counts as two, as does a member with its score. */
 export function countElements(database: Database, address: number): number {
   const { records } = database.entries;
-  const scoreBytes = records.packedKind(address) === Packed.SortedSet ? SCORE_BYTES : 0;
+  const start = records.valueStart(address);
+  return countIn(records.bytes(address), start, start + records.valueLength(address));
+}
+
+/** The position of a field's value in a packed hash, or of a member's score in a sorted set; -1 if there is none. */
+export function findField(
+  database: Database,
+  address: number,
+  field: Buffer,
+  fieldStart: number,
+  fieldEnd: number,
+): number {
+  const { records } = database.entries;
   const bytes = records.bytes(address);
-  const from = records.valueStart(address);
-  const to = from + records.valueLength(address);
-  let count = 0;
-  for (let at = from; at < to; at = elementEnd(bytes, at) + scoreBytes) count++;
-  return count;
+  const start = records.valueStart(address);
+  const end = start + records.valueLength(address);
+  for (let at = start; at < end;) {
+    const valueAt = elementEnd(bytes, at);
+    if (isElement(bytes, at, field, fieldStart, fieldEnd)) return valueAt - start;
+    at = elementEnd(bytes, valueAt);
+  }
+  return -1;
 }
 
 export function add(database: Database, request: Request, kind: Packed, length: number): number {
   const { buffer, starts, ends } = request;
-  return database.addPacked(buffer, starts[1], ends[1], kind, length);
+  return database.addEmpty(buffer, starts[1], ends[1], kind, length);
 }
 
 /** Adds an argument at the end. */

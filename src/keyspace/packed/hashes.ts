@@ -2,8 +2,8 @@
 import type { Request } from '../../resp/request.js';
 import { USE_STRINGS, type Database } from '../database.js';
 import { Packed } from '../store/packed-collections.js';
-import { elementEnd, isElement, packedElementBytes, writeElement } from '../store/packed-elements.js';
-import { add, append, bytesOf, mayHold, sizeOfArguments, valueStart } from './changes.js';
+import { elementEnd, packedElementBytes, writeElement } from '../store/packed-elements.js';
+import { add, append, bytesOf, findField, mayHold, sizeOfArguments, valueStart } from './changes.js';
 
 /** Sets the fields of HSET, from argument 2 on. Returns the number of new ones. */
 export function setPackedFields(database: Database, address: number, request: Request): number {
@@ -34,26 +34,6 @@ export function setPackedFields(database: Database, address: number, request: Re
   }
   database.changedQuietly(record, (count - 2) / 2);
   return created;
-}
-
-/** The position of a field's value in a packed hash; -1 if there is no such field. */
-export function findField(
-  database: Database,
-  address: number,
-  field: Buffer,
-  fieldStart: number,
-  fieldEnd: number,
-): number {
-  const { records } = database.entries;
-  const bytes = records.bytes(address);
-  const start = records.valueStart(address);
-  const end = start + records.valueLength(address);
-  for (let at = start; at < end;) {
-    const valueAt = elementEnd(bytes, at);
-    if (isElement(bytes, at, field, fieldStart, fieldEnd)) return valueAt - start;
-    at = elementEnd(bytes, valueAt);
-  }
-  return -1;
 }
 
 /** Makes room for another element of this size in the place of one. */

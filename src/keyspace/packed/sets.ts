@@ -4,6 +4,7 @@ import { USE_STRINGS, type Database } from '../database.js';
 import { Packed } from '../store/packed-collections.js';
 import { elementEnd, isElement } from '../store/packed-elements.js';
 import { add, append, mayHold, sizeOfArguments } from './changes.js';
+import { addPackedInteger } from './integer-sets.js';
 
 const MINUS = 45;
 const ZERO = 48;
@@ -14,7 +15,11 @@ export function addPackedMembers(database: Database, address: number, request: R
   const { buffer, starts, ends, count } = request;
   const { setMaxListpackEntries, setMaxListpackValue } = database.keyspace.limits;
   // A set that begins with an integer has another form.
-  if (address === 0 && looksLikeInteger(buffer, starts[2], ends[2])) return USE_STRINGS;
+  const hasIntegers =
+    address === 0
+      ? looksLikeInteger(buffer, starts[2], ends[2])
+      : database.entries.records.packedKind(address) === Packed.IntegerSet;
+  if (hasIntegers) return count === 3 ? addPackedInteger(database, address, request) : USE_STRINGS;
   const addedBytes = sizeOfArguments(request, 2, setMaxListpackValue);
   if (!mayHold(database, address, Packed.Set, addedBytes, count - 2, setMaxListpackEntries))
     return USE_STRINGS;
@@ -29,7 +34,13 @@ export function addPackedMembers(database: Database, address: number, request: R
   return added;
 }
 
-function hasMember(database: Database, address: number, member: Buffer, start: number, end: number): boolean {
+export function hasMember(
+  database: Database,
+  address: number,
+  member: Buffer,
+  start: number,
+  end: number,
+): boolean {
   const { records } = database.entries;
   const bytes = records.bytes(address);
   const from = records.valueStart(address);

@@ -6,12 +6,13 @@ import { Packed } from '../store/packed-collections.js';
 import {
   elementEnd,
   elementStart,
-  isElement,
   packedElementBytes,
-  SCORE_BYTES,
+  packedScoreBytes,
+  scoreAt,
   writeElement,
+  writeScore,
 } from '../store/packed-elements.js';
-import { add, bytesOf, mayHold, removeElement, valueStart } from './changes.js';
+import { add, bytesOf, findField, mayHold, removeElement, valueStart } from './changes.js';
 
 /**
  * Sets the score of one member; ZADD without options.
@@ -21,23 +22,32 @@ export function setPackedScore(database: Database, address: number, request: Req
   const { buffer, starts, ends } = request;
   const { zsetMaxListpackEntries, zsetMaxListpackValue } = database.keyspace.limits;
   const memberBytes = packedElementBytes(ends[3] - starts[3]);
-  const addedBytes = memberBytes + SCORE_BYTES;
+  // A listpack stores a whole number as an integer, which has no negative zero.
+  const stored = score + 0;
+  const addedBytes = memberBytes + packedScoreBytes(stored);
   if (ends[3] - starts[3] > zsetMaxListpackValue) return USE_STRINGS;
-  if (!mayHold(database, address, Packed.SortedSet, addedBytes, 1, zsetMaxListpackEntries))
+  if (!mayHold(database, address, Packed.SortedSet, addedBytes, 2, 2 * zsetMaxListpackEntries))
     return USE_STRINGS;
   let record = address === 0 ? add(database, request, Packed.SortedSet, addedBytes) : address;
-  const known = findMember(database, record, buffer, starts[3], ends[3]);
+  const known = findField(database, record, buffer, starts[3], ends[3]);
   if (known !== -1) {
-    const scoreAt = valueStart(database, record) + known + memberBytes;
-    if (bytesOf(database, record).readDoubleLE(scoreAt) === score) return 0;
-    record = database.entries.splicePacked(record, known, addedBytes, 0);
+    const former = scoreAt(bytesOf(database, record), valueStart(database, record) + known);
+    if (former === score) return 0;
+    record = database.entries.splicePacked(
+      record,
+      known - memberBytes,
+      memberBytes + packedScoreBytes(former),
+      0,
+    );
   }
   const at = placeOf(database, record, score, buffer, starts[3], ends[3]);
   record = database.entries.splicePacked(record, at, 0, addedBytes);
   const bytes = bytesOf(database, record);
-  const scoreAt = writeElement(bytes, valueStart(database, record) + at, buffer, starts[3], ends[3]);
-  // A listpack stores a whole number as an integer, which has no negative zero.
-  bytes.writeDoubleLE(score + 0, scoreAt);
+  writeScore(
+    bytes,
+    writeElement(bytes, valueStart(database, record) + at, buffer, starts[3], ends[3]),
+    stored,
+  );
   database.changedQuietly(record, 1);
   return known === -1 ? 1 : 0;
 }
@@ -46,22 +56,10 @@ export function setPackedScore(database: Database, address: number, request: Req
 export function popPackedMinimum(database: Database, address: number, reply: OutputBuffer): void {
   const bytes = bytesOf(database, address);
   const from = valueStart(database, address);
-  const scoreAt = elementEnd(bytes, from);
-  reply.bulkBuffer(bytes, elementStart(bytes, from), scoreAt);
-  reply.double(bytes.readDoubleLE(scoreAt));
-  removeElement(database, address, 0, scoreAt + SCORE_BYTES - from);
-}
-
-/** The position of a member in a packed sorted set; -1 if there is no such member. */
-function findMember(database: Database, address: number, member: Buffer, start: number, end: number): number {
-  const { records } = database.entries;
-  const bytes = records.bytes(address);
-  const from = records.valueStart(address);
-  const to = from + records.valueLength(address);
-  for (let at = from; at < to; at = elementEnd(bytes, at) + SCORE_BYTES) {
-    if (isElement(bytes, at, member, start, end)) return at - from;
-  }
-  return -1;
+  const memberEnd = elementEnd(bytes, from);
+  reply.bulkBuffer(bytes, elementStart(bytes, from), memberEnd);
+  reply.double(scoreAt(bytes, memberEnd));
+  removeElement(database, address, 0, elementEnd(bytes, memberEnd) - from);
 }
 
 /** Where a new member belongs in the order of scores and members. */
@@ -79,11 +77,11 @@ function placeOf(
   const to = from + records.valueLength(address);
   let at = from;
   while (at < to) {
-    const scoreAt = elementEnd(bytes, at);
-    const other = bytes.readDoubleLE(scoreAt);
+    const memberEnd = elementEnd(bytes, at);
+    const other = scoreAt(bytes, memberEnd);
     if (other > score) break;
-    if (other === score && bytes.compare(member, start, end, elementStart(bytes, at), scoreAt) > 0) break;
-    at = scoreAt + SCORE_BYTES;
+    if (other === score && bytes.compare(member, start, end, elementStart(bytes, at), memberEnd) > 0) break;
+    at = elementEnd(bytes, memberEnd);
   }
   return at - from;
 }

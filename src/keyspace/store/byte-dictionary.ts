@@ -12,6 +12,7 @@
  */
 import { HashIndex } from '../hash-index.js';
 import { hashBytes } from '../key-hash.js';
+import type { Prefetchable } from '../prefetchable.js';
 import { AddressList, type AddressView } from './address-list.js';
 import { EntrySegments, type EntryBytes } from './entry-segments.js';
 
@@ -24,8 +25,9 @@ export interface ByteDictionaryView {
   readonly addresses: AddressView;
 }
 
-export class ByteDictionary {
+export class ByteDictionary implements Prefetchable {
   readonly entries = new EntrySegments();
+  /** Its references are addresses plus one, because 0 is an address. */
   private index = new HashIndex();
   private readonly addresses = new AddressList();
   private readonly hashSeed: number;
@@ -51,9 +53,16 @@ export class ByteDictionary {
 
   /** The address of the entry with a key, or {@link NO_ENTRY}. */
   find(bytes: Buffer, start: number, length: number): number {
-    const hash = hashBytes(bytes, start, start + length, this.hashSeed);
-    const position = this.positionOf(hash, bytes, start, length);
-    return position === -1 ? NO_ENTRY : this.addresses.at(position);
+    return this.findHashed(hashBytes(bytes, start, start + length, this.hashSeed), bytes, start, length);
+  }
+
+  hashOfBytes(bytes: Buffer, start: number, end: number): number {
+    return hashBytes(bytes, start, end, this.hashSeed);
+  }
+
+  prefetch(hashes: Int32Array, count: number): void {
+    this.index.findAll(hashes, count);
+    for (let i = 0; i < count; i++) if (hashes[i] !== 0) this.entries.touch(hashes[i] - 1);
   }
 
   /**
@@ -62,17 +71,20 @@ export class ByteDictionary {
    */
   place(bytes: Buffer, start: number, length: number, valueLength: number): number {
     const hash = hashBytes(bytes, start, start + length, this.hashSeed);
-    const position = this.positionOf(hash, bytes, start, length);
-    this.isNew = position === -1;
-    if (position === -1) {
-      const address = this.entries.add(bytes, start, length, valueLength);
-      this.index.insert(hash, this.addresses.push(address) + 1);
+    const { entries } = this;
+    const old = this.findHashed(hash, bytes, start, length);
+    this.isNew = old === NO_ENTRY;
+    if (old === NO_ENTRY) {
+      const address = entries.add(bytes, start, length, valueLength);
+      entries.setPosition(address, this.addresses.push(address));
+      this.index.insert(hash, address + 1);
       return address;
     }
-    const old = this.addresses.at(position);
-    if (this.entries.resizeValue(old, valueLength)) return old;
-    const address = this.entries.add(bytes, start, length, valueLength);
-    this.addresses.set(position, address);
+    // The members of sets have no values.
+    if (valueLength === 0 && entries.valueLength(old) === 0) return old;
+    if (entries.resizeValue(old, valueLength)) return old;
+    const position = entries.positionOf(old);
+    this.replace(hash, old, entries.add(bytes, start, length, valueLength));
     this.free(old);
     return this.addresses.at(position);
   }
@@ -83,15 +95,11 @@ export class ByteDictionary {
   /** Removes the entry with a key. Returns false when there is none. */
   remove(bytes: Buffer, start: number, length: number): boolean {
     const hash = hashBytes(bytes, start, start + length, this.hashSeed);
-    const position = this.positionOf(hash, bytes, start, length);
-    if (position === -1) return false;
-    const removed = this.addresses.at(position);
-    this.index.remove(hash, position + 1);
+    const removed = this.findHashed(hash, bytes, start, length);
+    if (removed === NO_ENTRY) return false;
+    this.index.remove(hash, removed + 1);
     const last = this.addresses.pop();
-    if (last !== removed) {
-      this.addresses.set(position, last);
-      this.index.replace(this.hashOf(last), this.size + 1, position + 1);
-    }
+    if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
     this.free(removed);
     return true;
   }
@@ -146,15 +154,24 @@ export class ByteDictionary {
     return { size: this.size, entries: this.entries.freeze(), addresses: this.addresses.freeze() };
   }
 
-  private positionOf(hash: number, bytes: Buffer, start: number, length: number): number {
-    const { addresses, entries, index } = this;
-    let slot = index.find(hash, -1);
-    while (slot !== -1) {
-      const position = index.referenceAt(hash, slot) - 1;
-      if (entries.hasKey(addresses.at(position), bytes, start, length)) return position;
-      slot = index.find(hash, slot + 1);
+  private findHashed(hash: number, bytes: Buffer, start: number, length: number): number {
+    const { entries, index } = this;
+    for (let slot = index.find(hash, -1); slot !== -1; slot = index.find(hash, slot + 1)) {
+      const address = index.referenceAt(hash, slot) - 1;
+      if (entries.hasKey(address, bytes, start, length)) return address;
     }
-    return -1;
+    return NO_ENTRY;
+  }
+
+  private putAt(position: number, address: number): void {
+    this.addresses.set(position, address);
+    this.entries.setPosition(address, position);
+  }
+
+  /** Puts an entry in the place of another one with the same key. */
+  private replace(hash: number, from: number, to: number): void {
+    this.putAt(this.entries.positionOf(from), to);
+    this.index.replace(hash, from + 1, to + 1);
   }
 
   private hashOf(address: number): number {
@@ -165,27 +182,13 @@ export class ByteDictionary {
 
   /** Frees an entry. When half of its segment is free, the other entries leave the segment too. */
   private free(address: number): void {
-    const { addresses, entries } = this;
+    const { entries } = this;
     if (!entries.free(address)) return;
     for (const from of entries.entriesWith(address)) {
-      const position = this.positionWithAddress(from);
-      if (position === -1) continue;
       const to = entries.copyEntry(from);
-      addresses.set(position, to);
+      this.replace(this.hashOf(from), from, to);
       this.onMoved?.(from, to);
     }
     entries.release(address);
-  }
-
-  /** The position of the entry at an address; -1 if that entry is free. */
-  private positionWithAddress(address: number): number {
-    const hash = this.hashOf(address);
-    let slot = this.index.find(hash, -1);
-    while (slot !== -1) {
-      const position = this.index.referenceAt(hash, slot) - 1;
-      if (this.addresses.at(position) === address) return position;
-      slot = this.index.find(hash, slot + 1);
-    }
-    return -1;
   }
 }

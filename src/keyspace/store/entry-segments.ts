@@ -1,14 +1,17 @@
 /**
  * The memory of a large collection: entries of a key and a value, one after the other in segments.
  *
- * An entry begins with the lengths of its key and its value, a word each, and takes whole words. New entries go to the end
- * of the last segment. The owner frees entries; when half of a segment is free, the owner moves the others and the segment
+ * An entry begins with three words: the lengths of its key and its value, and its position in the owner's list. It takes
+ * whole words. New entries go to the end of the last segment.
+ *
+ * The owner frees entries; when half of a segment is free, the owner moves the others and the segment
  * is given back. So the garbage collector sees a few large buffers, and deletes them together with the collection.
  *
  * A view for a snapshot shares the segments. A segment is copied before its first change in place after that.
  */
-import { copyBytes } from '../../resp/copy-bytes.js';
+import { allocateBytes, compareBytes, copyBytes } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
+import { touchWords } from '../prefetchable.js';
 
 /** An address is the number of a segment, and in the lower bits the word inside it. */
 const SEGMENT_BITS = 14;
@@ -18,7 +21,10 @@ const FIRST_SEGMENT_BYTES = 256;
 const MAX_SEGMENTS = 1 << (32 - SEGMENT_BITS);
 /** A larger entry has a segment of its own. */
 const LARGEST_SHARED_WORDS = 1 << (SEGMENT_BITS - 3);
-const HEADER_BYTES = 8;
+const HEADER_BYTES = 12;
+const POSITION = 2;
+/** The position of an entry that was freed. */
+const FREED = -1;
 /** In the place of a key's length: no more entries follow in this segment. */
 const END = -1;
 
@@ -68,8 +74,7 @@ export class EntryBytes {
     if (words[word] !== keyLength) return false;
     const bytes = this.bytes[address >>> SEGMENT_BITS];
     const start = (word << 2) + HEADER_BYTES;
-    for (let i = 0; i < keyLength; i++) if (bytes[start + i] !== keyBytes[keyStart + i]) return false;
-    return true;
+    return compareBytes(bytes, start, keyBytes, keyStart, keyLength) === 0;
   }
 }
 
@@ -99,6 +104,20 @@ export class EntrySegments extends EntryBytes {
     return address;
   }
 
+  /** Brings the beginning of an entry into the processor's cache. */
+  touch(address: number): void {
+    touchWords(this.words[address >>> SEGMENT_BITS], address & WORD_MASK);
+  }
+
+  positionOf(address: number): number {
+    return this.words[address >>> SEGMENT_BITS][(address & WORD_MASK) + POSITION];
+  }
+
+  /** Views do not read positions, so a shared segment need not be copied for this change. */
+  setPosition(address: number, position: number): void {
+    this.words[address >>> SEGMENT_BITS][(address & WORD_MASK) + POSITION] = position;
+  }
+
   /** Prepares another value in the place of one. Returns false if it takes more or fewer words. */
   resizeValue(address: number, valueLength: number): boolean {
     const keyLength = this.keyLength(address);
@@ -116,6 +135,7 @@ export class EntrySegments extends EntryBytes {
    */
   free(address: number): boolean {
     const segment = address >>> SEGMENT_BITS;
+    this.setPosition(address, FREED);
     this.freeWords[segment] += wordsFor(this.keyLength(address), this.valueLength(address));
     if (segment !== this.last) return this.freeWords[segment] * 2 >= this.words[segment].length;
     if (this.usedWords < FIRST_SEGMENT_BYTES / 4 || this.freeWords[segment] * 2 < this.usedWords)
@@ -125,13 +145,13 @@ export class EntrySegments extends EntryBytes {
     return true;
   }
 
-  /** The addresses of all entries in the segment of one, free entries included. */
+  /** The addresses of the entries in the segment of one that were not freed. */
   entriesWith(address: number): number[] {
     const segment = address >>> SEGMENT_BITS;
     const words = this.words[segment];
     const addresses: number[] = [];
     for (let word = 0; word < words.length && words[word] !== END;) {
-      addresses.push(((segment << SEGMENT_BITS) + word) | 0);
+      if (words[word + POSITION] !== FREED) addresses.push(((segment << SEGMENT_BITS) + word) | 0);
       word += wordsFor(words[word], words[word + 1]);
     }
     return addresses;
@@ -187,7 +207,7 @@ export class EntrySegments extends EntryBytes {
   private newSegment(sizeBytes: number): number {
     const segment = this.freeSegments.pop() ?? this.bytes.length;
     if (segment >= MAX_SEGMENTS) throw new RangeError('a collection has too many large elements');
-    this.setSegment(segment, Buffer.allocUnsafeSlow(sizeBytes));
+    this.setSegment(segment, allocateBytes(sizeBytes));
     this.sizeBytes += sizeBytes;
     this.freeWords[segment] = 0;
     return segment;
@@ -202,7 +222,7 @@ export class EntrySegments extends EntryBytes {
 
   private replaceSegment(segment: number, sizeBytes: number): void {
     const old = this.bytes[segment];
-    const bytes = Buffer.allocUnsafeSlow(sizeBytes);
+    const bytes = allocateBytes(sizeBytes);
     old.copy(bytes);
     this.sizeBytes += sizeBytes - old.length;
     this.setSegment(segment, bytes);

@@ -7,6 +7,7 @@
  */
 import type { Value } from '../values/value.js';
 import type { KeyTable } from './key-table.js';
+import type { StoredValue } from './packed-collections.js';
 
 export class Entry {
   private moves: number;
@@ -27,6 +28,11 @@ export class Entry {
   set value(value: Value) {
     this.address = this.table.setValue(this.locate(), value);
     this.moves = this.table.moves;
+  }
+
+  /** The bytes of a value that is in the record itself, otherwise null. They are valid until the table changes. */
+  get stored(): StoredValue | null {
+    return this.table.records.stored(this.locate());
   }
 
   /** The expire time as Unix time in milliseconds; null if the key does not expire. */

@@ -7,6 +7,7 @@
 import type { Randomness } from '../../platform/platform.js';
 import { HashIndex } from '../hash-index.js';
 import { bytesOfKey, hashBytes } from '../key-hash.js';
+import type { Prefetchable } from '../prefetchable.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { memoryOf, type Value } from '../values/value.js';
 import { Entry } from './entry.js';
@@ -22,7 +23,7 @@ const ROOM_TO_KEEP_BYTES = 64;
 /** Limits the time of one call; it takes about a millisecond. */
 const PACKS_AT_ONCE = 1000;
 
-export class KeyTable {
+export class KeyTable implements Prefetchable {
   readonly records: Records;
   /** The keys by hash slot; null outside of cluster mode. */
   readonly slots: SlotLists | null;
@@ -83,6 +84,15 @@ export class KeyTable {
     return 0;
   }
 
+  hashOfBytes(bytes: Buffer, start: number, end: number): number {
+    return hashBytes(bytes, start, end, this.hashSeed);
+  }
+
+  prefetch(hashes: Int32Array, count: number): void {
+    this.index.findAll(hashes, count);
+    for (let i = 0; i < count; i++) if (hashes[i] !== 0) this.records.touch(hashes[i]);
+  }
+
   get(key: string): Entry | undefined {
     const address = this.find(key);
     return address === 0 ? undefined : new Entry(this, key, address);
@@ -105,10 +115,10 @@ export class KeyTable {
   }
 
   /**
-   * Adds a key, given as bytes, with an empty packed collection that has room for `length` bytes. The caller fills it at
+   * Adds a key, given as bytes, with an empty string or packed collection that has room for `length` bytes. The caller fills it at
    * once.
    */
-  addPacked(
+  addEmpty(
     bytes: Buffer,
     start: number,
     end: number,
@@ -134,19 +144,21 @@ export class KeyTable {
     const { records } = this;
     const oldLength = records.valueLength(address);
     const length = oldLength + insertedBytes - removedBytes;
-    const now = length > records.roomBytes(address) ? this.movePacked(address, length) : address;
+    const now = length > records.roomBytes(address) ? this.resize(address, length) : address;
     if (length === oldLength) return now;
     const start = records.valueStart(now);
     const tail = start + at + removedBytes;
-    records.bytes(now).copyWithin(start + at + insertedBytes, tail, start + oldLength);
+    if (tail < start + oldLength)
+      records.bytes(now).copyWithin(start + at + insertedBytes, tail, start + oldLength);
     records.setValueLength(now, length);
     // A much shorter collection gets a smaller block.
     const isRoomy = length < oldLength && records.roomBytes(now) > 2 * length + ROOM_TO_KEEP_BYTES;
-    return isRoomy ? this.movePacked(now, length) : now;
+    return isRoomy ? this.resize(now, length) : now;
   }
 
-  private movePacked(from: number, length: number): number {
-    const to = this.records.movePacked(from, length);
+  /** Moves a string or a packed collection to a block with room for so many bytes. Returns the new address. */
+  resize(from: number, length: number): number {
+    const to = this.records.createResized(from, length);
     this.replaceRecord(from, to);
     return to;
   }

@@ -1,12 +1,16 @@
 /**
  * The form of packed collections: the elements one after the other, each with its length before it in one byte, or 255
- * and four bytes. A sorted set has eight bytes with the score after each member.
+ * and four bytes. In a sorted set each member is followed by an element with its score: a double, or a whole number in up
+ * to six bytes.
  */
-import { copyBytes } from '../../resp/copy-bytes.js';
+import { compareBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
+import { writeLatin1 } from '../../resp/output-buffer.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 
 const LONG = 255;
 const LONG_PREFIX_BYTES = 5;
-export const SCORE_BYTES = 8;
+const DOUBLE_BYTES = 8;
+const WHOLE_SCORE_LIMIT = 2 ** 48;
 
 /** The size of an element of this length. */
 export function packedElementBytes(length: number): number {
@@ -47,6 +51,57 @@ export function isElement(bytes: Buffer, at: number, other: Buffer, start: numbe
   if (bytes[at] !== (length < LONG ? length : LONG)) return false;
   const position = elementStart(bytes, at);
   if (elementEnd(bytes, at) - position !== length) return false;
-  for (let i = 0; i < length; i++) if (bytes[position + i] !== other[start + i]) return false;
-  return true;
+  return compareBytes(bytes, position, other, start, length) === 0;
+}
+
+/** Writes a string as an element. Returns the position after it. */
+export function writeText(target: Buffer, at: number, text: string): number {
+  return writeLatin1(target, writeElementLength(target, at, text.length), text);
+}
+
+export function textAt(bytes: Buffer, at: number): string {
+  const start = elementStart(bytes, at);
+  return sliceBytes(bytes, start, elementEnd(bytes, at) - start);
+}
+
+/** The number of elements between two positions. */
+export function countIn(bytes: Buffer, start: number, end: number): number {
+  let count = 0;
+  for (let at = start; at < end; at = elementEnd(bytes, at)) count++;
+  return count;
+}
+
+/** All elements between two positions as strings. */
+export function textsIn(bytes: Buffer, start: number, end: number): string[] {
+  const texts: string[] = [];
+  for (let at = start; at < end; at = elementEnd(bytes, at)) texts.push(textAt(bytes, at));
+  return texts;
+}
+
+/** The size of the element for a score. */
+export function packedScoreBytes(score: number): number {
+  const isWhole = Number.isInteger(score) && score >= 0 && score < WHOLE_SCORE_LIMIT && !Object.is(score, -0);
+  if (!isWhole) return 1 + DOUBLE_BYTES;
+  let sizeBytes = 1;
+  for (let bound = 1; bound <= score; bound *= 256) sizeBytes++;
+  return sizeBytes;
+}
+
+/** Writes a score as an element. Returns the position after it. */
+export function writeScore(target: Buffer, at: number, score: number): number {
+  const length = packedScoreBytes(score) - 1;
+  target[at] = length;
+  if (length === DOUBLE_BYTES) viewOf(target).setFloat64(at + 1, score, true);
+  else
+    for (let i = length, rest = score; i > 0; i--, rest = Math.floor(rest / 256))
+      target[at + i] = rest & 0xff;
+  return at + 1 + length;
+}
+
+export function scoreAt(bytes: Buffer, at: number): number {
+  const length = bytes[at];
+  if (length === DOUBLE_BYTES) return viewOf(bytes).getFloat64(at + 1, true);
+  let score = 0;
+  for (let i = 1; i <= length; i++) score = score * 256 + bytes[at + i];
+  return score;
 }

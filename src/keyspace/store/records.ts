@@ -12,12 +12,13 @@
  *
  * The bytes of the key and of the value follow. An integer is stored as its decimal digits.
  */
-import { copyBytes } from '../../resp/copy-bytes.js';
+import { compareBytes, copyBytes } from '../../resp/byte-ranges.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
+import { touchWords } from '../prefetchable.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { isStringValue, type Value } from '../values/value.js';
-import { pack, unpack, type Packed } from './packed-collections.js';
+import { pack, unpack, type Packed, type StoredValue } from './packed-collections.js';
 import { CHUNK_BITS, CHUNK_MASK, LARGEST_SHARED_BYTES, SlabMemory } from './slab-memory.js';
 import { ValueObjects, type ValueObject } from './value-objects.js';
 
@@ -92,8 +93,8 @@ export class Records {
     return to;
   }
 
-  /** Writes a record with a packed collection to another address, with room for so many bytes. */
-  movePacked(from: number, length: number): number {
+  /** Writes a record with a string or a packed collection to another address, with room for so many bytes. */
+  createResized(from: number, length: number): number {
     const to = this.copyHead(from, this.packedKind(from), length);
     const start = this.valueStart(from);
     const copied = Math.min(length, this.valueLength(from));
@@ -101,7 +102,7 @@ export class Records {
     return to;
   }
 
-  /** Creates a record with an empty packed collection, and room for so many bytes. */
+  /** Creates a record with an empty string or packed collection, and room for so many bytes. */
   createEmpty(
     keyBytes: Buffer,
     keyStart: number,
@@ -162,10 +163,20 @@ export class Records {
     copyBytes(keyBytes, keyStart, bytes, (at << 2) + headBytes - keyLength, keyLength);
   }
 
+  /** Whether a record without an expire time can have a key and a string of these lengths in itself. */
+  canHoldText(keyLength: number, length: number): boolean {
+    return this.expiryAt + keyLength + length <= LARGEST_SHARED_BYTES;
+  }
+
   /** Frees a record and its object. */
   destroy(address: number): void {
     if (this.hasFlag(address, IS_OBJECT)) this.objects.remove(this.word(address, VALUE));
     this.memory.free(address);
+  }
+
+  /** Brings the beginning of a record into the processor's cache. */
+  touch(address: number): void {
+    touchWords(this.memory.words[address >>> CHUNK_BITS], (address & CHUNK_MASK) << 1);
   }
 
   keyLength(address: number): number {
@@ -193,8 +204,7 @@ export class Records {
     const bytes = this.memory.bytes[address >>> CHUNK_BITS];
     const start =
       (at << 2) + ((words[at + MARKS] & HAS_EXPIRY) === 0 ? this.expiryAt : this.expiryAt + EXPIRY_BYTES);
-    for (let i = 0; i < keyLength; i++) if (bytes[start + i] !== keyBytes[keyStart + i]) return false;
-    return true;
+    return compareBytes(bytes, start, keyBytes, keyStart, keyLength) === 0;
   }
 
   value(address: number): Value {
@@ -213,6 +223,14 @@ export class Records {
     }
     const text = sliceBytes(this.bytes(address), this.keyStart(address) + this.keyLength(address), stored);
     return (flags & IS_INTEGER) === 0 ? text : Number(text);
+  }
+
+  /** The bytes of the value; null if it is an object. */
+  stored(address: number): StoredValue | null {
+    if (this.isObject(address)) return null;
+    const start = this.valueStart(address);
+    const end = start + this.valueLength(address);
+    return { type: 'stored', kind: this.packedKind(address), bytes: this.bytes(address), start, end };
   }
 
   /**
@@ -269,7 +287,7 @@ export class Records {
     let rest = Math.abs(sum);
     for (let i = start + digits - 1; i >= start; i--) {
       const next = Math.floor(rest / 10);
-      bytes[i] = ZERO + rest - next * 10;
+      bytes[i] = ZERO + (rest - next * 10);
       rest = next;
     }
     if (isNegative) bytes[start] = MINUS;
@@ -333,7 +351,9 @@ export class Records {
   }
 
   setAccess(address: number, access: number): void {
-    this.setWord(address, MARKS, (access << 8) | (this.word(address, MARKS) & FLAGS));
+    const words = this.memory.words[address >>> CHUNK_BITS];
+    const at = ((address & CHUNK_MASK) << 1) + MARKS;
+    words[at] = (access << 8) | (words[at] & FLAGS);
   }
 
   snapshotNumber(address: number): number {
@@ -431,7 +451,7 @@ function textIn(value: Value, headBytes: number): string | null {
 function integerIn(bytes: Buffer, start: number, end: number): number {
   const isNegative = bytes[start] === MINUS;
   let value = 0;
-  for (let i = isNegative ? start + 1 : start; i < end; i++) value = value * 10 + bytes[i] - ZERO;
+  for (let i = isNegative ? start + 1 : start; i < end; i++) value = value * 10 + (bytes[i] - ZERO);
   return isNegative ? -value : value;
 }
 

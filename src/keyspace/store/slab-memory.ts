@@ -10,6 +10,7 @@
  *
  * An address counts units of eight bytes and fits into 32 bits, which is enough for 32 GiB. Address 0 is never used.
  */
+import { withView } from '../../resp/byte-ranges.js';
 import { Regions } from './regions.js';
 
 /** The number of address bits inside a chunk and inside a page. */
@@ -36,7 +37,8 @@ for (let units = 1; units <= LARGEST_SHARED_UNITS; units++) {
   if (SIZES.at(-1) !== size) SIZES.push(size);
   SIZE_CLASS[units] = SIZES.length - 1;
 }
-const WHOLE_PAGE = SIZES.push(PAGE_UNITS) - 1;
+const WHOLE_PAGE_UNITS = PAGE_UNITS - 1;
+const WHOLE_PAGE = SIZES.push(WHOLE_PAGE_UNITS) - 1;
 /** The class of the pages that have no blocks. */
 const FREE_PAGE = SIZES.length;
 const NONE = -1;
@@ -72,7 +74,8 @@ export class SlabMemory {
   /** Returns the address of a block of at least this size. Its content is undefined. */
   allocate(sizeBytes: number): number {
     const units = (sizeBytes + 7) >>> 3;
-    if (units > PAGE_UNITS) return this.allocateChunk(units * 8);
+    // The first page lacks the unit at address 0, so no block may need all of a page.
+    if (units > WHOLE_PAGE_UNITS) return this.allocateChunk(units * 8);
     const sizeClass = units > LARGEST_SHARED_UNITS ? WHOLE_PAGE : SIZE_CLASS[units];
     let page = this.first[sizeClass];
     if (page === NONE) page = this.takePage(sizeClass);
@@ -175,7 +178,7 @@ export class SlabMemory {
     const chunk = this.freeChunks.pop() ?? this.bytes.length;
     if (chunk >= MAX_CHUNKS) throw new RangeError('the database exceeds 32 GiB of keys and small values');
     const bytes = sizeBytes === CHUNK_BYTES ? this.regions.take() : Buffer.allocUnsafeSlow(sizeBytes);
-    this.bytes[chunk] = bytes;
+    this.bytes[chunk] = withView(bytes);
     this.words[chunk] = new Int32Array(bytes.buffer, bytes.byteOffset, sizeBytes >>> 2);
     this.reservedBytes += sizeBytes;
     return chunk;

@@ -4,7 +4,8 @@
  * There can be free bytes on both sides of the elements, so adding and removing at the ends moves nothing. Everywhere else
  * it moves the elements behind.
  */
-import { writeHeader, writeLatin1 } from '../../resp/output-buffer.js';
+import { allocateBytes } from '../../resp/byte-ranges.js';
+import { writeHeader, writeLatin1, type OutputBuffer } from '../../resp/output-buffer.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 
 const DOLLAR = 36;
@@ -32,7 +33,7 @@ export class ElementBlock {
   constructor(growsAtHead: boolean, neighbour: ElementBlock | null = null) {
     const sizeBytes = Math.max(SMALLEST_BYTES, neighbour === null ? 0 : neighbour.usedBytes + SPARE_BYTES);
     const elements = Math.max(FEWEST_STARTS, neighbour === null ? 0 : neighbour.length + 1);
-    this.bytes = Buffer.allocUnsafeSlow(sizeBytes);
+    this.bytes = allocateBytes(sizeBytes);
     this.starts = new Int32Array(elements);
     this.from = this.to = growsAtHead ? sizeBytes : 0;
     this.first = growsAtHead ? elements : 0;
@@ -63,9 +64,9 @@ export class ElementBlock {
     return sliceBytes(this.bytes, start, this.dataEnd(index) - start);
   }
 
-  /** The encoded elements from one index up to but not including another one. */
-  encoded(from: number, to: number): Buffer {
-    return this.bytes.subarray(this.starts[this.first + from], this.end(to - 1));
+  /** Writes the elements from one index up to but not including another one to a client. */
+  writeTo(reply: OutputBuffer, from: number, to: number): void {
+    reply.encodedBulks(this.bytes, this.starts[this.first + from], this.end(to - 1));
   }
 
   insert(index: number, element: string): void {
@@ -139,7 +140,7 @@ export class ElementBlock {
       this.first += count;
     } else {
       const removedBytes = end - start;
-      this.bytes.copyWithin(start, end, this.to);
+      if (end < this.to) this.bytes.copyWithin(start, end, this.to);
       for (let i = first + index + count; i < first + this.length; i++)
         starts[i - count] = starts[i] - removedBytes;
       this.to -= removedBytes;
@@ -163,7 +164,7 @@ export class ElementBlock {
     const isRoomy = this.bytes.length >= 2 * (usedBytes + neededBytes);
     const target = isRoomy
       ? this.bytes
-      : Buffer.allocUnsafeSlow(Math.max(2 * usedBytes, usedBytes + neededBytes, SMALLEST_BYTES));
+      : allocateBytes(Math.max(2 * usedBytes, usedBytes + neededBytes, SMALLEST_BYTES));
     const from = toEnd ? target.length - usedBytes : 0;
     this.bytes.copy(target, from, this.from, this.to);
     const movedBytes = from - this.from;

@@ -6,10 +6,11 @@
  * The owner must remove a hash without fields from the keyspace.
  */
 
-import { copyBytes } from '../../resp/copy-bytes.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
 import { writeLatin1, type OutputBuffer } from '../../resp/output-buffer.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { bytesOfKey } from '../key-hash.js';
+import type { Prefetchable } from '../prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { ELEMENTS_BYTES, OBJECT_BYTES, REFERENCE_BYTES, stringMemory } from './memory-estimate.js';
@@ -50,6 +51,11 @@ export class HashValue {
   /** The alternating fields and values of a small hash, otherwise null. The caller must not change them. */
   get elements(): readonly string[] | null {
     return this.flat;
+  }
+
+  /** The table of a large hash, otherwise null. */
+  get table(): Prefetchable | null {
+    return this.dictionary;
   }
 
   get size(): number {

@@ -15,8 +15,10 @@ export function parseIntegerMember(text: string): IntegerMember | null {
 }
 
 export class IntegerSet {
-  private members: IntegerMember[] = [];
   private isShared = false;
+
+  /** @param members in ascending order */
+  constructor(private members: IntegerMember[] = []) {}
 
   get size(): number {
     return this.members.length;
@@ -46,9 +48,7 @@ export class IntegerSet {
   }
 
   copy(): IntegerSet {
-    const copy = new IntegerSet();
-    copy.members = this.members.slice();
-    return copy;
+    return new IntegerSet(this.members.slice());
   }
 
   /** An immutable view of the current members, in ascending order. */

@@ -1,5 +1,5 @@
 /**
- * The list type: a deque of nodes, which hold the bytes of up to 128 elements. Operations at both ends take constant time,
+ * The list type: a deque of nodes, which hold the bytes of many elements. Operations at both ends take constant time,
  * and an insertion moves the elements of one node only. The reported encoding is that of Redis 7.2.
  *
  * The owner must remove a list without elements from the keyspace.
@@ -7,15 +7,18 @@
 
 import { Deque } from './deque.js';
 import type { EncodingLimits } from './encoding-limits.js';
-import { copyBytes } from '../../resp/copy-bytes.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
 import type { OutputBuffer } from '../../resp/output-buffer.js';
 import { ElementBlock, encodedBytes } from './element-block.js';
 import { OBJECT_BYTES, REFERENCE_BYTES } from './memory-estimate.js';
 import { LISTPACK_OVERHEAD_BYTES, packedSize, packedSizeOfBytes } from './packed-size.js';
 
+/** A node takes no more elements above this number, or above this size. */
 const NODE_ELEMENTS = 128;
-/** A node takes no more elements above this size. */
 const NODE_CONTENT_BYTES = 8192;
+/** The nodes of a long list are so many times as large, because each node costs the garbage collector time. */
+const LONG_LIST_SCALE = 8;
+const LONG_LIST_BYTES = 1024 * 1024;
 /** The objects of a node and its buffer. */
 const NODE_BYTES = 5 * OBJECT_BYTES + 20 * REFERENCE_BYTES;
 const ELEMENT_PLACE_BYTES = 4;
@@ -42,7 +45,7 @@ export interface ListView {
   readonly length: number;
   /** The number of pieces. */
   readonly pieceCount: number;
-  /** The elements of one piece, at most 128, in order. */
+  /** The elements of one piece, in order. */
   piece(index: number): string[];
 }
 
@@ -115,7 +118,7 @@ export class ListValue {
     const nodeIndex = fromHead ? 0 : this.nodes.length - 1;
     const block = this.nodes.at(nodeIndex).elements;
     const offset = fromHead ? 0 : block.length - 1;
-    reply.encodedBulks(block.encoded(offset, offset + 1));
+    block.writeTo(reply, offset, offset + 1);
     this.takeOut(nodeIndex, offset);
     this.convertAfterRemoval();
   }
@@ -126,7 +129,7 @@ export class ListValue {
     for (let left = stop - start + 1; left > 0; nodeIndex++, offset = 0) {
       const block = this.nodes.at(nodeIndex).elements;
       const count = Math.min(left, block.length - offset);
-      reply.encodedBulks(block.encoded(offset, offset + count));
+      block.writeTo(reply, offset, offset + count);
       left -= count;
     }
   }
@@ -171,7 +174,7 @@ export class ListValue {
     const node = this.writableNode(nodeIndex);
     node.elements.insert(offset, element);
     this.addToTotals(element.length, packedSize(element));
-    if (node.elements.length > NODE_ELEMENTS) this.splitNode(nodeIndex);
+    if (node.elements.length > NODE_ELEMENTS * this.nodeScale) this.splitNode(nodeIndex);
   }
 
   /**
@@ -262,7 +265,7 @@ export class ListValue {
   /** The first block, or a new one before it if that has no room for an element of this length. */
   private headFor(length: number): ElementBlock {
     const first = this.nodes.length > 0 ? this.nodes.at(0).elements : null;
-    if (first !== null && hasRoom(first, length)) return this.writableNode(0).elements;
+    if (first !== null && this.hasRoom(first, length)) return this.writableNode(0).elements;
     const node = new ListNode(new ElementBlock(true, first), this.generation);
     this.nodes.pushFront(node);
     return node.elements;
@@ -272,10 +275,21 @@ export class ListValue {
   private tailFor(length: number): ElementBlock {
     const lastIndex = this.nodes.length - 1;
     const last = lastIndex >= 0 ? this.nodes.at(lastIndex).elements : null;
-    if (last !== null && hasRoom(last, length)) return this.writableNode(lastIndex).elements;
+    if (last !== null && this.hasRoom(last, length)) return this.writableNode(lastIndex).elements;
     const node = new ListNode(new ElementBlock(false, last), this.generation);
     this.nodes.pushBack(node);
     return node.elements;
+  }
+
+  private get nodeScale(): number {
+    return this.elementMemory < LONG_LIST_BYTES ? 1 : LONG_LIST_SCALE;
+  }
+
+  private hasRoom(block: ElementBlock, length: number): boolean {
+    const { nodeScale } = this;
+    return (
+      block.length < NODE_ELEMENTS * nodeScale && block.usedBytes + length <= NODE_CONTENT_BYTES * nodeScale
+    );
   }
 
   private writableNode(nodeIndex: number): ListNode {
@@ -423,8 +437,4 @@ export class ListValue {
 /** The node size in bytes for a negative `list-max-listpack-size`. */
 export function nodeLimitBytes(limit: number): number {
   return 4096 << (Math.min(-limit, 5) - 1);
-}
-
-function hasRoom(block: ElementBlock, length: number): boolean {
-  return block.length < NODE_ELEMENTS && block.usedBytes + length <= NODE_CONTENT_BYTES;
 }

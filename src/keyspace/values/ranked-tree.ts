@@ -9,6 +9,7 @@
  * The tree holds scores and the addresses of the members' entries, and reads a member only to compare equal scores. In a
  * branch, the bound of child i is its first member. The bound of the first child is never read. Only the root may be empty.
  */
+import { compareBytes } from '../../resp/byte-ranges.js';
 import type { EntryBytes } from '../store/entry-segments.js';
 
 /** The greatest number of entries in a leaf, or of children in a branch. One more is there before the node is split. */
@@ -287,11 +288,8 @@ export class RankedTree {
     const otherStart = entries.keyStart(other);
     const length = entries.keyLength(address);
     const otherLength = entries.keyLength(other);
-    for (let i = 0; i < length && i < otherLength; i++) {
-      const difference = bytes[start + i] - otherBytes[otherStart + i];
-      if (difference !== 0) return difference > 0;
-    }
-    return length > otherLength;
+    const difference = compareBytes(bytes, start, otherBytes, otherStart, Math.min(length, otherLength));
+    return difference === 0 ? length > otherLength : difference > 0;
   }
 }
 

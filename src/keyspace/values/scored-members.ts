@@ -2,12 +2,14 @@
  * The members of a large sorted set: a dictionary with the score as the value of each member, and a tree of their order.
  * Members are given as bytes.
  */
+import { viewOf } from '../../resp/byte-ranges.js';
 import { bytesOfKey } from '../key-hash.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EntryBytes } from '../store/entry-segments.js';
-import { SCORE_BYTES } from '../store/packed-elements.js';
 import { RankedTree } from './ranked-tree.js';
 import type { ScoreChange, ScoredMember } from './sorted-set-value.js';
+
+const SCORE_BYTES = Float64Array.BYTES_PER_ELEMENT;
 
 export class ScoredMembers {
   private readonly members: ByteDictionary;
@@ -37,21 +39,17 @@ export class ScoredMembers {
 
   set(bytes: Buffer, start: number, length: number, score: number): ScoreChange {
     const { members, order } = this;
-    const known = members.find(bytes, start, length);
-    if (known === NO_ENTRY) {
-      const address = members.place(bytes, start, length, SCORE_BYTES);
-      members.entries.bytesOf(address).writeDoubleLE(score, members.entries.valueStart(address));
-      order.insert(score, address);
-      return 'added';
+    const address = members.place(bytes, start, length, SCORE_BYTES);
+    const { isNew, entries } = members;
+    if (!isNew) {
+      const former = this.scoreOf(address);
+      // -0 and 0 compare equal, so the existing one stays, as in Redis.
+      if (former === score) return 'unchanged';
+      order.remove(former, address);
     }
-    const former = this.scoreOf(known);
-    // -0 and 0 compare equal, so the existing one stays, as in Redis.
-    if (former === score) return 'unchanged';
-    order.remove(former, known);
-    members.entries.resizeValue(known, SCORE_BYTES);
-    members.entries.bytesOf(known).writeDoubleLE(score, members.entries.valueStart(known));
-    order.insert(score, known);
-    return 'updated';
+    viewOf(entries.bytesOf(address)).setFloat64(entries.valueStart(address), score, true);
+    order.insert(score, address);
+    return isNew ? 'added' : 'updated';
   }
 
   delete(bytes: Buffer, start: number, length: number): boolean {
@@ -117,7 +115,7 @@ export class ScoredMembers {
 }
 
 function scoreIn(entries: EntryBytes, address: number): number {
-  return entries.bytesOf(address).readDoubleLE(entries.valueStart(address));
+  return viewOf(entries.bytesOf(address)).getFloat64(entries.valueStart(address), true);
 }
 
 function memberIn(entries: EntryBytes, address: number): ScoredMember {

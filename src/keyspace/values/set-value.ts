@@ -8,9 +8,10 @@
 import type { Randomness } from '../../platform/platform.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { bytesOfKey } from '../key-hash.js';
+import type { Prefetchable } from '../prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
-import { IntegerSet, parseIntegerMember } from './integer-set.js';
+import { IntegerSet, parseIntegerMember, type IntegerMember } from './integer-set.js';
 import { ELEMENTS_BYTES, OBJECT_BYTES, REFERENCE_BYTES, stringMemory } from './memory-estimate.js';
 
 /** The members of a set at the time of {@link SetValue.freeze}. */
@@ -61,9 +62,26 @@ export class SetValue {
     return set;
   }
 
+  /** A small set with these members, which are in ascending order. */
+  static fromIntegers(members: IntegerMember[], limits: EncodingLimits): SetValue {
+    const set = new SetValue(limits);
+    set.content = { encoding: 'intset', members: new IntegerSet(members) };
+    return set;
+  }
+
+  /** The members of a small set of integers in ascending order, otherwise null. */
+  get integers(): readonly IntegerMember[] | null {
+    return this.content.encoding === 'intset' ? this.content.members.freeze() : null;
+  }
+
   /** The members of a small set that are not all integers, otherwise null. The caller must not change them. */
   get elements(): readonly string[] | null {
     return this.content.encoding === 'listpack' ? this.content.members : null;
+  }
+
+  /** The table of a large set, otherwise null. */
+  get table(): Prefetchable | null {
+    return this.content.encoding === 'hashtable' ? this.content.members : null;
   }
 
   get size(): number {

@@ -4,28 +4,17 @@
  * the size that its listpack would have in Redis.
  */
 
-import { stringMemory, OBJECT_BYTES, REFERENCE_BYTES } from './memory-estimate.js';
 import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSize } from './packed-size.js';
+import { PackedStreamEntries, type StreamEntry } from './packed-stream-entries.js';
 import { narrow, streamIdMs, streamIdSequence, type StreamId, type Uint64 } from './stream-id.js';
 
-/** An immutable entry. Entries of a node with equal fields share the array `fields`. */
-export interface StreamEntry {
-  readonly id: StreamId;
-  readonly fields: readonly string[];
-  readonly values: readonly string[];
-}
-
-const ENTRY_BYTES = 3 * OBJECT_BYTES + 4 * REFERENCE_BYTES + 32;
+export type { StreamEntry };
 
 export class StreamNode {
-  /** The entries that were not deleted, in ascending order. */
-  readonly entries: StreamEntry[] = [];
   /** The id of the last entry ever appended, deleted or not. */
   greatestId: StreamId;
   /** The number of deleted entries that would still be in the listpack. */
   deletedCount = 0;
-  /** The memory of the entries that were not deleted. */
-  memoryBytes = 0;
   /** The size of the listpack without its two counters. A deletion does not reduce it. */
   private packedBytes: number;
 
@@ -36,10 +25,16 @@ export class StreamNode {
     readonly baseFields: readonly string[],
     /** The stream's generation at the creation of this node. */
     readonly generation: number,
+    /** The entries that were not deleted. */
+    readonly entries = new PackedStreamEntries(baseId, baseFields),
   ) {
     this.greatestId = baseId;
     this.packedBytes = LISTPACK_OVERHEAD_BYTES + packedIntegerSize(baseFields.length) + packedIntegerSize(0);
     for (const field of baseFields) this.packedBytes += packedSize(field);
+  }
+
+  get memoryBytes(): number {
+    return this.entries.usedBytes;
   }
 
   /** The size of the listpack that Redis would have. */
@@ -53,7 +48,6 @@ export class StreamNode {
     const entry: StreamEntry = { id, fields: isSame ? this.baseFields : fields, values };
     this.entries.push(entry);
     this.greatestId = id;
-    this.memoryBytes += this.memoryOf(entry);
     this.packedBytes += this.packedSizeOf(entry);
   }
 
@@ -63,44 +57,18 @@ export class StreamNode {
     this.packedBytes += sizeBytes;
   }
 
-  /** The position of the first entry whose id is not below `id`. */
-  positionOf(id: StreamId): number {
-    let low = 0;
-    let high = this.entries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.entries[middle].id < id) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
   /** Removes `count` entries from a position on. */
   removeAt(position: number, count: number): void {
-    for (const entry of this.entries.splice(position, count)) {
-      this.memoryBytes -= this.memoryOf(entry);
-      this.deletedCount++;
-    }
+    this.entries.remove(position, count);
+    this.deletedCount += count;
   }
 
   copy(generation: number): StreamNode {
-    const copy = new StreamNode(this.baseId, this.baseFields, generation);
-    for (const entry of this.entries) copy.entries.push(entry);
+    const copy = new StreamNode(this.baseId, this.baseFields, generation, this.entries.copy());
     copy.greatestId = this.greatestId;
     copy.deletedCount = this.deletedCount;
-    copy.memoryBytes = this.memoryBytes;
     copy.packedBytes = this.packedBytes;
     return copy;
-  }
-
-  private memoryOf(entry: StreamEntry): number {
-    let bytes = ENTRY_BYTES + entry.values.length * REFERENCE_BYTES;
-    for (const value of entry.values) bytes += stringMemory(value);
-    if (entry.fields !== this.baseFields) {
-      bytes += OBJECT_BYTES + entry.fields.length * REFERENCE_BYTES;
-      for (const field of entry.fields) bytes += stringMemory(field);
-    }
-    return bytes;
   }
 
   private packedSizeOf(entry: StreamEntry): number {

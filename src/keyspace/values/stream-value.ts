@@ -34,7 +34,7 @@ export interface StreamView {
 
 /** Redis allows no listpack above 1 GiB. */
 export const LARGEST_NODE_BYTES = 1 << 30;
-const NODE_BYTES = 2 * OBJECT_BYTES + 6 * REFERENCE_BYTES + 32;
+const NODE_BYTES = 5 * OBJECT_BYTES + 24 * REFERENCE_BYTES + 32;
 
 export class StreamValue {
   readonly type = 'stream';
@@ -67,7 +67,7 @@ export class StreamValue {
 
   /** The id of the first entry; 0-0 when the stream is empty. */
   get firstId(): StreamId {
-    return this.nodes[0]?.entries[0]?.id ?? MIN_STREAM_ID;
+    return this.nodes[0]?.entries.firstId ?? MIN_STREAM_ID;
   }
 
   get memoryBytes(): number {
@@ -82,6 +82,7 @@ export class StreamValue {
     let node = this.lastNodeWithRoom(fields, values);
     if (node === null) {
       node = new StreamNode(id, fields, this.generation);
+      this.nodes.at(-1)?.entries.seal(node.entries);
       this.nodes.push(node);
     }
     const before = node.memoryBytes;
@@ -104,7 +105,7 @@ export class StreamValue {
 
   get(id: StreamId): StreamEntry | undefined {
     const node = this.nodes[this.nodeFor(id)];
-    const entry = node?.entries[node.positionOf(id)];
+    const entry = node?.entries.at(node.entries.positionOf(id));
     return entry !== undefined && entry.id === id ? entry : undefined;
   }
 
@@ -113,8 +114,8 @@ export class StreamValue {
     const nodeIndex = this.nodeFor(id);
     const found = this.nodes[nodeIndex];
     if (found === undefined) return false;
-    const position = found.positionOf(id);
-    if (found.entries[position]?.id !== id) return false;
+    const position = found.entries.positionOf(id);
+    if (found.entries.at(position)?.id !== id) return false;
     this.removeFromNode(nodeIndex, position, 1);
     if (id > this.maxDeletedId) this.maxDeletedId = id;
     return true;
@@ -123,23 +124,17 @@ export class StreamValue {
   /** Visits the entries with ids from `start` to `end`, both included, while `visit` returns true. */
   walk(start: StreamId, end: StreamId, visit: (entry: StreamEntry) => boolean): void {
     for (let n = Math.max(0, this.nodeFor(start)); n < this.nodes.length; n++) {
-      const node = this.nodes[n];
-      for (let i = node.positionOf(start); i < node.entries.length; i++) {
-        const entry = node.entries[i];
-        if (entry.id > end || !visit(entry)) return;
-      }
+      const { entries } = this.nodes[n];
+      if (!entries.walk(entries.positionOf(start), (entry) => entry.id <= end && visit(entry))) return;
     }
   }
 
   /** As {@link walk}, from `end` down to `start`. */
   walkBackwards(start: StreamId, end: StreamId, visit: (entry: StreamEntry) => boolean): void {
+    const goesOn = (entry: StreamEntry): boolean => entry.id > end || (entry.id >= start && visit(entry));
     for (let n = this.nodeFor(end); n >= 0; n--) {
-      const entries = this.nodes[n].entries;
-      for (let i = entries.length - 1; i >= 0; i--) {
-        const entry = entries[i];
-        if (entry.id > end) continue;
-        if (entry.id < start || !visit(entry)) return;
-      }
+      const { entries } = this.nodes[n];
+      if (!entries.walkBackwards(entries.positionOf(end), goesOn)) return;
     }
   }
 
@@ -159,7 +154,7 @@ export class StreamValue {
       options,
       () => false,
       (node) => node.greatestId < minId,
-      (node) => node.positionOf(minId),
+      (node) => node.entries.positionOf(minId),
     );
   }
 

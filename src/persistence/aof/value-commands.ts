@@ -84,7 +84,7 @@ function* streamCommands(key: string, stream: StreamValue): Generator<Command, v
     yield ['XADD', key, 'MAXLEN', '0', last === '0-0' ? '0-1' : last, 'x', 'y'];
   }
   for (const { entries } of nodes) {
-    for (const { id, fields, values } of entries) {
+    for (const { id, fields, values } of entries.toArray()) {
       const command = ['XADD', key, formatStreamId(id)];
       fields.forEach((field, i) => command.push(field, values[i]));
       yield command;

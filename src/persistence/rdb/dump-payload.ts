@@ -3,7 +3,13 @@
  * FUNCTION DUMP has function opcodes in place of the value.
  */
 
-import { freezeValue, type EncodingLimits, type Value } from '../../keyspace/values/value.js';
+import type { StoredValue } from '../../keyspace/store/packed-collections.js';
+import {
+  freezeValue,
+  type EncodingLimits,
+  type FrozenValue,
+  type Value,
+} from '../../keyspace/values/value.js';
 import { writeLatin1 } from '../../resp/output-buffer.js';
 import { Crc64 } from './crc64.js';
 import { MalformedPart } from './errors.js';
@@ -16,6 +22,7 @@ import {
 } from './format.js';
 import { RdbInput, UNDERFLOW } from './input.js';
 import { RdbOutput } from './output.js';
+import { isStored } from './stored-encoder.js';
 import { builderFor } from './value-builder.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
 import { writeFunction } from './writer.js';
@@ -46,7 +53,7 @@ export interface DumpOptions extends Partial<EncodingOptions> {
   readonly compression: boolean;
 }
 
-export function encodeDumpPayload(value: Value, options: DumpOptions): Buffer {
+export function encodeDumpPayload(value: Value | StoredValue, options: DumpOptions): Buffer {
   return new DumpEncoder(options).whole(value);
 }
 
@@ -63,17 +70,16 @@ export class DumpEncoder {
     this.encoder = new ValueEncoder(this.output, { version: this.version, listMaxListpackSize });
   }
 
-  whole(value: Value): Buffer {
-    this.prepare(value);
+  whole(value: Value | StoredValue): Buffer {
+    this.prepare(isStored(value) ? value : freezeValue(value));
     return this.output.take();
   }
 
   /** Encodes a payload for {@link moveTo} and returns its length in bytes. Allocates almost nothing. */
-  prepare(value: Value): number {
+  prepare(value: FrozenValue | StoredValue): number {
     const { output, encoder } = this;
-    const frozen = freezeValue(value);
-    output.byte(encoder.typeOf(frozen));
-    encoder.writeWhole(frozen);
+    output.byte(encoder.typeOf(value));
+    encoder.writeWhole(value);
     this.addFooter(new Crc64());
     return output.length;
   }

@@ -1,7 +1,9 @@
 /** Writes listpacks. Canonical integers are stored in their smallest form, other elements as strings. */
 
 import { backLengthSize, LISTPACK_OVERHEAD_BYTES } from '../../keyspace/values/packed-size.js';
-import { parseInt64, parseSafeInteger } from '../../resp/numbers.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
+import { formatDouble, parseInt64, parseSafeInteger } from '../../resp/numbers.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 
 const HEADER_BYTES = 6;
 const END_MARK = 0xff;
@@ -28,17 +30,28 @@ export class ListpackBuilder {
   }
 
   append(text: string): void {
-    const length = text.length;
-    if (length > 0 && length <= LONGEST_INTEGER) {
-      const first = text.charCodeAt(0);
-      if ((first >= 48 && first <= 57) || first === 45) {
-        const integer = parseSafeInteger(text);
-        if (!Number.isNaN(integer)) return this.appendInteger(integer);
-        const wide = parseInt64(text);
-        if (wide !== null) return this.appendInteger(wide);
-      }
+    if (mayBeInteger(text.charCodeAt(0), text.length)) {
+      const integer = parseSafeInteger(text);
+      if (!Number.isNaN(integer)) return this.appendInteger(integer);
+      const wide = parseInt64(text);
+      if (wide !== null) return this.appendInteger(wide);
     }
-    this.appendString(text);
+    const at = this.appendSpace(text.length);
+    this.bytes.latin1Write(text, at);
+  }
+
+  /** As {@link append}, for an element that lies in a buffer. */
+  appendRange(source: Buffer, start: number, end: number): void {
+    const length = end - start;
+    if (mayBeInteger(source[start], length)) return this.append(sliceBytes(source, start, length));
+    const at = this.appendSpace(length);
+    copyBytes(source, start, this.bytes, at, length);
+  }
+
+  /** Safe integers are stored as integers, except -0. */
+  appendScore(score: number): void {
+    if (Number.isSafeInteger(score) && !Object.is(score, -0)) this.appendInteger(score);
+    else this.append(formatDouble(score));
   }
 
   appendInteger(value: number | bigint): void {
@@ -81,8 +94,8 @@ export class ListpackBuilder {
     return this.bytes.subarray(0, size);
   }
 
-  private appendString(text: string): void {
-    const length = text.length;
+  /** Appends a string of this length, and returns where the caller must write its bytes. */
+  private appendSpace(length: number): number {
     this.reserve(length + LARGEST_ELEMENT_OVERHEAD);
     const { bytes } = this;
     const start = this.used;
@@ -95,8 +108,10 @@ export class ListpackBuilder {
       bytes[start] = 0xf0;
       this.used = bytes.writeUInt32LE(length, start + 1);
     }
-    this.used += bytes.latin1Write(text, this.used);
+    const at = this.used;
+    this.used += length;
     this.finishElement(this.used - start);
+    return at;
   }
 
   /** Writes the element's size behind it, seven bits a byte, so that the listpack can be read backwards. */
@@ -104,7 +119,7 @@ export class ListpackBuilder {
     this.count++;
     const size = backLengthSize(sizeBytes);
     for (let i = 0; i < size; i++) {
-      const group = Math.floor(sizeBytes / 2 ** (7 * (size - 1 - i))) & 0x7f;
+      const group = (sizeBytes >>> (7 * (size - 1 - i))) & 0x7f;
       this.bytes[this.used++] = i === 0 ? group : group | 0x80;
     }
   }
@@ -115,4 +130,8 @@ export class ListpackBuilder {
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;
   }
+}
+
+function mayBeInteger(first: number, length: number): boolean {
+  return length > 0 && length <= LONGEST_INTEGER && ((first >= 48 && first <= 57) || first === 45);
 }

@@ -68,7 +68,8 @@ export class LzfCompressor {
       if (out === -1 || out + 3 > maxBytes) return null;
       out = this.writeMatch(matched - 2, position - candidate - 1, out);
       const end = position + matched;
-      for (position++; position < end; position++) {
+      // Only the end of a match becomes a source of later ones, because hashing all of it takes long and gains little.
+      for (position = end - 2; position < end; position++) {
         if (position < lastStart) table[hashOfThree(input, position)] = position + base;
       }
       literalStart = end;

@@ -3,6 +3,7 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
+import { sliceBytes } from '../../resp/short-bytes.js';
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
 import { LzfCompressor } from './lzf.js';
 import { StringEncoding } from './format.js';
@@ -126,6 +127,12 @@ export class RdbOutput {
     }
     this.lengthOf(length);
     this.rawText(text);
+  }
+
+  /** As {@link string}, for a part of a buffer. */
+  range(bytes: Buffer, start: number, end: number): void {
+    if (end - start <= SHORTEST_COMPRESSED) this.string(sliceBytes(bytes, start, end - start));
+    else this.blob(bytes.subarray(start, end));
   }
 
   /** A safe integer as a string. */

@@ -100,7 +100,7 @@ export class StreamBuilder {
     if (id.length !== 16) corrupt('Stream node key entry is not the size of a stream ID');
     const baseId = streamIdFromBytes(id);
     const node = readStreamNode(baseId, blob);
-    if (this.lastNodeId !== null && (node.entries[0]?.id ?? baseId) <= this.lastNodeId) {
+    if (this.lastNodeId !== null && node.entries.firstId <= this.lastNodeId) {
       corrupt('Stream entries are not in order');
     }
     this.lastNodeId = node.greatestId;

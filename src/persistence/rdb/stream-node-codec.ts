@@ -31,7 +31,7 @@ export function packStreamNode(node: StreamNode, builder: ListpackBuilder): Buff
   builder.appendInteger(baseFields.length);
   for (const field of baseFields) builder.append(field);
   builder.appendInteger(0);
-  for (const entry of entries) {
+  for (const entry of entries.toArray()) {
     const isSame = entry.fields === baseFields;
     const delta = idDelta(entry.id, baseId);
     builder.appendInteger(isSame ? StreamEntryFlag.SameFields : 0);
@@ -76,6 +76,7 @@ export function readStreamNode(baseId: StreamId, blob: Buffer): StreamNode {
   }
   const isComplete = node.entries.length === liveCount && node.deletedCount === deletedCount;
   if (!isComplete || liveCount === 0) corrupt('Stream listpack integrity check failed.');
+  node.entries.seal();
   return node;
 }
 

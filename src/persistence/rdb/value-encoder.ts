@@ -4,6 +4,9 @@
  * value of any size between requests.
  */
 
+import type { Entry } from '../../keyspace/store/entry.js';
+import type { StoredValue } from '../../keyspace/store/packed-collections.js';
+import { packIntegers } from '../../keyspace/store/packed-integers.js';
 import { LISTPACK_OVERHEAD_BYTES, packedSize } from '../../keyspace/values/packed-size.js';
 import { nodeLimitBytes, type ListView } from '../../keyspace/values/list-value.js';
 import type { HashView } from '../../keyspace/values/hash-value.js';
@@ -13,11 +16,11 @@ import type { SortedSetView } from '../../keyspace/values/sorted-set-value.js';
 import type { StreamGroupView } from '../../keyspace/values/stream-group.js';
 import { streamIdMs, streamIdSequence, type StreamId } from '../../keyspace/values/stream-id.js';
 import type { StreamView } from '../../keyspace/values/stream-value.js';
-import type { FrozenValue, StringValue, Value } from '../../keyspace/values/value.js';
-import { formatDouble } from '../../resp/numbers.js';
+import { freezeValue, type FrozenValue, type StringValue, type Value } from '../../keyspace/values/value.js';
 import { ListContainer, ValueTypeCode, type WritableRdbVersion } from './format.js';
 import { ListpackBuilder } from './listpack-builder.js';
 import type { RdbOutput } from './output.js';
+import { isStored, StoredEncoder } from './stored-encoder.js';
 import { packStreamNode } from './stream-node-codec.js';
 
 /** A step ends after about this many bytes. */
@@ -46,16 +49,27 @@ export function isLargeValue(value: Value): boolean {
   return count > LARGE_COUNT || value.memoryBytes > LARGE_BYTES;
 }
 
+/** The value of an entry for {@link ValueEncoder.writeWhole}, to be written at once; null if it is large. */
+export function smallValueOf(entry: Entry): FrozenValue | StoredValue | null {
+  const { stored } = entry;
+  if (stored !== null) return stored;
+  return isLargeValue(entry.value) ? null : freezeValue(entry.value);
+}
+
 export class ValueEncoder {
   private readonly listpack = new ListpackBuilder();
+  private readonly stored: StoredEncoder;
 
   constructor(
     private readonly output: RdbOutput,
     private readonly options: EncodingOptions,
-  ) {}
+  ) {
+    this.stored = new StoredEncoder(output, this.listpack, options.version);
+  }
 
   /** The type byte for a value. */
-  typeOf(value: FrozenValue): ValueTypeCode {
+  typeOf(value: FrozenValue | StoredValue): ValueTypeCode {
+    if (isStored(value)) return this.stored.typeOf(value);
     if (typeof value !== 'object' || Buffer.isBuffer(value)) return ValueTypeCode.String;
     switch (value.type) {
       case 'list':
@@ -92,7 +106,8 @@ export class ValueEncoder {
   }
 
   /** Writes the whole value without type and key. */
-  writeWhole(value: FrozenValue): void {
+  writeWhole(value: FrozenValue | StoredValue): void {
+    if (isStored(value)) return this.stored.write(value);
     if (typeof value === 'number') return this.output.numberString(value);
     if (typeof value === 'string') return this.output.string(value);
     if (Buffer.isBuffer(value)) return this.output.blob(value);
@@ -202,9 +217,7 @@ export class ValueEncoder {
       for (let i = 0; i < set.size; i++) {
         const { key, score } = set.at(i);
         listpack.append(key);
-        // Safe integers are stored as integers, except -0.
-        if (Number.isSafeInteger(score) && !Object.is(score, -0)) listpack.appendInteger(score);
-        else listpack.append(formatDouble(score));
+        listpack.appendScore(score);
       }
       return output.blob(listpack.finish());
     }
@@ -268,29 +281,12 @@ export class ValueEncoder {
   }
 }
 
-/** Packs the integers in ascending order. All have the width of the widest one. */
 function packIntset(set: SetView): Buffer {
-  const first = integerMember(set, 0);
-  const last = integerMember(set, set.size - 1);
-  const width = Math.max(integerWidth(first), integerWidth(last));
-  const bytes = Buffer.allocUnsafe(8 + set.size * width);
-  bytes.writeUInt32LE(width, 0);
-  bytes.writeUInt32LE(set.size, 4);
-  for (let i = 0; i < set.size; i++) {
-    const member = integerMember(set, i);
-    if (width === 8) bytes.writeBigInt64LE(BigInt(member), 8 + i * 8);
-    else bytes.writeIntLE(Number(member), 8 + i * width, width);
-  }
-  return bytes;
+  return packIntegers(Array.from({ length: set.size }, (_, position) => integerMember(set, position)));
 }
 
 function integerMember(set: SetView, position: number): IntegerMember {
   const member = parseIntegerMember(set.member(position));
   if (member === null) throw new Error('rdb: an intset holds something else than integers');
   return member;
-}
-
-function integerWidth(value: IntegerMember): number {
-  if (value >= -32768 && value <= 32767) return 2;
-  return value >= -2147483648 && value <= 2147483647 ? 4 : 8;
 }

@@ -3,6 +3,7 @@
  * an {@link RdbOutput}. {@link SnapshotFrame} adds checksum and trailer.
  */
 
+import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import type { FrozenValue } from '../../keyspace/values/value.js';
 import type { Access } from '../access-marks.js';
 import type { Crc64 } from './crc64.js';
@@ -33,7 +34,7 @@ export class RdbWriter {
   }
 
   /** Writes a whole entry. @param expireAtMs -1 for a key that does not expire */
-  entry(key: string, value: FrozenValue, expireAtMs: number, access: Access): void {
+  entry(key: string, value: FrozenValue | StoredValue, expireAtMs: number, access: Access): void {
     this.entryHead(key, value, expireAtMs, access);
     this.encoder.writeWhole(value);
   }
@@ -44,7 +45,7 @@ export class RdbWriter {
     yield* this.encoder.steps(value);
   }
 
-  private entryHead(key: string, value: FrozenValue, expireAtMs: number, access: Access): void {
+  private entryHead(key: string, value: FrozenValue | StoredValue, expireAtMs: number, access: Access): void {
     const { output } = this;
     const { idleSeconds, frequency } = access;
     if (expireAtMs !== -1) {

@@ -25,7 +25,7 @@ import type { Timer, Timers } from '../../platform/platform.js';
 import type { Access } from '../access-marks.js';
 import type { WritableRdbVersion } from '../rdb/format.js';
 import { RdbOutput } from '../rdb/output.js';
-import { isLargeValue } from '../rdb/value-encoder.js';
+import { smallValueOf } from '../rdb/value-encoder.js';
 import { RdbWriter } from '../rdb/writer.js';
 import { KeyDelay } from './delay.js';
 
@@ -95,6 +95,8 @@ export class SnapshotWalk implements SnapshotObserver {
   private sectionNumber = -1;
   private isSectionScanned = true;
   private cursor = 0;
+  /** The size of the values of this slice. Compression takes its time by this size, however small the output is. */
+  private sliceInputBytes = 0;
   /** Keys of the current section that come after a large value that was found together with them. */
   private readonly postponedKeys: string[] = [];
   /** The database that is selected at the end of each output, or -1. */
@@ -154,11 +156,13 @@ export class SnapshotWalk implements SnapshotObserver {
     if (section === undefined) return;
     this.processedKeys++;
     this.delay.add();
-    const { key, value } = entry;
+    const { key } = entry;
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
-    this.copiedBytes += memoryOf(value) + key.length;
-    if (isLargeValue(value)) {
+    this.copiedBytes += entry.memoryBytes;
+    const small = smallValueOf(entry);
+    if (small === null) {
+      const { value } = entry;
       this.largeEntries.pushBack({ section, key, value: freezeValue(value), expireAtMs, access });
       // A Buffer cannot be frozen. The snapshot keeps it, and the entry gets a copy.
       if (Buffer.isBuffer(value)) entry.value = copyOf(value);
@@ -168,7 +172,7 @@ export class SnapshotWalk implements SnapshotObserver {
       this.earlyWriter.selectDatabase(section.index);
       this.earlySelected = section.index;
     }
-    this.earlyWriter.entry(key, freezeValue(value), expireAtMs, access);
+    this.earlyWriter.entry(key, small, expireAtMs, access);
   }
 
   /** Holds the bytes back until {@link resume}. */
@@ -232,7 +236,13 @@ export class SnapshotWalk implements SnapshotObserver {
   private slice(): void {
     let steps = 0;
     let isFinished = false;
-    while (this.output.length < SLICE_BYTES && steps < SLICE_ENTRIES && !this.delay.isDue && !isFinished) {
+    this.sliceInputBytes = 0;
+    while (
+      Math.max(this.output.length, this.sliceInputBytes) < SLICE_BYTES &&
+      steps < SLICE_ENTRIES &&
+      !this.delay.isDue &&
+      !isFinished
+    ) {
       isFinished = !this.step();
       steps++;
     }
@@ -291,19 +301,22 @@ export class SnapshotWalk implements SnapshotObserver {
       return;
     }
     const section = this.sections[this.sectionNumber];
-    const { key, value } = entry;
+    const { key } = entry;
     this.processedKeys++;
     this.delay.add();
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
-    if (!isLargeValue(value)) {
+    const small = smallValueOf(entry);
+    if (small !== null) {
       entry.snapshotNumber = this.number;
       this.select(section);
-      this.writer.entry(key, freezeValue(value), expireAtMs, access);
+      this.sliceInputBytes += entry.memoryBytes;
+      this.writer.entry(key, small, expireAtMs, access);
       return;
     }
     // A Buffer cannot be frozen. The entry is marked as saved only when the Buffer is written, so that a change before
     // that is still announced.
+    const { value } = entry;
     const isBuffer = Buffer.isBuffer(value);
     if (!isBuffer) entry.snapshotNumber = this.number;
     this.beginLarge({ section, key, value: freezeValue(value), expireAtMs, access }, isBuffer ? entry : null);

@@ -135,23 +135,18 @@ export class StreamApplier {
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
     while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
-      const args = this.nextCommand();
-      if (args === null) break;
-      if (args.length > 0) {
-        if (!this.unpersisted.mayApply(client, args)) break;
-        const errorsBefore = reply.errorCount;
-        server.dispatcher.process(client, args);
-        if (client.postponed !== null) break;
-        if (reply.errorCount !== errorsBefore) {
-          this.owner.onCommandError(reply.lastError, client.command?.fullName ?? args[0]);
-        }
-        reply.clear();
+      const errorsBefore = reply.errorCount;
+      const name = this.executeRequest() ? client.lastName : this.executeCommand();
+      if (name === null) break;
+      if (reply.errorCount !== errorsBefore) {
+        this.owner.onCommandError(reply.lastError, client.command?.fullName ?? name);
       }
+      reply.clear();
       if (client.transaction === null && !this.closed) {
         this.applied = advance(this.startOffset, decoder.consumedBytes);
       }
     }
-    server.dispatcher.timing.endRun();
+    client.endInput();
     // A command of the stream cannot change the role, so the former mode is still right.
     keyspace.expiryMode = expiryModeForClients;
     if (server.suspension.isActive && !this.waitsForSuspended) {
@@ -161,6 +156,29 @@ export class StreamApplier {
         this.feed(NOTHING);
       });
     }
+  }
+
+  /** Executes the next command on its bytes. Returns false, and does nothing, if it needs strings. */
+  private executeRequest(): boolean {
+    const { client } = this;
+    const { dispatcher } = this.server;
+    if (client.postponed !== null || this.unpersisted.isDiskFailing || !dispatcher.mayProcessRequests(client))
+      return false;
+    const request = client.decoder.locate();
+    if (request === null || !dispatcher.processRequest(client, request)) return false;
+    client.decoder.skip(request);
+    return true;
+  }
+
+  /** Executes the next command, and returns its name. Returns null if there is none, or if it has to wait. */
+  private executeCommand(): string | null {
+    const { client } = this;
+    const args = this.nextCommand();
+    if (args === null) return null;
+    if (args.length === 0) return '';
+    if (!this.unpersisted.mayApply(client, args)) return null;
+    this.server.dispatcher.process(client, args);
+    return client.postponed === null ? args[0] : null;
   }
 
   /** The postponed command, or else the next one; null when no complete command is left. */

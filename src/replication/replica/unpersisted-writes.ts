@@ -13,10 +13,14 @@ export class UnpersistedWrites {
 
   constructor(private readonly server: Server) {}
 
+  get isDiskFailing(): boolean {
+    return this.server.gates.has(GateRank.Misconfiguration);
+  }
+
   /** Called before each command of the stream. Returns false when the process is ending. */
   mayApply(client: Client, args: string[]): boolean {
     const { gates, commands, config, log, steadyNowMs, platform } = this.server;
-    if (!gates.has(GateRank.Misconfiguration)) return true;
+    if (!this.isDiskFailing) return true;
     const command = commands.findCalled(args);
     const writes = command !== undefined && (command.isWrite || command.mayReplicate);
     if (command === undefined || !gates.refuses(GateRank.Misconfiguration, client, command, args, writes)) {

@@ -4,6 +4,8 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { encodeDumpPayload } from '../../../src/persistence/rdb/dump-payload.js';
+import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
 
 const LIMITS = {
@@ -11,6 +13,7 @@ const LIMITS = {
   'hash-max-listpack-value': '12',
   'set-max-listpack-entries': '6',
   'set-max-listpack-value': '12',
+  'set-max-intset-entries': '6',
   'zset-max-listpack-entries': '6',
   'zset-max-listpack-value': '12',
 };
@@ -32,7 +35,26 @@ const element = fc.oneof(
   fc.constantFrom('', 'longer than the limit', 'x'.repeat(300), 'x'.repeat(3000)),
 );
 const elements = fc.array(element, { minLength: 1, maxLength: 4 });
-const score = fc.constantFrom('0', '1', '-1', '2.5', 'inf', '-inf', 'nan', 'x', '1e400', '-0');
+const score = fc.constantFrom(
+  '0',
+  '1',
+  '-1',
+  '2.5',
+  'inf',
+  '-inf',
+  'nan',
+  'x',
+  '1e400',
+  '-0',
+  '0256',
+  '4294967296',
+  '281474976710655',
+  '281474976710656',
+);
+const integer = fc.oneof(
+  fc.integer({ min: -4, max: 4 }).map(String),
+  fc.constantFrom('40000', '-3000000000', '9223372036854775807', '01'),
+);
 const position = fc.integer({ min: -8, max: 8 }).map(String);
 
 const command = fc.oneof(
@@ -46,7 +68,8 @@ const command = fc.oneof(
       )
       .map(([name, k, pairs]) => [name, k, ...pairs.flat()]),
   },
-  fc.tuple(fc.constant('HGET'), key, element),
+  fc.tuple(fc.constantFrom('HGET', 'SISMEMBER', 'ZSCORE', 'SET'), key, element),
+  { weight: 3, arbitrary: fc.tuple(fc.constantFrom('SADD', 'SADD', 'SISMEMBER', 'SREM'), key, integer) },
   fc.tuple(fc.constant('HDEL'), key, element),
   {
     weight: 3,
@@ -55,7 +78,21 @@ const command = fc.oneof(
       .map(([name, k, all]) => [name, k, ...all]),
   },
   { weight: 4, arbitrary: fc.tuple(fc.constant('ZADD'), key, score, element) },
-  fc.tuple(fc.constantFrom('LPOP', 'RPOP', 'ZPOPMIN', 'ZPOPMAX', 'TYPE', 'GET', 'HGETALL', 'SMEMBERS'), key),
+  fc.tuple(
+    fc.constantFrom(
+      'LPOP',
+      'RPOP',
+      'ZPOPMIN',
+      'ZPOPMAX',
+      'INCR',
+      'DECR',
+      'TYPE',
+      'GET',
+      'HGETALL',
+      'SMEMBERS',
+    ),
+    key,
+  ),
   fc.tuple(fc.constantFrom('LPOP', 'ZPOPMIN'), key, fc.constantFrom('0', '2', 'x')),
   fc.tuple(fc.constant('LRANGE'), key, position, position),
   fc.tuple(fc.constant('ZRANGE'), key, position, position, fc.constant('WITHSCORES')),
@@ -87,4 +124,84 @@ test('commands have the same replies, encodings and propagated forms, whether th
     }),
     { numRuns: 150 },
   );
+});
+
+test.each([10, 11] as const)(
+  'a value in its record is saved with the same bytes as its object (version %i)',
+  (version) => {
+    const options = { version, compression: true, listMaxListpackSize: -2 };
+    const kinds = new Set<number>();
+    fc.assert(
+      fc.property(fc.array(command, { maxLength: 30, size: 'max' }), (commands) => {
+        const server = new TestServer(LIMITS);
+        const client = server.connect();
+        for (const words of commands) client.call(...words);
+        const { entries } = server.server.keyspace.databases[0];
+        entries.packOld(0);
+        entries.forEach(({ stored, value }) => {
+          if (stored === null) return;
+          kinds.add(stored.kind);
+          expect(encodeDumpPayload(stored, options)).toEqual(encodeDumpPayload(value, options));
+        });
+      }),
+      { numRuns: 200, seed: 1 },
+    );
+    expect(kinds.size).toBe(6);
+  },
+);
+
+test('INCR and DECR are exact next to the largest safe integer', () => {
+  const client = new TestServer().connect();
+  client.call('SET', 'n', '9007199254740960');
+  for (let expected = 9007199254740961n; expected < 9007199254740995n; expected++) {
+    client.call('INCR', 'n');
+    expect(client.call('GET', 'n')).toBe(String(expected));
+  }
+  client.call('SET', 'n', '-9007199254740990');
+  client.call('DECR', 'n');
+  expect(client.call('GET', 'n')).toBe('-9007199254740991');
+});
+
+test.each([
+  '*3\r?$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n',
+  '*3\r\n$3\r\nSET\r\n$1\r?k\r\n$1\r\nv\r\n',
+  '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv??',
+])(
+  'a command with a wrong line end, which Redis accepts, reaches the log in its correct form: %j',
+  (bytes) => {
+    const server = new TestServer();
+    let logged = '';
+    server.server.propagation.addSink({
+      destination: 'log',
+      append: (_index, encoded) => (logged += encoded.latin1Slice()),
+    });
+    server.connect().sendBytes(bytes);
+    expect(logged).toBe(encodeRequest(['SET', 'k', 'v']).latin1Slice());
+  },
+);
+
+test('long pipelines on large tables get their replies in order, wherever their chunks end', () => {
+  const numbers = Array.from({ length: 20_000 }, (_, number) => number);
+  const client = new TestServer().connect();
+  let replies = '';
+  client.onWrite((bytes) => (replies += bytes));
+  const repliesTo = (commandFor: (number: number) => (string | number)[]): string => {
+    replies = '';
+    const bytes = Buffer.concat(numbers.map((number) => encodeRequest(commandFor(number)))).latin1Slice();
+    for (let at = 0; at < bytes.length; at += 4099) client.sendBytes(bytes.slice(at, at + 4099));
+    return replies;
+  };
+  const values = numbers.map((number) => `$${String(number).length}\r\n${number}\r\n`).join('');
+  expect(repliesTo((number) => ['SET', `k${number}`, number])).toBe('+OK\r\n'.repeat(numbers.length));
+  expect(repliesTo((number) => ['HSET', 'hash', `f${number}`, number])).toBe(':1\r\n'.repeat(numbers.length));
+  expect(repliesTo((number) => ['GET', `k${number}`])).toBe(values);
+  expect(repliesTo((number) => ['HGET', 'hash', `f${number}`])).toBe(values);
+});
+
+test('a first key that fills a whole page of memory does not reach into the next record', () => {
+  const client = new TestServer().connect();
+  const long = 'k'.repeat(65_520);
+  client.call('SET', long, 'first');
+  client.call('SET', 'next', 'second');
+  expect(client.call('MGET', long, 'next')).toEqual(['first', 'second']);
 });

@@ -192,18 +192,18 @@ describe('output of any size', () => {
     );
   });
 
-  test('small replies fill one chunk after the other, and those after the first are larger', () => {
+  test('many small replies are written in a few large chunks', () => {
     for (let i = 0; i < 30_000; i++) output.ok();
     const sink = new Sink();
     output.flush(sink.connection);
     expect(sink.bytes).toHaveLength(150_000);
-    expect(sink.sizes).toHaveLength(1 + Math.ceil((150_000 - CHUNK_BYTES) / (4 * CHUNK_BYTES)));
+    expect(sink.sizes).toEqual([5 * CHUNK_BYTES, 150_000 - 5 * CHUNK_BYTES]);
   });
 
   test('encoded bulk strings are copied unchanged across chunks', () => {
     const bytes = Buffer.from('$5\r\nhello\r\n'.repeat(20_000));
     output.ok();
-    output.encodedBulks(bytes);
+    output.encodedBulks(bytes, 0, bytes.length);
     const sink = new Sink();
     output.flush(sink.connection);
     expect(sink.bytes).toBe(`+OK\r\n${bytes.latin1Slice()}`);

@@ -327,7 +327,8 @@ describe('a command inside a script', () => {
 
   it('must use the slot of the keys that the script was called with', () => {
     const { client, refusal } = scripted();
-    client.call('GET', 'bar');
+    // STRLEN stands for the script. Like EVAL, it leaves its arguments in the client.
+    client.call('STRLEN', 'bar');
     const strict = { allowsCrossSlotKeys: false, slot: -1 };
     expect(refusal(['GET', 'foo'], strict)).toBe(
       'ERR Script attempted to access keys that do not hash to the same slot',

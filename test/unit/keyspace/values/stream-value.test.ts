@@ -224,7 +224,7 @@ describe('StreamValue', () => {
     group.assign(makeStreamId(2, 0), consumer, 9, 9);
     group.removeConsumer('c');
     stream.removeGroup('g');
-    const ids = view.nodes.flatMap((node) => node.entries.map(({ id }) => Number(streamIdMs(id))));
+    const ids = view.nodes.flatMap((node) => node.entries.toArray().map(({ id }) => Number(streamIdMs(id))));
     expect(ids).toEqual(range(1, 250));
     expect(view.groups[0].pending.size).toBe(100);
     expect(view.groups[0].pending.pieces.flat()[1]).toMatchObject({ deliveredAtMs: 5, deliveryCount: 1 });
