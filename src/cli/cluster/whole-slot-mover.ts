@@ -36,7 +36,9 @@ export async function moveWholeSlots(
   const parcels = new Map<string, NodeMove[]>();
   for (const move of moves) {
     const pair = `${move.source.id} ${move.target.id}`;
-    parcels.set(pair, [...(parcels.get(pair) ?? []), move]);
+    const same = parcels.get(pair) ?? [];
+    same.push(move);
+    parcels.set(pair, same);
   }
   const abilities = new Map<ClusterNode, Promise<string | null>>();
   const abilityOf = (node: ClusterNode): Promise<string | null> => {

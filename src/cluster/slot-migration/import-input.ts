@@ -35,6 +35,7 @@ export class ImportInput implements ConnectionHandler {
 
   onData(chunk: Buffer): void {
     this.seeingExpired(() => this.client.onData(chunk));
+    this.client.readAgainNextTurn();
   }
 
   onDrain(): void {

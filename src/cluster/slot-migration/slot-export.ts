@@ -2,7 +2,6 @@
  * Moves slots of this master to another one as a whole. It decides nothing itself: it turns what happens into events for
  * export-state.ts, and does what that says.
  */
-import type { Timer } from '../../platform/platform.js';
 import { nextEpoch, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { greatestEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
@@ -37,8 +36,6 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private stream: SlotStream | null = null;
   private isScheduled = false;
   private readonly pace: Pace;
-  /** Runs while the snapshot waits for its turn. */
-  private rest: Timer | null = null;
   private askedMs = 0;
   private isAsking = false;
   private closeBehindBytes = CLOSE_BEHIND_BYTES;
@@ -204,30 +201,18 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.isScheduled = false;
     const { stream, link, parts } = this;
     if (stream === null || link === null || isOver(this.state)) return;
-    const { clock } = parts.server.platform;
     parts.server.beginTurn();
     if (link.unwrittenBytes > LARGEST_BACKLOG_BYTES) {
       this.fail('the target is too slow for the writes of the clients');
-    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && this.rest === null) {
-      const beganMs = clock.monotonicMs();
-      if (stream.slice()) this.continueAfter(this.pace.restMs(beganMs));
-      else this.handle('snapshot-sent');
+    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && !this.isAsking) {
+      if (!stream.slice()) this.handle('snapshot-sent');
+      else if (stream.isWhole && this.pace.mustWait()) this.askProgress();
+      else this.schedule();
     } else {
       stream.flush();
     }
     parts.server.scheduleTurnEnd();
   };
-
-  private continueAfter(restMs: number): void {
-    if (restMs === 0) {
-      this.schedule();
-      return;
-    }
-    this.rest = this.parts.server.platform.timers.after(restMs, () => {
-      this.rest = null;
-      this.pump();
-    });
-  }
 
   /** Asks the target how far it is. If it is close behind, writes are paused. */
   private askProgress(): void {
@@ -239,6 +224,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.askedMs = this.parts.context.nowMs;
     this.link?.ask(['CONFIRM', String(sentBytes)], () => {
       this.isAsking = false;
+      if (this.state === 'snapshotting') this.schedule();
       if (this.state !== 'replicating') return;
       if (stream.totalBytes - sentBytes <= this.closeBehindBytes) {
         this.handle('close-behind');
@@ -299,7 +285,6 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     entry.message = message;
     this.changed();
     stream?.close();
-    this.rest?.cancel();
     this.link?.close();
     this.link = null;
     this.search?.close();

@@ -1,5 +1,6 @@
 /** CLUSTER MIGRATESLOTS between simulated nodes. */
 import { describe, expect, it } from 'vitest';
+import { parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
 import { keySlot } from '../../../../src/keyspace/key-slot.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
@@ -47,6 +48,20 @@ describe('whole slots', () => {
     expect(cluster.claimants(5)).toEqual(['m2']);
     expect(cluster.claimants(6)).toEqual(['m1']);
     expect(cluster.hasLine('m1', `Moved slots 0-5 ${SLOT}-${SLOT} to ${cluster.id('m2')}`)).toBe(true);
+  });
+
+  it('leave a master with clients no faster than the target takes them', () => {
+    const cluster = ClusterWorld.of(3, 0, []);
+    for (let i = 0; i < KEYS; i++) cluster.call('m1', 'SET', `${TAG}${i}`, 'v'.repeat(8000));
+    migrate(cluster, 'm1', 'm2');
+    cluster.until(() => stateOf(cluster, 'm1') === 'snapshotting', 2000);
+    cluster.pause('m2');
+    cluster.advance(300);
+    const [{ message }] = cluster.cluster('m1').actions.slotMigrations.list;
+    expect(parseProgress(message)?.keys).toBeLessThan(30);
+    cluster.resume('m2');
+    cluster.until(() => stateOf(cluster, 'm1') === 'success', 2000);
+    expect(cluster.call('m2', 'DBSIZE')).toBe(KEYS);
   });
 
   it('move from several masters to one at the same time', () => {
