@@ -73,6 +73,18 @@ export const durableMutations: readonly Mutation[] = [
     rules: RULES,
   },
   {
+    name: 'a master counts its own copy of a write for members that do not know it',
+    apply: () =>
+      patchGetter(DurableGroup, 'record', (record) => {
+        if (record === null || record.former === null) return record;
+        const master = record.members.filter(({ id }) => id === record.master);
+        return { ...record, former: { ...record.former, members: [...record.former.members, ...master] } };
+      }),
+    plan: (seed) => ({ ...drawDurablePlan('replication', '6888', 'promised'), seed }),
+    seeds: 20,
+    rules: RULES,
+  },
+  {
     name: 'a candidate asks one member too few',
     apply: () =>
       patchGetter(DurableGroup, 'answer', (answer) => {

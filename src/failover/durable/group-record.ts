@@ -49,6 +49,31 @@ export function membershipsOf(record: GroupRecord): readonly Membership[] {
   return record.former === null ? [record] : [record, record.former];
 }
 
+export function isSameAddress(a: GroupMember, b: GroupMember): boolean {
+  return a.host === b.host && a.port === b.port;
+}
+
+/** Whether a server is at the address that a member with another id had. Masters that do not know their address have no host. */
+export function hasReplaced(server: GroupMember, member: GroupMember): boolean {
+  return server.id !== member.id && server.host !== '' && isSameAddress(server, member);
+}
+
+/**
+ * How many replicas of a membership must have a write. While the members change, the master may have no place among the old or
+ * among the new ones. These could choose a master without asking it, so its own copy does not count for them.
+ */
+export function acknowledgementsNeeded(
+  record: GroupRecord,
+  { members, acknowledgements }: Membership,
+): number {
+  const master = membershipsOf(record)
+    .flatMap((each) => each.members)
+    .find(({ id }) => id === record.master);
+  const hasPlace =
+    master !== undefined && members.some((member) => member.id === master.id || hasReplaced(master, member));
+  return hasPlace || members.length <= acknowledgements ? acknowledgements : acknowledgements + 1;
+}
+
 /**
  * Whether a master's record is safe: no other server can become master without hearing of it.
  *
@@ -64,9 +89,10 @@ export function isRecordSafe(
   informed: ReadonlySet<MemberId>,
   replaced: ReadonlySet<MemberId>,
 ): boolean {
-  return membershipsOf(record).every(({ members, acknowledgements }) => {
+  return membershipsOf(record).every((membership) => {
+    const { members, acknowledgements } = membership;
     const others = members.filter(({ id }) => id !== record.master);
-    const needed = Math.min(acknowledgements, others.length);
+    const needed = Math.min(acknowledgementsNeeded(record, membership), others.length);
     const uninformed = others.filter(({ id }) => !informed.has(id));
     const gone = uninformed.filter(({ id }) => replaced.has(id));
     if (others.length - uninformed.length >= needed) return true;

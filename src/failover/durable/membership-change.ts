@@ -2,7 +2,7 @@
  * Which servers a master counts as members of its group. Pure: the present record and the connected replicas go in, the
  * next record comes out.
  */
-import type { GroupMember, GroupRecord } from './group-record.js';
+import { hasReplaced, isSameAddress, type GroupMember, type GroupRecord } from './group-record.js';
 import type { MemberId } from './term.js';
 
 /** A replica whose dataset is that of the master. */
@@ -54,11 +54,6 @@ function membersNow(record: GroupRecord, facts: MembershipFacts): GroupMember[] 
   return [self, ...replicas, ...kept];
 }
 
-/** Whether a server is at the address that a member with another id had. Masters that do not know their address have no host. */
-export function hasReplaced(server: GroupMember, member: GroupMember): boolean {
-  return server.id !== member.id && server.host !== '' && isSameAddress(server, member);
-}
-
 /** The connection of a server that has lost power can seem to be up when the server is back under a new id. */
 function isLastAtItsAddress(
   replica: SynchronisedReplica,
@@ -66,10 +61,6 @@ function isLastAtItsAddress(
   all: readonly SynchronisedReplica[],
 ): boolean {
   return !all.some((other, position) => position > index && isSameAddress(other, replica));
-}
-
-function isSameAddress(a: SynchronisedReplica, b: SynchronisedReplica): boolean {
-  return a.host === b.host && a.port === b.port;
 }
 
 /** The master has learned its address. With it a server in its place can be recognised later. */

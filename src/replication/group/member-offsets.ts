@@ -5,7 +5,11 @@
  * While the members change, those before and those after the change must both agree. This class works in every turn, so it
  * creates no objects there.
  */
-import { membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import {
+  acknowledgementsNeeded,
+  membershipsOf,
+  type GroupRecord,
+} from '../../failover/durable/group-record.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 
@@ -77,8 +81,9 @@ export class MemberOffsets {
 }
 
 function countedMemberships(record: GroupRecord, servesAlone: boolean): CountedMembership[] {
-  return membershipsOf(record).map(({ members, acknowledgements }) => {
-    const replicas = new Set(members.map(({ id }) => id).filter((id) => id !== record.master));
+  return membershipsOf(record).map((membership) => {
+    const acknowledgements = acknowledgementsNeeded(record, membership);
+    const replicas = new Set(membership.members.map(({ id }) => id).filter((id) => id !== record.master));
     const needed = servesAlone ? Math.min(acknowledgements, replicas.size) : acknowledgements;
     return { replicas, acknowledgements, needed, greatest: new Array<number>(needed).fill(-1) };
   });

@@ -7,16 +7,13 @@
  */
 import {
   formatRecord,
+  hasReplaced,
   isRecordSafe,
   membershipsOf,
   type GroupMember,
   type GroupRecord,
 } from '../../failover/durable/group-record.js';
-import {
-  hasReplaced,
-  nextRecord,
-  type SynchronisedReplica,
-} from '../../failover/durable/membership-change.js';
+import { nextRecord, type SynchronisedReplica } from '../../failover/durable/membership-change.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import {
+  isRecordSafe,
+  membershipsOf,
+  type GroupRecord,
+} from '../../../../src/failover/durable/group-record.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';
 import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
 import { MemberOffsets } from '../../../../src/replication/group/member-offsets.js';
@@ -69,6 +73,32 @@ describe('the offset that enough members have', () => {
       expect(members.canConfirmWrites, `round ${round}`).toBe(canAcknowledge(record, having(0), false));
       expect(members.canConfirmReads, `round ${round}`).toBe(canAcknowledge(record, having(0), servesAlone));
     }
+  });
+
+  it.each([
+    ['one more of the former members if the master is new to them', 'elsewhere', 7, false],
+    ['no more of them if the master has the place of one', 'first', 9, true],
+  ])('needs %s', (_title, host, reachedOffset, isSafe) => {
+    const former = ['first', 'second', 'third'].map((name, index) => ({
+      id: memberId(index),
+      host: name,
+      port: 1,
+    }));
+    const master = { id: memberId(5), host, port: 1 };
+    const record = {
+      ...recordOf(2, 1),
+      master: master.id,
+      members: [master, ...former],
+      former: { members: former, acknowledgements: 1 },
+    };
+    const members = new MemberOffsets();
+    const sessions = sessionsOf([
+      { memberId: memberId(1), offset: 9 },
+      { memberId: memberId(2), offset: 7 },
+    ]);
+    members.measure({ record, servesAlone: false }, sessions, false);
+    expect(members.reachedOffset).toBe(reachedOffset);
+    expect(isRecordSafe(record, new Set([memberId(1)]), new Set())).toBe(isSafe);
   });
 
   it('counts a replica once that has two connections', () => {
