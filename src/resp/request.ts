@@ -113,6 +113,12 @@ export class Request {
 
   /** An argument as {@link parseDouble} reads it. A few digits need no string. */
   double(index: number): number {
+    const value = this.digits(index);
+    return value >= 0 ? value : parseDouble(this.text(index));
+  }
+
+  /** The value of an argument that consists of up to 15 digits, with or without leading zeros; otherwise -1. */
+  digits(index: number): number {
     const start = this.starts[index];
     const end = this.ends[index];
     let value = end > start && end - start <= SAFE_DIGITS ? 0 : -1;
@@ -120,7 +126,7 @@ export class Request {
       const digit = this.buffer[at] - 48;
       value = digit < 0 || digit > 9 ? -1 : value * 10 + digit;
     }
-    return value >= 0 ? value : parseDouble(this.text(index));
+    return value;
   }
 
   /** All arguments as strings. */

@@ -38,7 +38,7 @@ export function isMember({ database, reply }: Client, request: Request): void {
   const kind = database.entries.records.packedKind(address);
   const set = database.entries.records.object(address);
   if (kind === Packed.Set) reply.integer(hasMember(database, address, buffer, starts[2], ends[2]) ? 1 : 0);
-  else if (kind === Packed.IntegerSet) reply.integer(hasInteger(database, address, request.text(2)) ? 1 : 0);
+  else if (kind === Packed.IntegerSet) reply.integer(hasInteger(database, address, request) ? 1 : 0);
   else if (set instanceof SetValue) reply.integer(set.has(request.text(2)) ? 1 : 0);
   else reply.error(WRONG_TYPE);
 }

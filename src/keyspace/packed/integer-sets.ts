@@ -11,13 +11,15 @@ import {
   writeIntsetHeader,
   writeMember,
 } from '../store/packed-integers.js';
-import { parseIntegerMember } from '../values/integer-set.js';
+import { parseIntegerMember, type IntegerMember } from '../values/integer-set.js';
 import { add, bytesOf, valueStart } from './changes.js';
+
+const ZERO = 48;
 
 /** SADD with one member. Returns 1 if it is new, otherwise 0. */
 export function addPackedInteger(database: Database, address: number, request: Request): number {
   const { setMaxIntsetEntries } = database.keyspace.limits;
-  const member = parseIntegerMember(request.text(2));
+  const member = memberOf(request);
   if (member === null || setMaxIntsetEntries === 0) return USE_STRINGS;
   const before = address === 0 ? addEmptySet(database, request, widthFor(member)) : address;
   const bytes = bytesOf(database, before);
@@ -35,11 +37,17 @@ export function addPackedInteger(database: Database, address: number, request: R
   return 1;
 }
 
-export function hasInteger(database: Database, address: number, text: string): boolean {
-  const member = parseIntegerMember(text);
+export function hasInteger(database: Database, address: number, request: Request): boolean {
+  const member = memberOf(request);
   return (
     member !== null && positionOf(bytesOf(database, address), valueStart(database, address), member) >= 0
   );
+}
+
+/** The argument after the key as an integer, or null. Most integers need no string. */
+function memberOf(request: Request): IntegerMember | null {
+  const value = request.buffer[request.starts[2]] === ZERO ? -1 : request.digits(2);
+  return value >= 0 ? value : parseIntegerMember(request.text(2));
 }
 
 function addEmptySet(database: Database, request: Request, width: number): number {
