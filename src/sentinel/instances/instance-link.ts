@@ -383,9 +383,7 @@ export class InstanceLink {
   /** The waits grow up to the ping period. */
   #planAttempt(channel: Channel): void {
     const waitMs =
-      channel.failures === 0
-        ? this.#firstWaitMs()
-        : FIRST_RETRY_MS * 2 ** Math.min(channel.failures - 1, 10);
+      channel.failures === 0 ? this.#firstWaitMs() : FIRST_RETRY_MS * 2 ** Math.min(channel.failures - 1, 10);
     channel.failures++;
     channel.nextAttemptMs = channel.sinceMs + Math.min(waitMs, this.#parts.periods.pingMs);
   }
