@@ -1,6 +1,6 @@
 /**
- * HSET, HMSET, HGET and HGETALL with their arguments as bytes. They change the hash where it lies, unless a change has effects that
- * need strings.
+ * HSET, HMSET, HGET and HGETALL with their arguments as bytes. They use the hash where it lies, unless a change has
+ * effects that need strings.
  */
 import { USE_STRINGS, type Database } from '../../keyspace/database.js';
 import { countElements, findField } from '../../keyspace/packed/changes.js';

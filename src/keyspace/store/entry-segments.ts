@@ -4,8 +4,8 @@
  * An entry begins with three words: the lengths of its key and its value, and its position in the owner's list. It takes
  * whole words. New entries go to the end of the last segment.
  *
- * The owner frees entries; when half of a segment is free, the owner moves the others and the segment
- * is given back. So the garbage collector sees a few large buffers, and deletes them together with the collection.
+ * The owner frees entries; when half of a segment is free, the owner moves the others and the segment is given back. So the
+ * garbage collector sees a few large buffers, and deletes them together with the collection.
  *
  * A view for a snapshot shares the segments. A segment is copied before its first change in place after that.
  */
