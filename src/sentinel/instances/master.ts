@@ -233,7 +233,8 @@ export class MonitoredMaster extends ServerInstance {
     return {
       maxSilentMs: MAX_SILENT_PING_PERIODS * pingMs,
       maxInfoAgeMs: this.suspected ? MAX_SILENT_PING_PERIODS * pingMs : MAX_INFO_AGE_PERIODS * infoMs,
-      maxMasterLinkDownMs: MAX_LINK_DOWN_FACTOR * this.downAfterMs + downForMs,
+      // Replicas that refuse an empty master keep their links down, and their data are all that is left.
+      maxMasterLinkDownMs: this.hasLostData ? Infinity : MAX_LINK_DOWN_FACTOR * this.downAfterMs + downForMs,
       membersOnly: this.isDurable,
     };
   }

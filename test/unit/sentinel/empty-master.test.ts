@@ -57,6 +57,16 @@ describe('a master that comes back empty', () => {
     expect(group.has('+empty-master')).toBe(true);
   });
 
+  it('is replaced also if the sentinels were away for much longer than a link may be down', () => {
+    const group = groupOf();
+    const sentinels = group.sentinelNames();
+    for (const name of sentinels) group.kill(name);
+    restart(group, 'server-1');
+    group.advance(55_000);
+    for (const name of sentinels) group.restart(name);
+    expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
+  });
+
   it('empties its replicas without the setting, as in Redis', () => {
     const group = groupOf({ directives: [] });
     restart(group, 'server-1');
