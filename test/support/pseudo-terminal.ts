@@ -29,7 +29,10 @@ export class PseudoTerminal {
       'script',
       // With -e, `script` exits with the program's status.
       ['-q', '-f', '-e', '-E', 'always', '-c', `stty rows 1000 cols ${COLUMNS}; exec ${words}`, '/dev/null'],
-      { env: { ...process.env, NO_COLOR: '', ...environment, TERM: 'xterm', SHELL: '/bin/sh' }, stdio: 'pipe' },
+      {
+        env: { ...process.env, NO_COLOR: '', ...environment, TERM: 'xterm', SHELL: '/bin/sh' },
+        stdio: 'pipe',
+      },
     );
     this.child.stdin!.on('error', () => undefined);
     this.child.stdout!.setEncoding('latin1').on('data', (text: string) => {
