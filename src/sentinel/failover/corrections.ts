@@ -10,15 +10,15 @@
  * as a copy again only when it follows the new one. Pure.
  */
 
-import type { DurableReport } from '../instances/durable-report.js';
+import { isFormed, isStrangerTo, type DurableReport } from '../instances/durable-report.js';
 
 /** What INFO of a durable group tells about a server that does not follow the monitored master. */
 export type DurableStanding =
-  /** Nothing: the group is not durable, the monitored master does not lead it, or the server is trying to. */
+  /** Nothing: the group is not durable, the monitored master does not lead it, or the server has no master. */
   | 'unknown'
   /** The server follows a later master than the monitored one, or is that master. */
   | 'ahead'
-  /** The monitored master is the latest one, and the server does not lead. */
+  /** The monitored master is the latest one, and the server does not lead its group. */
   | 'behind';
 
 export interface CorrectionFacts {
@@ -59,8 +59,12 @@ export function durableStanding(
   const { durable } = server;
   if (durable === null || leadingTerm === null || durable.state === 'standing') return 'unknown';
   // A server that has come back empty begins a group of its own, whose terms say nothing about this one.
-  if (durable.members <= 1 && durable.group !== master.durable?.group) return 'unknown';
-  return durable.state !== 'not-leading' && durable.term > leadingTerm ? 'ahead' : 'behind';
+  if (isStrangerTo(durable, master.durable)) return 'behind';
+  if (!isFormed(durable) && durable.group !== master.durable?.group) return 'unknown';
+  const isLater = durable.term > leadingTerm || isStrangerTo(master.durable, durable);
+  if (!isLater || durable.state === 'not-leading') return 'behind';
+  // Its later master may be gone. Then the monitored one learns only from this server that it was replaced.
+  return durable.state === 'apart' ? 'unknown' : 'ahead';
 }
 
 /** The needed correction and its earliest time; null if the replica is right. */

@@ -27,7 +27,8 @@ export function durableOutlook(master: MonitoredMaster, { ranked, refused }: Ran
       refusal.kind === 'priority-zero' ? ', so nobody can take over while only it has the last write' : '';
     remarks.push(`${replica.name}: ${describeRefusal(refusal)}${more}`);
   }
-  const unknown = latestReport(master).members - 1 - countMembers(master);
+  const known = membersOf(master).filter((server) => server !== master).length;
+  const unknown = latestReport(master).members - 1 - known;
   if (unknown > 0) remarks.push(`${unknown} members are not known to this sentinel`);
   const stock = [...master.peers.values()].filter(({ protocol }) => protocol === 'stock').length;
   if (stock > 0) remarks.push(`${stock} stock sentinels, which may need several attempts for a failover`);
@@ -48,19 +49,18 @@ export function rankingOfAnswering(master: MonitoredMaster, ranking: Ranking): R
 
 function countAnswers(master: MonitoredMaster): { readonly answers: number; readonly needed: number } {
   // A master that has been replaced, or has lost its members, answers a candidate as well. A dead one does not.
-  let answers = Number(master.suspected && answersCandidates(master));
-  for (const replica of master.replicas.values()) {
-    if (!replica.suspected && answersCandidates(replica)) answers++;
-  }
-  return { answers, needed: Math.max(1, latestReport(master).answersNeeded) };
+  const answering = membersOf(master).filter(
+    (server) => server.link.isUp && (server === master ? server.suspected : !server.suspected),
+  );
+  return { answers: answering.length, needed: Math.max(1, latestReport(master).answersNeeded) };
 }
 
-function answersCandidates({ durable, link }: MonitoredMaster | Replica): boolean {
-  return durable?.isMember === true && link.isUp;
+function serversOf(master: MonitoredMaster): (MonitoredMaster | Replica)[] {
+  return [master, ...master.replicas.values()].filter((server) => !master.isStranger(server));
 }
 
-function countMembers({ replicas }: MonitoredMaster): number {
-  return [...replicas.values()].filter(({ durable }) => durable?.isMember === true).length;
+function membersOf(master: MonitoredMaster): (MonitoredMaster | Replica)[] {
+  return serversOf(master).filter(({ durable }) => durable?.isMember === true);
 }
 
 export function describeOutlook({ isSafe, remarks }: DurableOutlook): string {
@@ -73,7 +73,7 @@ export function describeOutlook({ isSafe, remarks }: DurableOutlook): string {
 /** The report of the server with the latest record of the group. */
 function latestReport(master: MonitoredMaster): Pick<DurableReport, 'members' | 'answersNeeded'> {
   let latest: MonitoredMaster | Replica | null = null;
-  for (const server of [master, ...master.replicas.values()]) {
+  for (const server of serversOf(master)) {
     if (hasLaterRecord(server, latest)) latest = server;
   }
   return latest?.durable ?? UNKNOWN_GROUP;

@@ -52,6 +52,19 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
   };
 }
 
+/**
+ * Whether a server's group has enough members to acknowledge writes. Servers that have come back empty begin a group of their own.
+ * It stays smaller than that, unless more of them have lost their data than the first group survives.
+ */
+export function isFormed(report: DurableReport | null): boolean {
+  return report !== null && report.members > report.acknowledgements;
+}
+
+/** Whether a server has none of the writes that the group of another one has acknowledged, and no such writes of its own. */
+export function isStrangerTo(report: DurableReport | null, other: DurableReport | null): boolean {
+  return report !== null && report.group !== other?.group && !isFormed(report) && isFormed(other);
+}
+
 function isState(text: string): text is DurableState {
   return STATES.includes(text);
 }

@@ -15,7 +15,7 @@ import { GroupLineage, replicationIdsOf } from './group-lineage.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
-import type { DurableReport } from './durable-report.js';
+import { isStrangerTo, type DurableReport } from './durable-report.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceWatcher } from './instance.js';
 import type { InstanceLink } from './instance-link.js';
@@ -119,11 +119,15 @@ export class MonitoredMaster extends ServerInstance {
 
   /**
    * Whether the servers have formed a durable group. A group with one member has acknowledged nothing that a replica could
-   * lack, for example while an operator switches durable mode on, one server after the other.
+   * lack, for example while an operator switches durable mode on, one server after the other. A replica in durable
+   * mode that has never reached its master cannot tell. As master it would begin a second group.
    */
   get isDurable(): boolean {
     if (hasMembers(this.durable)) return true;
-    for (const { durable } of this.replicas.values()) if (hasMembers(durable)) return true;
+    const isPlain = this.infoAtMs !== null && this.durable === null;
+    for (const { durable, masterLinkDownMs } of this.replicas.values()) {
+      if (hasMembers(durable) || (durable !== null && masterLinkDownMs < 0 && !isPlain)) return true;
+    }
     return false;
   }
 
@@ -136,21 +140,26 @@ export class MonitoredMaster extends ServerInstance {
     let latestTerm = -1;
     for (const replica of this.replicas.values()) {
       const term = replica.leadingTerm;
-      if (term === null || term <= latestTerm || replica.suspected || !this.isReplacedIn(term)) continue;
-      if (this.isStranger(replica)) continue;
+      if (term === null || term <= latestTerm || replica.suspected) continue;
+      if (!this.isReplacedIn(term) && !isStrangerTo(this.durable, replica.durable)) continue;
+      if (this.isStranger(replica) || this.hasRivalGroup(replica)) continue;
       latest = replica;
       latestTerm = term;
     }
     return latest;
   }
 
-  /**
-   * Whether other servers are members of a group to which this one does not belong. Then it leads a group of its own,
-   * because it has come back without any data.
-   */
-  private isStranger(leader: Replica): boolean {
+  /** Whether a server has come back empty and is outside the group that has the data, even if that group is out of reach. */
+  isStranger({ durable }: ServerInstance): boolean {
+    if (durable === null) return false;
+    return [this, ...this.replicas.values()].some((other) => isStrangerTo(durable, other.durable));
+  }
+
+  /** Whether replicas are members of another group than this server, and that group may be the one with the data. */
+  private hasRivalGroup(leader: Replica): boolean {
     for (const { durable, suspected } of this.replicas.values()) {
-      if (!suspected && durable?.isMember === true && durable.group !== leader.durable?.group) return true;
+      if (suspected || durable?.isMember !== true || durable.group === leader.durable?.group) continue;
+      if (!isStrangerTo(durable, leader.durable)) return true;
     }
     return false;
   }

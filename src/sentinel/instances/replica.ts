@@ -1,5 +1,5 @@
 /** A replica of a monitored master. */
-import type { ReplicaFacts } from '../../failover/replica-ranking.js';
+import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { replicationIdsOf } from './group-lineage.js';
 import { isAddress, joinHostPort, type InstanceAddress } from './address.js';
@@ -9,6 +9,7 @@ import type { MonitoredMaster } from './master.js';
 import { ServerInstance } from './server-instance.js';
 
 const DEFAULT_PRIORITY = 100;
+const STRANGER: DurableData = { isMember: false, historyTerm: null };
 
 export class Replica extends ServerInstance {
   readonly role = 'replica';
@@ -118,7 +119,7 @@ export class Replica extends ServerInstance {
         ? 0
         : lineage.generationOf(this.replicationIds, this.wasSynchronised || this.refusesMaster),
       promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : null,
-      durable: this.durable,
+      durable: this.master.isStranger(this) ? STRANGER : this.durable,
     };
   }
 }

@@ -60,6 +60,7 @@ describe('the standing of a server in a durable group', () => {
   ): { durable: ReturnType<typeof parseDurableReport> } => ({
     durable: parseDurableReport(
       new Map([
+        ['min_replicas_to_acknowledge', '2'],
         ['durable_state', state],
         ['durable_term', String(term)],
         ['durable_group', group],
@@ -75,15 +76,24 @@ describe('the standing of a server in a durable group', () => {
     ['following', 8, 'ahead'],
     ['following', 7, 'behind'],
     ['not-leading', 8, 'behind'],
+    ['apart', 7, 'behind'],
+    ['apart', 8, 'unknown'],
     ['standing', 6, 'unknown'],
     ['nonsense', 6, 'unknown'],
   ])('a server that is %s in term %i is %s', (state, term, standing) => {
     expect(durableStanding(master, server(state, term))).toBe(standing);
   });
 
-  it('it is unknown if the server has come back empty and leads a group of its own', () => {
-    expect(durableStanding(master, server('leading', 8, 'other', 1))).toBe('unknown');
-    expect(durableStanding(master, server('leading', 8, 'other', 2))).toBe('ahead');
+  it('empty servers in a group of their own are behind, whatever its term', () => {
+    expect(durableStanding(master, server('leading', 8, 'other', 1))).toBe('behind');
+    expect(durableStanding(master, server('leading', 8, 'other', 2))).toBe('behind');
+    expect(durableStanding(master, server('leading', 8, 'other', 3))).toBe('ahead');
+  });
+
+  it('the master with the data is ahead of a monitored one that has come back empty', () => {
+    const empty = { leadingTerm: 7, ...server('leading', 7, 'other', 1) };
+    expect(durableStanding(empty, server('leading', 2))).toBe('ahead');
+    expect(durableStanding(empty, server('leading', 8, 'third', 1))).toBe('unknown');
   });
 
   it('it is unknown while the monitored master does not lead', () => {
