@@ -7,7 +7,9 @@
  * have.
  *
  *   npm run bench:cluster-failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--node-timeout 1000]
- *     [--election-delay fast] [--masters 7 --failing 3]
+ *     [--election-delay fast] [--masters 7 --failing 3] [--replicas 1]
+ *
+ * `--engines vedette,vedette+durable --replicas 2` shows what durable groups cost.
  */
 import { parseArgs } from 'node:util';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
@@ -21,6 +23,7 @@ const { values: options } = parseArgs({
     'node-timeout': { type: 'string', default: '1000' },
     'election-delay': { type: 'string', default: 'standard' },
     masters: { type: 'string', default: '3' },
+    replicas: { type: 'string', default: '1' },
     failing: { type: 'string', default: '1' },
   },
 });
@@ -66,14 +69,16 @@ async function recovery({ replicas, tag, writer }, faultAtMs) {
 }
 
 async function trial(engine, fault) {
-  const engines = Array.from({ length: Number(options.masters) }, () => engine);
+  const [program, mode] = engine.split('+');
+  const engines = Array.from({ length: Number(options.masters) }, () => program);
   const topology = await startClusterTopology(platform, {
     masters: engines,
-    replicas: engines,
+    replicas: Array.from({ length: engines.length * Number(options.replicas) }, () => program),
+    isDurable: mode === 'durable',
     nodeTimeoutMs,
   });
   try {
-    if (engine === 'vedette') {
+    if (program === 'vedette') {
       for (const node of topology.nodes) {
         await node.call('CONFIG', 'SET', 'cluster-election-delay', options['election-delay']);
       }

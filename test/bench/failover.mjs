@@ -7,6 +7,7 @@
  *   npm run bench:failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--down-after 1000]
  *
  * With `+tls` behind an engine all connections use TLS: `--engines vedette,vedette+tls` shows what that costs.
+ * With `+durable` the servers form a durable group.
  */
 import { parseArgs } from 'node:util';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
@@ -47,13 +48,14 @@ async function firstDiscoveredWrite(sentinels, certificates) {
 }
 
 async function trial(engine, fault) {
-  const [program, transport] = engine.split('+');
+  const [program, ...modes] = engine.split('+');
   const engines = [program, program, program];
   const topology = await startSentinelTopology(platform, {
     servers: engines,
     sentinels: engines,
     downAfterMs,
-    hasTls: transport === 'tls',
+    hasTls: modes.includes('tls'),
+    isDurable: modes.includes('durable'),
     serverDirectives: ['repl-diskless-sync-delay 0', 'save ""'],
   });
   try {

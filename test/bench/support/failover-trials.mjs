@@ -40,7 +40,7 @@ export async function runTrials({ trials, engines, faults, verbose }, secondName
     for (let number = 0; number < Number(trials); number++) {
       for (const engine of engines.split(',')) {
         const result = await trial(engine, fault);
-        const name = `${fault.padEnd(8)} ${engine.padEnd(11)}`;
+        const name = `${fault.padEnd(8)} ${engine.padEnd(15)}`;
         results.set(name, [...(results.get(name) ?? []), result]);
         if (!verbose) continue;
         const { firstMs, secondMs, lost } = result;
@@ -56,7 +56,7 @@ export async function runTrials({ trials, engines, faults, verbose }, secondName
 /** Prints the median and the maximum of both times, and the total number of lost writes. */
 export function printTrials(results) {
   const figures = (values) => [median(values).toFixed(0), Math.max(...values).toFixed(0)];
-  console.log('fault    engine       trials  median   worst  |  median   worst  |  lost');
+  console.log('fault    engine           trials  median   worst  |  median   worst  |  lost');
   for (const [name, trials] of results) {
     const columns = [
       trials.length,
