@@ -83,6 +83,8 @@ export type LeadershipAction =
   | { readonly do: 'gather'; readonly replicas: readonly string[]; readonly to: string }
   /** Let the server of a durable group save its new role in its configuration file. */
   | { readonly do: 'save-role'; readonly replica: string }
+  /** Let the replica of a durable group close the connections of its clients, so that they ask for the servers again. */
+  | { readonly do: 'disconnect-clients'; readonly replica: string }
   /** Tell clients, servers and sentinels the new address. */
   | { readonly do: 'advertise'; readonly replica: string }
   /** Make the replica follow the promoted one. */

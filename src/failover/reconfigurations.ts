@@ -69,12 +69,12 @@ export class Reconfigurations {
     if (progress.stage === 'in-progress' && replica.followsPromoted && replica.masterLinkUp) {
       progress.stage = 'done';
       actions.push(report(replica.name, 'done'));
-      if (facts.limits.membersOnly) actions.push({ do: 'save-role', replica: replica.name });
+      if (facts.limits.membersOnly) actions.push(...restOfOrder(replica.name));
     }
     if (progress.stage === 'sent' && nowMs >= progress.sentMs + facts.reconfigurationTimeoutMs) {
       progress.stage = 'done';
       actions.push(report(replica.name, 'timed-out'));
-      if (facts.limits.membersOnly) actions.push({ do: 'save-role', replica: replica.name });
+      if (facts.limits.membersOnly) actions.push(...restOfOrder(replica.name));
     }
   }
 
@@ -102,4 +102,12 @@ export class Reconfigurations {
 
 function report(replica: string, stage: ReconfigurationStage): LeadershipAction {
   return { do: 'report', occurrence: { kind: 'reconfiguration', replica, stage } };
+}
+
+/** A replica of a durable group gets its role alone at first, because the new master's first write waits for it. */
+function restOfOrder(replica: string): LeadershipAction[] {
+  return [
+    { do: 'save-role', replica },
+    { do: 'disconnect-clients', replica },
+  ];
 }

@@ -8,6 +8,7 @@ import { MemberOffsets } from '../../src/replication/group/member-offsets.js';
 import { MembershipKeeper } from '../../src/replication/group/membership-keeper.js';
 import { formatAnswer } from '../../src/failover/durable/answer-text.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
+import { Replica } from '../../src/sentinel/instances/replica.js';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import {
   cutOffScenario,
@@ -83,6 +84,22 @@ export const durableMutations: readonly Mutation[] = [
     plan: (seed) => ({ ...drawDurablePlan('replication', '6888', 'promised'), seed }),
     seeds: 20,
     rules: RULES,
+  },
+  {
+    name: 'sentinels take the group of servers that have come back empty for one with acknowledged writes',
+    apply: () =>
+      patch(
+        Replica,
+        'take',
+        (original) =>
+          function (this: Replica, ...args) {
+            original.apply(this, args);
+            if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
+          },
+      ),
+    plan: (seed) => ({ ...drawDurablePlan('sentinel', '8835', 'promised'), seed }),
+    seeds: 20,
+    rules: [...RULES, 'liveness'],
   },
   {
     name: 'a candidate asks one member too few',

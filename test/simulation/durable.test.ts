@@ -13,12 +13,10 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
   ['sentinel', '1003', 'a replaced member counted as informed although it had voted for another master'],
   ['sentinel', '2226', 'two empty servers began a group of their own and never left it'],
   ['sentinel', '5965', 'nobody told a replaced master of the later term, because its successor was gone'],
-  ['sentinel', '7475', 'sentinels promoted an empty server while the only one with the data hung'],
   ['sentinel', '8835', 'sentinels left two empty servers in their own group, because its term was later'],
   ['sentinel', '12479', 'sentinels promoted a replica that had never reached its slowly starting master'],
   ['sentinel', '9003248', 'sentinels took an empty server with a group of its own for a later master'],
   ['sentinel', '9000311', 'a restarted master counted writes of its own as data of the group'],
-  ['sentinel', '9008546', 'a restarted master went on alone while the others chose another one'],
   [
     'sentinel',
     '9008353',
@@ -68,6 +66,19 @@ describe('no rule is broken by the seed that found a fault:', () => {
       `--kind ${kind} --seed ${seed} --durable promised`,
     ),
   );
+
+  it.each([
+    ['7475', 'sentinels promoted an empty server while the only one with the data hung'],
+    ['9008546', 'a restarted master went on alone while the others chose another one'],
+  ])('sentinel %s: %s', (seed) => {
+    const plan = drawDurablePlan('sentinel', seed, 'promised');
+    expect(run(plan).violations).toEqual([]);
+    // The first fault can come before the slow disks have confirmed any write. A second later there are some to lose.
+    const faults = plan.faults.map((fault) => ({ ...fault, atMs: fault.atMs + 1000 }));
+    const { violations, coverage } = run({ ...plan, faults, chaosMs: plan.chaosMs + 1000 });
+    expect(violations).toEqual([]);
+    expect(coverage.get('writes acknowledged')).toBeGreaterThan(0);
+  });
 });
 
 it.each(['1', '2', '3'])(

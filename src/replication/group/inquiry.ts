@@ -1,6 +1,6 @@
 /**
  * Asks the members of a durable group, on connections of its own, what they have and whom they follow. With a term, the
- * members promise to ignore earlier masters before they answer.
+ * members promise to ignore earlier masters before they answer. A second question uses the connections of the first.
  */
 import { CommandLink } from '../../client/command-link.js';
 import { parseAnswer } from '../../failover/durable/answer-text.js';
@@ -32,74 +32,104 @@ export interface AddressedAnswer {
 interface Asked {
   readonly address: MemberAddress;
   link: CommandLink | null;
+  isAwaited: boolean;
   answer: GroupAnswer | null;
 }
 
 export class Inquiry {
-  private readonly asked: Asked[] = [];
-  private readonly timer: Timer;
-  private isOver = false;
+  private readonly asked = new Map<string, Asked>();
+  /** The open question. Answers to earlier ones are ignored, because they come without its promise. */
+  private question: { readonly onProgress: () => void; readonly timer: Timer } | null = null;
 
-  /**
-   * @param onProgress called after each answer and after each member that cannot be reached
-   * @param onTimeout called once if some members have not answered in time
-   */
-  constructor(
-    context: InquiryContext,
-    addresses: readonly MemberAddress[],
-    term: Term,
-    private readonly onProgress: () => void,
-  ) {
-    this.timer = context.timers.after(TIMEOUT_MS, () => {
-      for (const member of this.asked) this.giveUp(member);
-      this.progress();
-    });
-    for (const address of addresses) this.ask(context, address, term);
-  }
+  constructor(private readonly context: InquiryContext) {}
 
   /** No more answers will come. */
   get isComplete(): boolean {
-    return this.asked.every(({ link }) => link === null);
+    return [...this.asked.values()].every(({ isAwaited }) => !isAwaited);
   }
 
   get answers(): readonly AddressedAnswer[] {
-    return this.asked.flatMap(({ address, answer }) => (answer === null ? [] : [{ address, answer }]));
+    return [...this.asked.values()].flatMap(({ address, answer }) =>
+      answer === null ? [] : [{ address, answer }],
+    );
+  }
+
+  /** @param onProgress called after each answer, after each member that cannot be reached, and at once without members */
+  ask(addresses: readonly MemberAddress[], term: Term, onProgress: () => void): void {
+    this.endQuestion();
+    const timer = this.context.timers.after(TIMEOUT_MS, () => {
+      this.disconnect();
+      onProgress();
+    });
+    this.question = { onProgress, timer };
+    for (const address of addresses) this.askMember(this.memberAt(address), term);
+    if (addresses.length === 0) onProgress();
   }
 
   close(): void {
-    this.isOver = true;
-    this.timer.cancel();
-    for (const member of this.asked) this.giveUp(member);
+    this.endQuestion();
+    this.disconnect();
   }
 
-  private ask(context: InquiryContext, address: MemberAddress, term: Term): void {
-    const member: Asked = { address, link: null, answer: null };
-    this.asked.push(member);
-    const sourceAddress = context.sourceAddress();
-    const link = new CommandLink(context.network, address, sourceAddress === '' ? {} : { sourceAddress }, {
-      onConnect: () => undefined,
-      onClose: () => {
-        member.link = null;
-        this.progress();
-      },
+  private endQuestion(): void {
+    this.question?.timer.cancel();
+    this.question = null;
+    for (const member of this.asked.values()) {
+      member.isAwaited = false;
+      member.answer = null;
+    }
+  }
+
+  private memberAt(address: MemberAddress): Asked {
+    const name = `${address.host}:${address.port}`;
+    const member = this.asked.get(name) ?? { address, link: null, isAwaited: false, answer: null };
+    this.asked.set(name, member);
+    return member;
+  }
+
+  private askMember(member: Asked, term: Term): void {
+    const { question } = this;
+    member.isAwaited = true;
+    member.link ??= this.connect(member);
+    member.link.send(['REPLCONF', 'PREPARE', formatTerm(term)], (reply) => {
+      // A server that does not know the command, or refuses it, does not count.
+      if (this.question === question)
+        this.settle(member, typeof reply === 'string' ? parseAnswer(reply) : null);
     });
-    member.link = link;
+  }
+
+  private connect(member: Asked): CommandLink {
+    const { context } = this;
+    const sourceAddress = context.sourceAddress();
+    const link = new CommandLink(
+      context.network,
+      member.address,
+      sourceAddress === '' ? {} : { sourceAddress },
+      {
+        onConnect: () => undefined,
+        onClose: () => {
+          member.link = null;
+          this.settle(member, null);
+        },
+      },
+    );
     const credentials = context.credentials();
     if (credentials !== null) link.send(['AUTH', ...credentials], null);
-    link.send(['REPLCONF', 'PREPARE', formatTerm(term)], (reply) => {
-      // A server that does not know the command, or refuses it, does not count.
-      member.answer = typeof reply === 'string' ? parseAnswer(reply) : null;
-      this.giveUp(member);
-      this.progress();
-    });
+    return link;
   }
 
-  private giveUp(member: Asked): void {
-    member.link?.close();
-    member.link = null;
+  private settle(member: Asked, answer: GroupAnswer | null): void {
+    if (!member.isAwaited) return;
+    member.isAwaited = false;
+    member.answer = answer;
+    this.question?.onProgress();
   }
 
-  private progress(): void {
-    if (!this.isOver) this.onProgress();
+  private disconnect(): void {
+    for (const member of this.asked.values()) {
+      member.isAwaited = false;
+      member.link?.close();
+      member.link = null;
+    }
   }
 }

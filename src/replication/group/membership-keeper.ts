@@ -1,6 +1,6 @@
 /**
  * The master's part in the membership of a durable group: writes records into the replication stream, and counts a
- * replica only when it has the record that was written after it came online.
+ * replica only when it has found a record of this term in its stream.
  *
  * Without that rule a replica could acknowledge writes of a term that it does not know, and later believe that it has
  * fewer data than an older master.
@@ -91,6 +91,10 @@ export class MembershipKeeper {
   }
 
   private countJoined(): void {
+    // After a failover the replicas resume before the present record. Another one would cost the first write a round trip.
+    for (const session of this.newcomers()) {
+      if ((session.resumedOffset ?? Infinity) < this.offset) this.joining.set(session, this.offset);
+    }
     for (const [session, offset] of this.joining) {
       if (session.client.closed) this.joining.delete(session);
       else if (session.hasApplied(offset)) {

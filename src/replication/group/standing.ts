@@ -46,7 +46,7 @@ export interface StandingContext extends InquiryContext {
 }
 
 export class Standing {
-  private inquiry: Inquiry | null = null;
+  private readonly inquiry: Inquiry;
   private timer: Timer | null = null;
   private attemptsLeft = LATER_TERMS;
   private isOver = false;
@@ -57,7 +57,9 @@ export class Standing {
     private readonly context: StandingContext,
     private readonly record: GroupRecord,
     private readonly done: (result: StandingResult) => void,
-  ) {}
+  ) {
+    this.inquiry = new Inquiry(context);
+  }
 
   /** Begins. The result may come during this call. */
   begin(): void {
@@ -67,12 +69,13 @@ export class Standing {
   /** Ends the attempt without a result. */
   close(): void {
     this.isOver = true;
-    this.inquiry?.close();
+    this.inquiry.close();
     this.timer?.cancel();
   }
 
   private explore(record: GroupRecord): void {
-    this.ask(record, NO_TERM, (answers, inquiry) => {
+    this.inquiry.ask(this.context.addresses(record), NO_TERM, () => {
+      const { answers, isComplete } = this.inquiry;
       const all = this.withOwn(answers);
       const inGroup = all.filter((answer) => !isOtherGroup(all[0], answer));
       const master = this.context.yieldsToMaster ? laterMaster(inGroup) : unknownMaster(inGroup);
@@ -86,7 +89,7 @@ export class Standing {
       );
       const decision = decideSuccession(all[0].id, term, all);
       if (decision.kind === 'refuse') {
-        if (inquiry.isComplete) this.refuse(decision.why, answers);
+        if (isComplete) this.refuse(decision.why, answers);
         return;
       }
       // A member that is not in the record of this server must be asked as well.
@@ -104,21 +107,21 @@ export class Standing {
    */
   private claim(record: GroupRecord, term: Term): void {
     let isPromised = false;
-    const decide = (answers: readonly AddressedAnswer[], inquiry: Inquiry): void => {
-      if (!isPromised) return;
+    const decide = (): void => {
+      if (!isPromised || this.isOver) return;
+      const { answers, isComplete } = this.inquiry;
       const all = this.withOwn(answers);
       const decision = decideSuccession(all[0].id, term, all);
       if (decision.kind === 'succeed') this.succeed(decision, term);
       else if (this.isWaiting) return;
       else if (decision.why.kind === 'outbid') this.retry(record, decision.why, answers);
-      else if (inquiry.isComplete) this.refuse(decision.why, answers);
+      else if (isComplete) this.refuse(decision.why, answers);
     };
-    this.endInquiry();
+    this.inquiry.ask(this.context.addresses(record), term, decide);
     this.context.promise(term, () => {
       isPromised = true;
-      if (!this.isOver && this.inquiry !== null) decide(this.inquiry.answers, this.inquiry);
+      decide();
     });
-    if (!this.isOver) this.ask(record, term, decide);
   }
 
   private succeed(decision: SuccessionDecision & { kind: 'succeed' }, term: Term): void {
@@ -150,7 +153,7 @@ export class Standing {
       this.refuse(why, answers);
       return;
     }
-    this.endInquiry();
+    this.inquiry.close();
     this.timer = this.context.timers.after(this.context.pauseMs(LONGEST_PAUSE_MS), () =>
       this.explore(record),
     );
@@ -174,26 +177,6 @@ export class Standing {
   private hasSameAddresses(a: GroupRecord, b: GroupRecord): boolean {
     const known = new Set(this.context.addresses(b).map(({ host, port }) => `${host}:${port}`));
     return this.context.addresses(a).every(({ host, port }) => known.has(`${host}:${port}`));
-  }
-
-  private ask(
-    record: GroupRecord,
-    term: Term,
-    onProgress: (answers: readonly AddressedAnswer[], inquiry: Inquiry) => void,
-  ): void {
-    this.endInquiry();
-    const inquiry = new Inquiry(this.context, this.context.addresses(record), term, () => {
-      if (this.inquiry === inquiry) onProgress(inquiry.answers, inquiry);
-    });
-    this.inquiry = inquiry;
-    // Without other members there is nobody whose answer could be awaited.
-    if (inquiry.isComplete) onProgress([], inquiry);
-  }
-
-  private endInquiry(): void {
-    const { inquiry } = this;
-    this.inquiry = null;
-    inquiry?.close();
   }
 }
 

@@ -68,6 +68,8 @@ export class ReplicaSession implements ConnectionHandler {
   diskAckOffset: Offset = START;
   /** Set once the acknowledgements of this replica count in a durable group (group/membership-keeper.ts). */
   memberId: MemberId | null = null;
+  /** How much of the stream the replica had at a partial resynchronisation; null after a snapshot. */
+  resumedOffset: number | null = null;
   /** Bytes written to the connection. */
   bytesSent = 0;
   private onlineSinceMs = 0;

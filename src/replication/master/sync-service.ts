@@ -95,6 +95,7 @@ export class SyncService {
       `Partial resynchronization request from ${session.name} accepted. ` +
         `Sending ${cursor.pendingBytes} bytes of backlog starting from offset ${from}.`,
     );
+    session.resumedOffset = from - 1;
     session.goOnline(cursor, false, server.steadyNowMs);
     onOnline();
   }

@@ -22,7 +22,15 @@ import { NOTHING } from '../configuration/persistent-state.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import { durableOutlook, type DurableOutlook } from './durable-outlook.js';
 import { GroupFacts, leadershipFacts, rankGroup, successionOf } from './group-facts.js';
-import { becomeMaster, followLeader, followMaster, isUnsafe, leadDurableGroup, saveRole } from './orders.js';
+import {
+  becomeMaster,
+  disconnectClients,
+  followLeader,
+  followMaster,
+  isUnsafe,
+  leadDurableGroup,
+  saveRole,
+} from './orders.js';
 import type { Sentinel } from '../sentinel.js';
 
 /** The exit status of a simulated crash, as in Redis Sentinel. */
@@ -203,9 +211,10 @@ export class Failovers {
           followLeader(replica, leader.address, sentinel.options.announceHostnames);
         }
         return;
-      case 'save-role': {
+      case 'save-role':
+      case 'disconnect-clients': {
         const replica = master.replicas.get(action.replica);
-        if (replica !== undefined) saveRole(replica);
+        if (replica !== undefined) (action.do === 'save-role' ? saveRole : disconnectClients)(replica);
         return;
       }
       case 'point':
@@ -287,7 +296,7 @@ export class Failovers {
           return;
         }
         if (master.leadership === leadership) this.#stepLeadership(master, { kind: 'promotion-accepted' });
-        this.sentinel.reports.ask(replica);
+        this.sentinel.reports.askSoon(replica);
       });
       return;
     }
@@ -317,8 +326,9 @@ export class Failovers {
     const refused = (text: string): void => {
       this.sentinel.log.warning(`${name} refuses to become a replica of ${promoted.name}: ${text}`);
     };
-    followMaster(replica, configuration, this.sentinel.options.announceHostnames, refused, !master.isDurable);
-    this.sentinel.reports.ask(replica);
+    followMaster(replica, configuration, this.sentinel.options.announceHostnames, refused, master.isDurable);
+    if (master.isDurable) this.sentinel.reports.askSoon(replica);
+    else this.sentinel.reports.ask(replica);
   }
 
   #runReconfigurationScript(master: MonitoredMaster, promotedName: string): void {

@@ -7,8 +7,9 @@
  * sentinels), the role is ordered alone.
  *
  * A replica of a durable group first asks the other members whether it may become master. Inside a transaction it would
- * reply before it knows. So it gets that order alone, and the other commands when it has become master. There a server
- * saves its role later ({@link saveRole}), because it serves nobody while it writes the file.
+ * reply before it knows. So it gets that order alone, and the other commands when it has become master. The new master
+ * acknowledges nothing before replicas follow it. So whatever keeps these servers busy comes later: the files
+ * ({@link saveRole}), and the disconnection of the replicas' clients, among which are the other sentinels.
  */
 import type { ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -41,9 +42,7 @@ export function leadDurableGroup(
   const [name, args] = acceptsLoss ? ['FAILOVER', ['ACCEPT-LOSS']] : ['SLAVEOF', ['NO', 'ONE']];
   return server.send(name, args, NOTHING, (reply) => {
     const error = errorIn(reply);
-    if (error === null) {
-      for (const [command, words] of DISCONNECTING) server.send(command, words, NOTHING, null);
-    }
+    if (error === null) disconnectClients(server);
     then(error);
   });
 }
@@ -65,20 +64,24 @@ export function saveRole(server: ServerInstance): void {
   server.send(...SAVING, NOTHING, null);
 }
 
+export function disconnectClients(server: ServerInstance): void {
+  for (const command of DISCONNECTING) server.send(...command, NOTHING, null);
+}
+
 /**
  * Orders a server to follow the master of a configuration.
- * @param savesRole false if {@link saveRole} follows later
+ * @param isRoleAlone {@link saveRole} and {@link disconnectClients} follow later
  */
 export function followMaster(
   server: ServerInstance,
   configuration: DisclosedConfiguration,
   announceHostnames: boolean,
   onRefused: (error: string) => void,
-  savesRole = true,
+  isRoleAlone = false,
 ): boolean {
   const { address } = configuration;
   const role = [announcedHost(address, announceHostnames), String(address.port)];
-  return sendRole(server, role, { configuration }, onRefused, savesRole);
+  return (isRoleAlone ? sendRoleAlone : sendRole)(server, role, { configuration }, onRefused);
 }
 
 type Command = readonly [name: string, args: readonly string[]];
@@ -95,7 +98,6 @@ function sendRole(
   role: readonly string[],
   discloses: Disclosure,
   onRefused: (error: string) => void,
-  savesRole = true,
 ): boolean {
   const send = (name: string, args: readonly string[], callback: ReplyCallback | null = null): boolean =>
     server.send(name, args, discloses, callback);
@@ -104,7 +106,7 @@ function sendRole(
   send('SLAVEOF', role, (reply) => {
     refusal = errorIn(reply);
   });
-  if (savesRole) send(...SAVING);
+  send(...SAVING);
   for (const command of DISCONNECTING) send(...command);
   send('EXEC', [], (reply) => {
     if (Array.isArray(reply)) refusal ??= errorIn(reply[0] ?? null);
@@ -112,13 +114,22 @@ function sendRole(
       onRefused(refusal);
     } else if (reply instanceof ReplyError) {
       // The server refused another command of the transaction.
-      send('SLAVEOF', role, (second) => {
-        const error = errorIn(second);
-        if (error !== null) onRefused(error);
-      });
+      sendRoleAlone(server, role, discloses, onRefused);
     }
   });
   return true;
+}
+
+function sendRoleAlone(
+  server: ServerInstance,
+  role: readonly string[],
+  discloses: Disclosure,
+  onRefused: (error: string) => void,
+): boolean {
+  return server.send('SLAVEOF', role, discloses, (reply) => {
+    const error = errorIn(reply);
+    if (error !== null) onRefused(error);
+  });
 }
 
 function errorIn(reply: Reply): string | null {

@@ -22,6 +22,7 @@ import type { ServerInstance } from './server-instance.js';
 
 /** Corrections need an INFO reply of the master that is at most this many INFO periods old. */
 const SANE_INFO_PERIODS = 2;
+const SOON_MS = 40;
 
 type Server = MonitoredMaster | Replica;
 
@@ -38,6 +39,7 @@ export type ReportContext = Pick<
   | 'nowMs'
   | 'options'
   | 'periods'
+  | 'rearm'
   | 'tilt'
 >;
 
@@ -54,7 +56,7 @@ export class ReportHandler {
   dueMs(server: Server): number | null {
     if (!server.link.isUp || server.infoAsked > 0 || server.link.isOverloaded) return null;
     if (server.infoAtMs === null) return -Infinity;
-    const dueMs = server.infoAtMs + this.#periodMs(server);
+    const dueMs = Math.min(server.infoAtMs + this.#periodMs(server), server.infoWantedMs);
     const correctionMs = server instanceof Replica ? this.#correctionDueMs(server) : null;
     return correctionMs === null ? dueMs : Math.min(dueMs, correctionMs);
   }
@@ -71,6 +73,7 @@ export class ReportHandler {
     if (!sent) return;
     server.infoAsked++;
     server.infoAskedMs = askedMs;
+    server.infoWantedMs = Infinity;
   }
 
   /** Asks unless the server has been asked at that time or later. */
@@ -78,11 +81,21 @@ export class ReportHandler {
     if (server.infoAskedMs < sinceMs) this.ask(server);
   }
 
-  /** Asks all servers of a group, because its roles have changed. */
+  /** Asks a moment later. The servers of a durable group have work to do between a promotion and the first write. */
+  askSoon(server: Server): void {
+    server.infoWantedMs = Math.min(server.infoWantedMs, this.sentinel.nowMs() + SOON_MS);
+    this.sentinel.rearm(server);
+  }
+
+  /**
+   * Asks all servers of a group, because its roles have changed. While the master is down, that is most likely the work of a
+   * leader, which tells of it.
+   */
   askAll(master: MonitoredMaster): void {
     const nowMs = this.sentinel.nowMs();
     for (const server of [master, ...master.replicas.values()]) {
-      if (!server.link.isOverloaded) this.askSince(server, nowMs);
+      if (master.agreement.holds) this.askSoon(server);
+      else if (!server.link.isOverloaded) this.askSince(server, nowMs);
     }
   }
 

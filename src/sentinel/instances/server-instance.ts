@@ -18,6 +18,8 @@ export abstract class ServerInstance extends Instance {
   /** The number of pending INFO replies, and when the last one was asked for. */
   infoAsked = 0;
   infoAskedMs = -Infinity;
+  /** When to ask for INFO before the period is over. */
+  infoWantedMs = Infinity;
   /** The number of INFO replies received so far. */
   reportNumber = 0;
   /** The role in the last INFO reply, and since when the server has reported it. */

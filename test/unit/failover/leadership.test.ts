@@ -413,7 +413,15 @@ describe('in a durable group', () => {
     expect(brief(accepted)[0]).toBe('persist 7');
     expect(step(1020, 'configuration-recorded')).toEqual([...PROMOTED_X, 'point! y', 'y sent']);
     report('y', 1030, { followsPromoted: true, masterLinkUp: true });
-    expect(step(1030)).toEqual(['y in-progress', 'y done', 'save-role', 'save-role', 'ended', 'switch! x']);
+    expect(step(1030)).toEqual([
+      'y in-progress',
+      'y done',
+      'save-role',
+      'disconnect-clients',
+      'save-role',
+      'ended',
+      'switch! x',
+    ]);
   });
 
   it('a replica that leads already is adopted without an order', () => {

@@ -6,9 +6,9 @@ import { MASTER_NAME, SentinelWorld, type SentinelSettings } from '../../support
 const DOWN_AFTER_MS = 1000;
 
 /** Three servers that are members of one durable group, and three sentinels that know this. */
-function durableGroup(settings: SentinelSettings = {}): SentinelWorld {
+function durableGroup(settings: SentinelSettings = {}, acknowledgements = 1): SentinelWorld {
   const group = new SentinelWorld();
-  const directives = ['min-replicas-to-acknowledge 1'];
+  const directives = [`min-replicas-to-acknowledge ${acknowledgements}`];
   for (let i = 1; i <= 3; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1', directives);
   for (let i = 1; i <= 3; i++) group.startSentinel(`sentinel-${i}`, settings);
   group.untilReady(2, 2);
@@ -116,6 +116,27 @@ describe('a replica that joined a durable group just before its master was lost'
     endPartition();
     expect(untilReplaced(group, 'server-1')).toBe('server-4');
     expect(group.call('server-4', 'GET', 'key')).toBe('value');
+  });
+});
+
+describe('a server without the data of a durable group', () => {
+  it('it is not promoted while the only server with the data hangs, and follows that one afterwards', () => {
+    const group = durableGroup({}, 2);
+    expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
+    group.member('server-1').replaceMachine();
+    const master = untilReplaced(group, 'server-1');
+    const other = master === 'server-2' ? 'server-3' : 'server-2';
+    group.advance(1000);
+    group.pause(master);
+    group.member(other).replaceMachine();
+    group.restart('server-1');
+    group.restart(other);
+    group.advance(10_000);
+    expect(group.sentinelNames().map((name) => group.masterAt(name))).toEqual([master, master, master]);
+    group.resume(master);
+    group.advance(30_000);
+    expect(group.call(master, 'GET', 'key')).toBe('value');
+    expect(group.call('server-1', 'GET', 'key')).toBe('value');
   });
 });
 

@@ -89,6 +89,16 @@ describe('A durable group', () => {
     expect(group.info('c')).toMatchObject({ durable_state: 'following', durable_is_member: '1' });
   });
 
+  it('needs one record for a failover, because the other replica finds it in the backlog', () => {
+    const group = new Group(['a', 'b', 'c']);
+    group.advance(100);
+    group.kill('a');
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('c', 'b');
+    expect(group.call('b', 'SET', 'key', 'value')).toBe('OK');
+    expect(group.service('c').replication.group.record).toMatchObject({ term: { number: 2 }, version: 1 });
+  });
+
   it('gets a replica as master when enough members have answered that replica', () => {
     const group = new Group(['a', 'b', 'c']);
     group.call('a', 'SET', 'key', 'value');
