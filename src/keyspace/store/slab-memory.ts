@@ -24,6 +24,8 @@ const MAX_CHUNKS = 1 << (32 - CHUNK_BITS);
 
 /** Up to this size there is a block size for each unit; above it there are eight for each doubling. */
 const EXACT_UNITS = 16;
+/** Above this size few blocks fit into a page, and there is a block size for each number of them. */
+const DIVIDING_UNITS = 256;
 /** The largest block that shares its page. A larger one takes a page or a chunk of its own. */
 const LARGEST_SHARED_UNITS = 1024;
 export const LARGEST_SHARED_BYTES = LARGEST_SHARED_UNITS * 8;
@@ -33,7 +35,10 @@ const SIZES: number[] = [];
 const SIZE_CLASS = new Uint8Array(LARGEST_SHARED_UNITS + 1);
 for (let units = 1; units <= LARGEST_SHARED_UNITS; units++) {
   const step = units <= EXACT_UNITS ? 1 : 2 ** (Math.floor(Math.log2(units - 1)) - 3);
-  const size = Math.ceil(units / step) * step;
+  const size =
+    units > DIVIDING_UNITS
+      ? Math.floor(PAGE_UNITS / Math.floor(PAGE_UNITS / units))
+      : Math.ceil(units / step) * step;
   if (SIZES.at(-1) !== size) SIZES.push(size);
   SIZE_CLASS[units] = SIZES.length - 1;
 }

@@ -176,3 +176,13 @@ describe('the memory of records', () => {
     }
   });
 });
+
+test('every size gets a block that is large enough, and large blocks fill their page', () => {
+  const memory = new SlabMemory();
+  const inPage = (sizeBytes: number): number => Math.floor(65_536 / sizeBytes);
+  for (let sizeBytes = 8; sizeBytes <= LARGEST_SHARED_BYTES; sizeBytes += 8) {
+    const blockBytes = memory.sizeOf(memory.allocate(sizeBytes));
+    expect(blockBytes).toBeGreaterThanOrEqual(sizeBytes);
+    if (sizeBytes > 2048) expect(inPage(blockBytes)).toBe(inPage(sizeBytes));
+  }
+});
