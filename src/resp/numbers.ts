@@ -151,3 +151,8 @@ export function formatSeventeenDigits(value: number): string {
 function withoutTrailingZeros(digits: string): string {
   return digits.includes('.') ? digits.replace(/\.?0+$/, '') : digits;
 }
+
+/** Converts a 64-bit integer into a number when it is safe, so that equal values are identical. */
+export function narrowInteger(value: bigint): number | bigint {
+  return value <= Number.MAX_SAFE_INTEGER && value >= Number.MIN_SAFE_INTEGER ? Number(value) : value;
+}

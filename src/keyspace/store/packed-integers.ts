@@ -2,8 +2,8 @@
  * The packed form of a set of integers, which is Redis's intset: the width of a member in bytes and the number of members, a
  * word each, then the members in ascending order.
  */
+import { narrowInteger } from '../../resp/numbers.js';
 import type { IntegerMember } from '../values/integer-set.js';
-import { narrow } from '../values/stream-id.js';
 
 export const INTSET_HEADER_BYTES = 8;
 
@@ -29,7 +29,7 @@ export function writeIntsetHeader(bytes: Buffer, start: number, width: number, c
 export function memberAt(bytes: Buffer, start: number, position: number): IntegerMember {
   const width = widthOf(bytes, start);
   const at = start + INTSET_HEADER_BYTES + position * width;
-  return width === 8 ? narrow(bytes.readBigInt64LE(at)) : bytes.readIntLE(at, width);
+  return width === 8 ? narrowInteger(bytes.readBigInt64LE(at)) : bytes.readIntLE(at, width);
 }
 
 export function writeMember(bytes: Buffer, start: number, position: number, member: IntegerMember): void {

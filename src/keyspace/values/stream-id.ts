@@ -6,7 +6,7 @@
  * they are safe integers, otherwise bigints.
  */
 
-import { parseSafeInteger, parseUint64 } from '../../resp/numbers.js';
+import { narrowInteger, parseSafeInteger, parseUint64 } from '../../resp/numbers.js';
 
 declare const streamIdBrand: unique symbol;
 /** A string of exactly 16 bytes. Only the functions of this file create one. */
@@ -58,29 +58,24 @@ export function parseStreamId(text: string, missingSequence: Uint64): StreamId |
 /** The next greater id; null after the greatest one. */
 export function nextStreamId(id: StreamId): StreamId | null {
   const sequence = BigInt(streamIdSequence(id));
-  if (sequence < UINT64_MAX) return makeStreamId(streamIdMs(id), narrow(sequence + 1n));
+  if (sequence < UINT64_MAX) return makeStreamId(streamIdMs(id), narrowInteger(sequence + 1n));
   const ms = BigInt(streamIdMs(id));
-  return ms < UINT64_MAX ? makeStreamId(narrow(ms + 1n), 0) : null;
+  return ms < UINT64_MAX ? makeStreamId(narrowInteger(ms + 1n), 0) : null;
 }
 
 /** The next smaller id; null before 0-0. */
 export function previousStreamId(id: StreamId): StreamId | null {
   const sequence = BigInt(streamIdSequence(id));
-  if (sequence > 0n) return makeStreamId(streamIdMs(id), narrow(sequence - 1n));
+  if (sequence > 0n) return makeStreamId(streamIdMs(id), narrowInteger(sequence - 1n));
   const ms = BigInt(streamIdMs(id));
-  return ms > 0n ? makeStreamId(narrow(ms - 1n), UINT64_MAX) : null;
-}
-
-/** Converts a 64-bit integer into a number when it is safe, so that equal values are identical. */
-export function narrow(value: bigint): Uint64 {
-  return value <= Number.MAX_SAFE_INTEGER && value >= Number.MIN_SAFE_INTEGER ? Number(value) : value;
+  return ms > 0n ? makeStreamId(narrowInteger(ms - 1n), UINT64_MAX) : null;
 }
 
 function parseUnsigned(text: string): Uint64 | null {
   const small = parseSafeInteger(text);
   if (!Number.isNaN(small)) return small < 0 ? null : small;
   const wide = parseUint64(text);
-  return wide === null ? null : narrow(wide);
+  return wide === null ? null : narrowInteger(wide);
 }
 
 function bytesOfUint64(value: Uint64): string {

@@ -4,9 +4,10 @@
  * the size that its listpack would have in Redis.
  */
 
+import { narrowInteger } from '../../resp/numbers.js';
 import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSize } from './packed-size.js';
 import { PackedStreamEntries, type StreamEntry } from './packed-stream-entries.js';
-import { narrow, streamIdMs, streamIdSequence, type StreamId, type Uint64 } from './stream-id.js';
+import { streamIdMs, streamIdSequence, type StreamId, type Uint64 } from './stream-id.js';
 
 export type { StreamEntry };
 
@@ -95,7 +96,7 @@ export function idDelta(id: StreamId, base: StreamId): { ms: Uint64; sequence: U
 
 function difference(a: Uint64, b: Uint64): Uint64 {
   if (typeof a === 'number' && typeof b === 'number') return a - b;
-  return narrow(BigInt.asIntN(64, BigInt(a) - BigInt(b)));
+  return narrowInteger(BigInt.asIntN(64, BigInt(a) - BigInt(b)));
 }
 
 function packedUint64Size(value: Uint64): number {

@@ -8,10 +8,10 @@
  *                     number of elements of this entry before this one
  */
 
+import { narrowInteger } from '../../resp/numbers.js';
 import { packedIntegerSize, packedSize } from '../../keyspace/values/packed-size.js';
 import {
   makeStreamId,
-  narrow,
   streamIdMs,
   streamIdSequence,
   type StreamId,
@@ -141,5 +141,5 @@ function sum(part: Uint64, delta: Uint64): Uint64 {
     const value = part + delta;
     if (value >= 0 && Number.isSafeInteger(value)) return value;
   }
-  return narrow(BigInt.asUintN(64, BigInt(part) + BigInt(delta)));
+  return narrowInteger(BigInt.asUintN(64, BigInt(part) + BigInt(delta)));
 }
