@@ -36,7 +36,7 @@ const SLOTS = 16384;
 const LOAD_TICK_MS = 5;
 /** How long the clients run before the resharding. */
 const WARM_UP_MS = 1000;
-const BEFORE_MS = 3000;
+const BEFORE_MS = 10_000;
 /** Keys per round trip when the dataset is filled and checked. */
 const BATCH = 1000;
 
@@ -183,6 +183,19 @@ async function check({ nodes }, keys, load) {
   return problems;
 }
 
+/** How often the nodes have replied with each error. The clients follow redirections without telling. */
+async function errorCounts({ nodes }) {
+  const counts = new Map();
+  for (const { client } of nodes) {
+    for (const [, code, count] of (await client.info('errorstats')).matchAll(
+      /errorstat_(\w+):count=(\d+)/g,
+    )) {
+      counts.set(code, (counts.get(code) ?? 0) + Number(count));
+    }
+  }
+  return [...counts].map(([code, count]) => `${count} ${code}`).join(', ') || 'none';
+}
+
 async function trial(engine, manager, keys) {
   const cluster = await BenchCluster.start(engine, { masters: MASTERS });
   try {
@@ -192,7 +205,7 @@ async function trial(engine, manager, keys) {
     load.start();
     await sleep(WARM_UP_MS);
     load.forgetWarmUp();
-    await sleep(BEFORE_MS);
+    if (keys.length > 0) await sleep(BEFORE_MS);
     load.beginMove();
     const used = () => cluster.nodes.map(({ child }) => processorSeconds(child.pid));
     const usedBefore = used();
@@ -205,13 +218,13 @@ async function trial(engine, manager, keys) {
     const busySeconds = [...used().map((after, i) => after - usedBefore[i]), managed.processorSeconds];
     await load.stop();
     const problems = [...load.problems, ...(await check(cluster, keys, load))];
-    return { seconds: managed.seconds, busySeconds, load, problems };
+    return { seconds: managed.seconds, busySeconds, load, problems, errors: await errorCounts(cluster) };
   } finally {
     await cluster.close();
   }
 }
 
-function report(name, { seconds, busySeconds, load, problems }, first) {
+function report(name, { seconds, busySeconds, load, problems, errors }, first) {
   const whole = busySeconds.reduce((sum, each) => sum + each);
   const perSlot = busySeconds.map((each) => ((each / slotCount) * 1000).toFixed(2));
   const perKey = ((whole / keyCount) * 1e6).toFixed(1);
@@ -224,7 +237,7 @@ function report(name, { seconds, busySeconds, load, problems }, first) {
       (load.operations === 0
         ? ''
         : `  load: ${load.operations} operations, ${load.percentiles()} (before: ${load.before})`) +
-      `  problems: ${problems.length}`,
+      `  error replies: ${errors}  problems: ${problems.length}`,
   );
   for (const problem of problems.slice(0, 10)) console.log(`  ${problem}`);
 }

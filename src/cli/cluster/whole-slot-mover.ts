@@ -12,6 +12,8 @@ import { pause, type ClusterSession } from './session.js';
 import { SlotSet } from './slot-set.js';
 
 const POLL_INTERVAL_MS = 50;
+/** The clients of a node would wait behind thousands of questions. */
+const COUNTS_AT_ONCE = 32;
 /** The target has keys of a slot, or one of the nodes belongs to a durable group. */
 const REFUSED = /^the target refused: /;
 
@@ -70,7 +72,7 @@ async function moveParcel(
   { source, target, moves }: Parcel,
   progress: MoveProgress,
 ): Promise<boolean> {
-  const counts = await Promise.all(moves.map(({ slot }) => source.keyCountInSlot(slot)));
+  const counts = await countKeys(source, moves);
   const ranges = SlotSet.of(moves.map(({ slot }) => slot)).ranges();
   const words = ranges.flatMap(({ first, last }) => [String(first), String(last)]);
   const earlier = new Set((await migrationsOf(source)).map(({ name }) => name));
@@ -101,6 +103,15 @@ async function moveParcel(
     progress.finished(move);
   });
   return true;
+}
+
+async function countKeys(source: ClusterNode, moves: readonly SlotMove[]): Promise<number[]> {
+  const counts: number[] = [];
+  while (counts.length < moves.length) {
+    const next = moves.slice(counts.length, counts.length + COUNTS_AT_ONCE);
+    counts.push(...(await Promise.all(next.map(({ slot }) => source.keyCountInSlot(slot)))));
+  }
+  return counts;
 }
 
 interface Migration {

@@ -1,10 +1,12 @@
 /**
- * When the next part of a snapshot is sent. While clients are served, the source waits for the target after every few parts.
- * Otherwise source and target would keep two processors busy, and clients would wait for them on a small machine.
+ * When the next part of a snapshot is sent. While clients are served, the source asks the target for its progress after every few
+ * parts, and stays only a little ahead of the answers. So it works in short steps, and nothing piles up before the target's clients.
  */
 import type { Server } from '../../server/server.js';
 
-const PARTS_AT_ONCE = 3;
+const PARTS_AT_ONCE = 4;
+/** With one question the target would be idle until the next parts arrive. */
+export const QUESTIONS_UNDER_WAY = 2;
 /** Clients count as served for this time after a command. */
 const SERVING_MS = 100;
 
@@ -15,8 +17,8 @@ export class Pace {
 
   constructor(private readonly server: Server) {}
 
-  /** Called after each part. Returns whether the target must have executed it before the next one is sent. */
-  mustWait(): boolean {
+  /** Called after each part. Returns whether to ask the target now. */
+  mustAsk(): boolean {
     const { steadyNowMs, statistics } = this.server;
     if (statistics.totalCommandsProcessed !== this.commands) this.servedMs = steadyNowMs;
     this.commands = statistics.totalCommandsProcessed;

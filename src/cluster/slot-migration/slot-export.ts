@@ -15,7 +15,7 @@ import {
 } from './export-state.js';
 import { ImportLink, type ImportLinkOwner } from './import-link.js';
 import type { MigrationEntry, MigrationParts } from './migration-parts.js';
-import { Pace } from './pace.js';
+import { Pace, QUESTIONS_UNDER_WAY } from './pace.js';
 import { OutcomeSearch, type OutcomeListener } from './outcome-search.js';
 import { formatProgress } from './progress-text.js';
 import { SlotStream } from './slot-stream.js';
@@ -37,7 +37,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private isScheduled = false;
   private readonly pace: Pace;
   private askedMs = 0;
-  private isAsking = false;
+  private openQuestions = 0;
   private closeBehindBytes = CLOSE_BEHIND_BYTES;
   private readonly pause: WritePause;
   private pauses = 0;
@@ -204,26 +204,37 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     parts.server.beginTurn();
     if (link.unwrittenBytes > LARGEST_BACKLOG_BYTES) {
       this.fail('the target is too slow for the writes of the clients');
-    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && !this.isAsking) {
-      if (!stream.slice()) this.handle('snapshot-sent');
-      else if (stream.isWhole && this.pace.mustWait()) this.askProgress();
-      else this.schedule();
+    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && this.mayAsk) {
+      this.sendPart(stream);
     } else {
       stream.flush();
     }
     parts.server.scheduleTurnEnd();
   };
 
+  private sendPart(stream: SlotStream): void {
+    if (!stream.slice()) {
+      this.handle('snapshot-sent');
+      return;
+    }
+    if (stream.isWhole && this.pace.mustAsk()) this.askProgress();
+    if (this.mayAsk) this.schedule();
+  }
+
+  private get mayAsk(): boolean {
+    return this.openQuestions < (this.state === 'snapshotting' ? QUESTIONS_UNDER_WAY : 1);
+  }
+
   /** Asks the target how far it is. If it is close behind, writes are paused. */
   private askProgress(): void {
     const { stream } = this;
-    if (stream === null || this.isAsking || !stream.isWhole) return;
+    if (stream === null || !this.mayAsk || !stream.isWhole) return;
     stream.flush();
     const sentBytes = stream.totalBytes;
-    this.isAsking = true;
+    this.openQuestions++;
     this.askedMs = this.parts.context.nowMs;
     this.link?.ask(['CONFIRM', String(sentBytes)], () => {
-      this.isAsking = false;
+      this.openQuestions--;
       if (this.state === 'snapshotting') this.schedule();
       if (this.state !== 'replicating') return;
       if (stream.totalBytes - sentBytes <= this.closeBehindBytes) {

@@ -52,16 +52,18 @@ describe('whole slots', () => {
 
   it('leave a master with clients no faster than the target takes them', () => {
     const cluster = ClusterWorld.of(3, 0, []);
-    for (let i = 0; i < KEYS; i++) cluster.call('m1', 'SET', `${TAG}${i}`, 'v'.repeat(8000));
+    // The keys are small, so that the buffers of the connection could take them all.
+    const keys = Array.from({ length: 4000 }, (_, number) => `${TAG}${number}`);
+    cluster.call('m1', 'MSET', ...keys.flatMap((key) => [key, 'v']));
     migrate(cluster, 'm1', 'm2');
     cluster.until(() => stateOf(cluster, 'm1') === 'snapshotting', 2000);
     cluster.pause('m2');
     cluster.advance(300);
     const [{ message }] = cluster.cluster('m1').actions.slotMigrations.list;
-    expect(parseProgress(message)?.keys).toBeLessThan(30);
+    expect(parseProgress(message)?.keys).toBeLessThan(2100);
     cluster.resume('m2');
     cluster.until(() => stateOf(cluster, 'm1') === 'success', 2000);
-    expect(cluster.call('m2', 'DBSIZE')).toBe(KEYS);
+    expect(cluster.call('m2', 'DBSIZE')).toBe(keys.length);
   });
 
   it('move from several masters to one at the same time', () => {
