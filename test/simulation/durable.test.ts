@@ -23,6 +23,13 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
     'a member counted twice, because the connection of its former process seemed to be up',
   ],
   ['sentinel', '2002337', 'sentinels did not know the only replica with the last write'],
+  [
+    'replication',
+    '6012',
+    'a new master kept the member whose place it had taken, so too few could answer later',
+  ],
+  ['replication', '6724', 'the same after FAILOVER to a server that had just come back empty'],
+  ['cluster', '5869', 'two candidates that asked their group at the same time gave each other time for ever'],
   ['replication', '6888', 'a master that was no member yet counted its own copy of a write'],
   ['replication', '6000181', 'a client that had asked a former master for its role read old data there'],
   ['replication', '9001183', 'after a crash nobody knew any more who had been the only member of the group'],

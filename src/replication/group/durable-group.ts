@@ -170,7 +170,11 @@ export class DurableGroup {
       done(this.leadership.refuse(describeSuccessionRefusal({ kind: 'no-member' })));
       return;
     }
-    this.leadership.stand(record, givesWay, done);
+    this.leadership.stand(record, givesWay, (refusal) => {
+      // The rival is outbid. If this server still gave it time, each of the two would wait for the other for ever.
+      if (refusal === null) this.promisedOtherAtMs = -Infinity;
+      done(refusal);
+    });
   }
 
   /** This server is a master now: it leads if the members have agreed, and asks them otherwise. */

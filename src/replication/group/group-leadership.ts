@@ -4,7 +4,7 @@
  * It leads only after {@link Standing} has succeeded, or when there is no group yet. A master that cannot be sure that it still
  * leads (after a restart, or when members have promised another server to ignore it) stands again.
  */
-import type { GroupRecord } from '../../failover/durable/group-record.js';
+import { hasReplaced, type GroupMember, type GroupRecord } from '../../failover/durable/group-record.js';
 import { compareTerms, termAfter, type Term } from '../../failover/durable/term.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
@@ -116,7 +116,11 @@ export class GroupLeadership {
     const { knowledge } = this;
     const term = termAfter(knowledge.memberId, [knowledge.promised]);
     knowledge.promise(term);
-    this.state = { kind: 'held', result: { kind: 'won', term, record, manner: 'alone' }, isForced: true };
+    this.state = {
+      kind: 'held',
+      result: { kind: 'won', term, record, manner: 'alone', ownHost: '' },
+      isForced: true,
+    };
   }
 
   /** As a master: leads if the members have agreed or if there are none, and asks them otherwise. */
@@ -212,14 +216,19 @@ export class GroupLeadership {
   }
 
   /** The last record with the members of the next term. */
-  private nextMembership({ record, manner }: Success): GroupRecord {
+  private nextMembership({ record, manner, ownHost }: Success): GroupRecord {
     if (manner === 'member') return record;
     const { acknowledgements, members } = record;
-    // Right after its start a server does not know its address. But the group knows that of its former id.
-    const known = members.find(({ id, host }) => this.knowledge.isOwn(id) && host !== '');
-    const self = known === undefined ? this.peers.self : { ...known, id: this.knowledge.memberId };
+    const own = this.peers.self;
+    const here = { ...own, host: own.host === '' ? ownHost : own.host };
+    // A member whose place this server has taken would raise the number of answers that the next candidate needs.
+    const isPredecessor = (member: GroupMember): boolean =>
+      this.knowledge.isOwn(member.id) || hasReplaced(here, member);
+    // Right after its start a server does not know by which address others reach it. But the group knows that of its predecessor.
+    const known = members.find((member) => isPredecessor(member) && member.host !== '');
+    const self = known === undefined ? own : { ...known, id: own.id };
     if (manner === 'alone') return { ...record, members: [self], former: null };
-    const others = members.filter(({ id }) => !this.knowledge.isOwn(id));
+    const others = members.filter((member) => !isPredecessor(member));
     return { ...record, members: [self, ...others], former: { acknowledgements, members } };
   }
 

@@ -37,6 +37,8 @@ interface Asked {
 }
 
 export class Inquiry {
+  /** This server's address in the connections; empty before the first one. */
+  ownHost = '';
   private readonly asked = new Map<string, Asked>();
   /** The open question. Answers to earlier ones are ignored, because they come without its promise. */
   private question: { readonly onProgress: () => void; readonly timer: Timer } | null = null;
@@ -101,12 +103,14 @@ export class Inquiry {
   private connect(member: Asked): CommandLink {
     const { context } = this;
     const sourceAddress = context.sourceAddress();
-    const link = new CommandLink(
+    const link: CommandLink = new CommandLink(
       context.network,
       member.address,
       sourceAddress === '' ? {} : { sourceAddress },
       {
-        onConnect: () => undefined,
+        onConnect: () => {
+          this.ownHost = link.localAddress;
+        },
         onClose: () => {
           member.link = null;
           this.settle(member, null);

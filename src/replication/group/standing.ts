@@ -28,6 +28,8 @@ export type StandingResult =
       readonly term: Term;
       readonly record: GroupRecord;
       readonly manner: SuccessionManner;
+      /** As in {@link Inquiry.ownHost}. */
+      readonly ownHost: string;
     }
   | { readonly kind: 'refused'; readonly why: SuccessionRefusal; readonly master: MemberAddress | null };
 
@@ -128,7 +130,8 @@ export class Standing {
     const { record, manner, waitMs } = decision;
     const finish = (): void => {
       const { promised } = this.context.ownAnswer();
-      if (compareTerms(promised, term) === 0) this.finish({ kind: 'won', term, record, manner });
+      if (compareTerms(promised, term) === 0)
+        this.finish({ kind: 'won', term, record, manner, ownHost: this.inquiry.ownHost });
       else
         this.finish({
           kind: 'refused',
