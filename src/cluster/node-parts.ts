@@ -158,6 +158,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     scheduler.wake();
   };
   role.onTakeOver = () => slotMigrations.imports.foreignKeys.takeOver();
+  ownership.hasGranted = () => slotMigrations.hasGranted;
   manualFailover.isBlocked = () => slotMigrations.hasGranted;
   const actions = new OperatorActions({
     server,

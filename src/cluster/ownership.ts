@@ -31,6 +31,9 @@ export interface SlotOwnershipParts {
 }
 
 export class SlotOwnership {
+  /** Slots were granted to another node, and this one still claims them. A greater epoch would take them back. */
+  hasGranted: () => boolean = () => false;
+
   constructor(private readonly parts: SlotOwnershipParts) {}
 
   /** Adopts greater epochs. An epoch never decreases. */
@@ -38,6 +41,8 @@ export class SlotOwnership {
     const { view, store } = this.parts.context;
     view.ledger.observe(header.currentEpoch);
     if (header.configEpoch <= sender.configEpoch) return;
+    // A replica tells the epoch of its master. That must not strengthen the claims that it had as a master itself.
+    if (header.masterId !== null && sender.slots.size > 0) return;
     sender.configEpoch = header.configEpoch;
     store.saveBinding();
   }
@@ -105,7 +110,7 @@ export class SlotOwnership {
   /** If another master has the same configuration epoch, one of the two takes a new one. */
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.parts.context;
-    if (!mustYieldEpoch(view, sender, header.configEpoch)) return;
+    if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
     if (!this.takeNextEpoch()) return;
     log.verbose(
       `WARNING: configEpoch collision with node ${describeNode(sender)}. ` +

@@ -2,6 +2,7 @@
 import { ReplyError } from '../../src/client/reply.js';
 import { Lineage } from '../../src/cluster/lineage.js';
 import { ServingState } from '../../src/cluster/rules/serving-state.js';
+import { SlotImports } from '../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../src/cluster/slot-migration/slot-stream.js';
 import { WritePause } from '../../src/cluster/slot-migration/write-pause.js';
 import { ClusterView } from '../../src/cluster/view/cluster-view.js';
@@ -338,6 +339,17 @@ export const mutations: readonly Mutation[] = [
     apply: () => patch(WritePause, 'begin', () => () => undefined),
     plan: (seed) => clusterScenario(seed, WHOLE_MOVE),
     seeds: 3,
+    rules: ['whole-slots'],
+  },
+  {
+    name: 'a node takes whole slots with an epoch that outbids its own grant of others',
+    apply: () => patch(SlotImports, 'wouldTakeBack' as never, () => (() => false) as never),
+    plan: (seed) =>
+      clusterScenario(seed, [
+        at(1000, 0, { kind: 'whole-slot-move', slot: 0, count: 1, target: 'm2' }),
+        at(1000, 0, { kind: 'whole-slot-move', slot: 6000, count: 1, target: 'm1' }),
+      ]),
+    seeds: 10,
     rules: ['whole-slots'],
   },
   {

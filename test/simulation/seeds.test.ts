@@ -1,6 +1,6 @@
 /** Runs some seeds of each kind, and seeds that once found a fault. A failure prints the command that repeats it. */
 import { describe, it, vi } from 'vitest';
-import { drawPlainPlan, drawPlan } from '../../src/simulator/plan/draw-plan.js';
+import { drawFastMovesPlan, drawPlainPlan, drawPlan } from '../../src/simulator/plan/draw-plan.js';
 import { RUN_KINDS, type RunKind } from '../../src/simulator/plan/plan.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
@@ -33,5 +33,12 @@ describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
 describe('no rule is broken by the seed that found a fault:', () => {
   it.each(SEEDS_OF_FAULTS)('%s %s: %s', (kind, seed) =>
     expectNothingBroken(drawPlainPlan(kind, seed), `--kind ${kind} --seed ${seed} --plain`),
+  );
+
+  it.each([
+    ['365', 'a master took slots with the epoch in which it had just granted others'],
+    ['1472', "a former master's claims got the epoch of its successor"],
+  ])('cluster %s: %s', (seed) =>
+    expectNothingBroken(drawFastMovesPlan('cluster', seed), `--kind cluster --seed ${seed} --fast-moves`),
   );
 });

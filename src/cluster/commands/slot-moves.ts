@@ -88,6 +88,11 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
     );
     return;
   }
+  // The end of an import raises this node's epoch, which would take the granted slots back.
+  if (owner === view.myself && view.importingFrom.has(slot) && context.actions.slotMigrations.hasGranted) {
+    client.reply.error('TRYAGAIN This node is handing whole slots over to another one');
+    return;
+  }
   context.actions.setSlotOwner(slot, owner);
   client.reply.ok();
 }

@@ -5,6 +5,8 @@
  * them, until the target says so, its claim arrives over the bus, or it can be excluded that there will be one. Until then
  * nobody may write to the slots here. The names of the states are those of Valkey.
  */
+import { nextEpoch, type Epoch } from '../../failover/epoch.js';
+
 export type ExportState =
   | 'connecting'
   | 'snapshotting'
@@ -109,4 +111,17 @@ export interface OutcomeFacts {
  */
 export function mayKeepSlots(facts: OutcomeFacts): boolean {
   return facts.hasTargetFailed && !facts.hasSuccessor && facts.elapsedMs >= facts.limitMs;
+}
+
+/**
+ * The epoch with which the target is to claim the slots; null if none is left.
+ *
+ * While a node waits for the outcome of its own grant, it takes slots only with a smaller epoch. So masters that move slots in a
+ * circle would wait for each other if all chose the same one. Grants to a greater id are even and the others odd, and every circle
+ * has both.
+ */
+export function epochToGrant(current: Epoch, sourceId: string, targetId: string): Epoch | null {
+  const epoch = nextEpoch(current);
+  const remainder = sourceId < targetId ? 0n : 1n;
+  return epoch === null || epoch % 2n === remainder ? epoch : nextEpoch(epoch);
 }

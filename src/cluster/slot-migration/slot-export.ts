@@ -2,11 +2,12 @@
  * Moves slots of this master to another one as a whole. It decides nothing itself: it turns what happens into events for
  * export-state.ts, and does what that says.
  */
-import { nextEpoch, parseEpoch, type Epoch } from '../../failover/epoch.js';
+import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { greatestEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
 import { SlotSet } from '../view/slots.js';
 import {
+  epochToGrant,
   isOver,
   nextExportStep,
   type ExportAction,
@@ -38,6 +39,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private readonly pace: Pace;
   private askedMs = 0;
   private openQuestions = 0;
+  private epoch: Epoch | null = null;
   private closeBehindBytes = CLOSE_BEHIND_BYTES;
   private readonly pause: WritePause;
   private pauses = 0;
@@ -75,6 +77,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   get isGranted(): boolean {
     return this.state === 'failover-granted';
+  }
+
+  get grantedEpoch(): Epoch | null {
+    return this.isGranted ? this.epoch : null;
   }
 
   /** Notices that granted slots have another owner. Called at the end of each turn. */
@@ -276,9 +282,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     if (this.endIfImpossible()) return;
     view.ledger.observe(known);
     view.ledger.observe(greatestEpoch(view));
-    const epoch = nextEpoch(view.currentEpoch);
+    const epoch = epochToGrant(view.currentEpoch, view.myself.id, this.target.id);
     if (epoch === null) return this.fail('no configuration epoch is left');
     view.ledger.observe(epoch);
+    this.epoch = epoch;
     this.search = new OutcomeSearch(this.parts, this.entry, this.target, this);
     this.handle('prepared');
     this.pause.extendToReads(LONGEST_PAUSE_MS, () => {

@@ -39,6 +39,8 @@ export class SlotImports {
   constructor(
     private readonly parts: MigrationParts,
     private readonly addEntry: (entry: MigrationEntry) => void,
+    /** The epoch with which this node has granted slots that it still claims; null without such slots. */
+    private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new ForeignKeys(parts);
     parts.server.clientCloseListeners.push((client) => {
@@ -160,7 +162,13 @@ export class SlotImports {
       ({ isOnline, isLegacy, ackOffset }) => isOnline && !isLegacy && ackOffset < offset,
     );
     if (isMissing && nowMs - taking.preparedMs < grantLimitMs(nodeTimeoutMs) / 2) return;
-    this.claim(taking);
+    if (!this.wouldTakeBack(taking)) this.claim(taking);
+  }
+
+  /** A node claims all its slots with one epoch, also those that it has just granted to another node. */
+  private wouldTakeBack({ mark }: SlotImport): boolean {
+    const granted = this.grantedEpoch();
+    return granted !== null && mark.epoch !== null && mark.epoch >= granted;
   }
 
   /** Called ten times a second. */

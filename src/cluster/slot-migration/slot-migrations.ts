@@ -4,6 +4,7 @@
  *
  * This class keeps the migrations of a node. One at a time leaves it; several may arrive.
  */
+import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot, SlotSet } from '../view/slots.js';
 import type { MigrationEntry, MigrationParts } from './migration-parts.js';
@@ -26,7 +27,11 @@ export class SlotMigrations {
 
   constructor(private readonly parts: MigrationParts) {
     const { server } = parts;
-    this.imports = new SlotImports(parts, (entry) => this.add(entry));
+    this.imports = new SlotImports(
+      parts,
+      (entry) => this.add(entry),
+      () => this.grantedEpoch,
+    );
     server.cronTasks.push(() => {
       this.exports[0]?.tick();
       this.imports.tick();
@@ -39,6 +44,11 @@ export class SlotMigrations {
   /** Slots were granted to another node. No replica may take over from this one until it is known who has them. */
   get hasGranted(): boolean {
     return this.exports[0]?.isGranted === true;
+  }
+
+  /** The epoch of that grant; null without one. */
+  get grantedEpoch(): Epoch | null {
+    return this.exports[0]?.grantedEpoch ?? null;
   }
 
   /** Why this node cannot move whole slots now; null: it can. */

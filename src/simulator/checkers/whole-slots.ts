@@ -2,7 +2,7 @@
  * When a node takes whole slots from another one, it has all their keys with the same values, and no others.
  *
  * The source still has the keys at that moment, and its clients wait. Keys that expire are left out, because the clocks of
- * the nodes differ.
+ * the nodes differ. The source's own epoch stays below the one that it has granted, or it would take the slots back.
  */
 import { digestOfEntry } from '../../commands/debug/digest.js';
 import { parseRanges } from '../../cluster/slot-migration/slot-ranges.js';
@@ -16,6 +16,7 @@ export function checkWholeSlots(scene: Scene): void {
   scene.on('turn', (member, service) => {
     const migrations = service.cluster?.actions.slotMigrations;
     if (migrations === undefined) return;
+    checkGrant(scene, member, service);
     for (const { name, operation, state, sourceId, ranges } of migrations.list) {
       if (operation !== 'IMPORT' || state !== 'success' || checked.has(name)) continue;
       checked.add(name);
@@ -38,6 +39,17 @@ export function checkWholeSlots(scene: Scene): void {
       }
     }
   });
+}
+
+function checkGrant(scene: Scene, { name }: SimulatedMember, { cluster }: DataService): void {
+  const granted = cluster?.actions.slotMigrations.grantedEpoch ?? null;
+  if (cluster === null || granted === null) return;
+  const { configEpoch } = cluster.view.myself;
+  if (configEpoch >= granted)
+    scene.violate(
+      'whole-slots',
+      `${name} claims slots in epoch ${configEpoch} that it has granted in ${granted}`,
+    );
 }
 
 function describe(sent: string | undefined, taken: string | undefined): string {

@@ -77,6 +77,45 @@ describe('whole slots', () => {
     expect([cluster.claimants(5), cluster.claimants(16_383)]).toEqual([['m2'], ['m2']]);
   });
 
+  it.each([[['m1', 'm2']], [['m1', 'm2', 'm3']]])(
+    'move in the circle %j at the same time, and no source outbids its own grant',
+    (circle) => {
+      const cluster = ClusterWorld.of(3, 0, []);
+      const moves = circle.map((from, index) => ({
+        from,
+        to: circle[(index + 1) % circle.length],
+        slot: index * 6000,
+      }));
+      const replies: unknown[] = [];
+      for (const { from, to, slot } of moves) {
+        const order = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', cluster.id(to)];
+        cluster.send(from, order, (reply) => replies.push(reply));
+      }
+      const epochOf = (name: string): bigint => cluster.cluster(name).view.myself.configEpoch;
+      cluster.until(() => {
+        for (const { from, to, slot } of moves) {
+          if (cluster.claimants(slot).length > 1) expect(epochOf(to)).toBeGreaterThan(epochOf(from));
+        }
+        return moves.every(({ to, slot }) => cluster.claimants(slot).join() === to);
+      }, 300);
+      expect(replies).toEqual(circle.map(() => 'OK'));
+    },
+  );
+
+  it('are not taken back by the end of an import key by key', () => {
+    const cluster = filled();
+    cluster.call('m1', 'CLUSTER', 'SETSLOT', 16_000, 'IMPORTING', cluster.id('m3'));
+    const settle = (): string =>
+      String(cluster.call('m1', 'CLUSTER', 'SETSLOT', 16_000, 'NODE', cluster.id('m1')));
+    migrate(cluster, 'm1', 'm2');
+    cluster.until(() => stateOf(cluster, 'm1') === 'failover-granted', 2000);
+    cluster.pause('m2');
+    expect(settle()).toContain('TRYAGAIN');
+    cluster.resume('m2');
+    cluster.until(() => stateOf(cluster, 'm1') !== 'failover-granted', 5000);
+    expect(settle()).toBe('OK');
+  });
+
   it('are served by the source until they are served by the target, with a single MOVED between', () => {
     const cluster = filled();
     migrate(cluster, 'm1', 'm2');
