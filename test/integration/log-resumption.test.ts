@@ -56,6 +56,15 @@ class Load {
   }
 }
 
+/** A full resynchronisation begins a new log, which a restart does not load before its base is on disk. */
+async function followWithLog(replica: Member, master: Member): Promise<void> {
+  await follow(replica, master);
+  await until(async () => {
+    const info = String(await replica.call('INFO', 'persistence'));
+    return info.includes('aof_rewrite_in_progress:0') && info.includes('aof_rewrite_scheduled:0');
+  }, replica);
+}
+
 /** Waits until the replica has executed more commands. */
 async function advance(replica: Member): Promise<void> {
   const count = async () => Number(await replica.call('GET', 'counter'));
@@ -81,7 +90,7 @@ describe.each(['vedette', 'stock'] as const)('a replica of a %s master', (engine
     const master = await servers.start(engine, lines);
     // The log is rewritten again and again, so it is short and the kills also hit rewrites.
     const replica = await servers.start('vedette', [...LOGGED, 'auto-aof-rewrite-min-size 1mb']);
-    await follow(replica, master);
+    await followWithLog(replica, master);
     await replica.call('CONFIG', 'REWRITE');
     const load = new Load(master);
     try {
@@ -103,7 +112,7 @@ describe('a master with a log', () => {
   it('returns as a replica without a snapshot when it was replaced while it was away', async () => {
     const master = await servers.start('vedette', LOGGED);
     const replica = await servers.start('vedette', LOGGED);
-    await follow(replica, master);
+    await followWithLog(replica, master);
     const load = new Load(master);
     await advance(replica);
     await endLoad(load, master, replica);
@@ -122,7 +131,7 @@ describe('the log of a replica', () => {
   it('is loaded by a stock server and accepted by redis-check-aof', async () => {
     const master = await servers.start('vedette', ['save ""', 'repl-diskless-sync-delay 0']);
     const replica = await servers.start('vedette', LOGGED);
-    await follow(replica, master);
+    await followWithLog(replica, master);
     const load = new Load(master);
     await advance(replica);
     await endLoad(load, master, replica);
