@@ -23,7 +23,7 @@ import type { Receiver } from './receiver.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
-import { allSlots, type Slot } from './view/slots.js';
+import { SlotSet, type Slot } from './view/slots.js';
 import type { WorkScheduler } from './work-scheduler.js';
 
 export interface OperatorActionsParts {
@@ -121,7 +121,7 @@ export class OperatorActions implements ClusterActions {
     this.parts.recalledSlots.end();
     slotMigrations.reset();
     role.leaveShard();
-    for (const slot of allSlots()) if (view.ownerOf(slot) !== null) view.setOwner(slot, null);
+    view.setOwnerOfAll(SlotSet.all(), null);
     view.migratingTo.clear();
     view.importingFrom.clear();
     membership.reset();

@@ -83,7 +83,7 @@ export class OwnRole {
     const promotion = peerAndMaster(myself);
     view.setMaster(myself, null);
     myself.role = 'master';
-    for (const slot of [...former.slots]) view.setOwner(slot, myself);
+    view.setOwnerOfAll(former.slots, myself);
     lineage.becomeMaster();
     replication.promote();
     this.onTakeOver();

@@ -8,7 +8,7 @@ import type { MessageBody, MessageHeader } from './bus/message.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
-import { slotsOnlyIn } from './view/slots.js';
+import { SlotSet } from './view/slots.js';
 
 /** A restarted master does not serve before the end of this time. Later it has no reason to take slots back. */
 const AFTER_START_MS = 2000;
@@ -39,7 +39,7 @@ export class RecalledSlots {
     // Later it may have lost the slots in another way, and would get an UPDATE for each of its messages.
     if (context.nowMs - linkedMs > AFTER_START_MS) return;
     if (header.isServing || header.configEpoch !== master.configEpoch) return;
-    if (!slotsOnlyIn(master.slots.bitmap, header.slots).next().done) this.messenger.remind(master);
+    if (!master.slots.isSubsetOf(new SlotSet(header.slots))) this.messenger.remind(master);
   }
 
   /** Another node tells this one which slots it has. Returns whether there are slots to take back. */
@@ -48,7 +48,7 @@ export class RecalledSlots {
     const { myself } = view;
     if (nowMs > this.endMs || !myself.isMaster || update.configEpoch !== myself.configEpoch) return false;
     let count = 0;
-    for (const slot of slotsOnlyIn(update.slots, myself.slots.bitmap)) {
+    for (const slot of new SlotSet(update.slots).difference(myself.slots)) {
       const owner = view.ownerOf(slot);
       if (owner !== null && owner.configEpoch >= myself.configEpoch && !view.unclaimed.has(slot)) continue;
       view.importingFrom.delete(slot);

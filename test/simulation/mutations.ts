@@ -214,12 +214,13 @@ export const mutations: readonly Mutation[] = [
     apply: () =>
       patch(
         ClusterView,
-        'setOwner',
+        'setOwnerOfAll',
         (original) =>
-          function (this: ClusterView, slot, owner) {
-            const former = this.ownerOf(slot);
-            if (former !== null && owner !== null && owner !== this.myself) return;
-            original.call(this, slot, owner);
+          function (this: ClusterView, slots, owner) {
+            for (const [former, share] of this.byOwner(slots)) {
+              if (former === null || owner === null || owner === this.myself)
+                original.call(this, share, owner);
+            }
           },
       ),
     plan: (seed) => clusterScenario(seed, [NODE_DIES]),

@@ -6,7 +6,7 @@ import type { ClusterActions, LinkReport } from '../../src/cluster/cluster-actio
 import { registerClusterCommands } from '../../src/cluster/register-commands.js';
 import { ClusterView } from '../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../src/cluster/view/node.js';
-import { allSlots, type Slot } from '../../src/cluster/view/slots.js';
+import { SlotSet, type Slot } from '../../src/cluster/view/slots.js';
 import { toEpoch, type Epoch } from '../../src/failover/epoch.js';
 import { toNodeId } from '../../src/failover/identity.js';
 import { TestServer } from './test-server.js';
@@ -205,7 +205,7 @@ export class ClusterTestNode extends TestServer {
   }
 
   giveAll(owner: KnownNode): void {
-    for (const slot of allSlots()) this.view.setOwner(slot, owner);
+    this.view.setOwnerOfAll(SlotSet.all(), owner);
     this.endTurn();
   }
 

@@ -49,10 +49,10 @@ export function applyDemotion(
       successor.role = 'master';
     }
     successor.configEpoch = epoch;
-    const claims = new SlotSet(bitmap);
-    for (const slot of [...node.slots]) view.setOwner(slot, claims.has(slot) ? successor : null);
+    view.setOwnerOfAll(node.slots.intersection(new SlotSet(bitmap)), successor);
+    view.setOwnerOfAll(node.slots, null);
     return 'succeeded';
   }
-  for (const slot of [...node.slots]) view.setOwner(slot, null);
+  view.setOwnerOfAll(node.slots, null);
   return 'left';
 }

@@ -6,7 +6,7 @@
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { hasSlot, slotsOnlyIn, SlotSet, type Slot } from '../view/slots.js';
+import { SlotSet, type Slot } from '../view/slots.js';
 
 export interface ClaimOutcome {
   /** How many slots the claimant has received. */
@@ -30,28 +30,29 @@ export function applyClaims(
 ): ClaimOutcome {
   if (claimant === view.myself) return NOTHING;
   const { myMaster, unclaimed } = view;
-  const lost: Slot[] = [];
-  const losers = new Set<KnownNode>();
+  const claimed = new SlotSet(bitmap);
+  // A slot that its owner no longer claims stays with the owner until another master claims it.
+  unclaimed.deleteAll(claimant.slots);
+  unclaimed.addAll(claimant.slots.difference(claimed));
+  const wanted = claimed.difference(claimant.slots);
+  // Only CLUSTER SETSLOT ends the import of a slot.
+  for (const slot of view.importingFrom.keys()) wanted.delete(slot);
+  const displaced: KnownNode[] = [];
+  let lost: Slot[] = [];
   let rebound = 0;
   let lostByShard = 0;
-  for (const slot of unclaimed) {
-    if (view.ownerOf(slot) === claimant && hasSlot(bitmap, slot)) unclaimed.delete(slot);
+  for (const [owner, share] of view.byOwner(wanted)) {
+    const won = owner === null || owner.configEpoch < epoch ? share : share.intersection(unclaimed);
+    view.setOwnerOfAll(won, claimant);
+    for (const [slot, target] of view.migratingTo) {
+      if (target === claimant && won.has(slot)) view.migratingTo.delete(slot);
+    }
+    rebound += won.size;
+    if (owner === null) continue;
+    if (owner === view.myself) lost = [...won];
+    if (owner === myMaster) lostByShard = won.size;
+    if (owner.slots.size === 0) displaced.push(owner);
   }
-  // A slot that its owner no longer claims stays with the owner until another master claims it.
-  for (const slot of slotsOnlyIn(claimant.slots.bitmap, bitmap)) unclaimed.add(slot);
-  for (const slot of slotsOnlyIn(bitmap, claimant.slots.bitmap)) {
-    // Only CLUSTER SETSLOT ends the import of a slot.
-    if (view.importingFrom.has(slot)) continue;
-    const owner = view.ownerOf(slot);
-    if (owner !== null && owner.configEpoch >= epoch && !unclaimed.has(slot)) continue;
-    if (owner === view.myself) lost.push(slot);
-    if (owner !== null && owner === myMaster) lostByShard++;
-    if (owner !== null) losers.add(owner);
-    view.setOwner(slot, claimant);
-    if (view.migratingTo.get(slot) === claimant) view.migratingTo.delete(slot);
-    rebound++;
-  }
-  const displaced = [...losers].filter(({ slots }) => slots.size === 0);
   return { rebound, lost, lostByShard, displaced };
 }
 
@@ -62,8 +63,8 @@ export function betterOwner(
   epoch: Epoch,
   bitmap: Uint8Array,
 ): KnownNode | null {
-  for (const slot of slotsOnlyIn(bitmap, claimant.slots.bitmap)) {
-    const owner = view.ownerOf(slot);
+  if (claimant.slots.equals(bitmap)) return null;
+  for (const owner of view.byOwner(new SlotSet(bitmap).difference(claimant.slots)).keys()) {
     if (owner !== null && owner.configEpoch > epoch) return owner;
   }
   return null;
@@ -71,9 +72,7 @@ export function betterOwner(
 
 /** The slots for an UPDATE about this owner: without those that it no longer claims. */
 export function claimedSlots(view: ClusterView, owner: KnownNode): Uint8Array {
-  const claimed = new SlotSet(owner.slots.bitmap);
-  for (const slot of view.unclaimed) claimed.delete(slot);
-  return claimed.bitmap;
+  return owner.slots.difference(view.unclaimed).bitmap;
 }
 
 /** The greatest epoch of any known node. */

@@ -6,7 +6,7 @@
 import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import { VOTE_SUBJECT, type ClusterView } from '../view/cluster-view.js';
-import { slotsOf, type Slot } from '../view/slots.js';
+import { SlotSet, type Slot } from '../view/slots.js';
 
 export interface VoteRequest {
   readonly candidate: KnownNode;
@@ -64,9 +64,9 @@ export function decideVote(
   const waitMs = master.votedAtMs + 2 * nodeTimeoutMs - nowMs;
   const asksAgain = request.mayAskAgain && master.votedFor === candidate;
   if (master.votedAtMs !== 0 && waitMs > 0 && !asksAgain) return { why: 'voted-lately', forMs: waitMs };
-  for (const slot of slotsOf(request.slots)) {
-    const owner = view.ownerOf(slot);
-    if (owner !== null && !view.unclaimed.has(slot) && owner.configEpoch > request.configEpoch) {
+  const claimed = new SlotSet(request.slots).difference(view.unclaimed);
+  for (const [owner, { first: slot }] of view.byOwner(claimed)) {
+    if (owner !== null && slot !== null && owner.configEpoch > request.configEpoch) {
       return { why: 'newer-owner', slot, ownerEpoch: owner.configEpoch };
     }
   }

@@ -5,7 +5,7 @@
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { greatestEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
-import { SlotSet } from '../view/slots.js';
+import type { SlotSet } from '../view/slots.js';
 import {
   epochToGrant,
   isOver,
@@ -87,9 +87,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   check(): void {
     if (!this.isGranted) return;
     const { view } = this.parts.context;
-    for (const slot of this.slots) {
-      if (view.ownerOf(slot) !== view.myself) return this.handle('taken');
-    }
+    if (!this.slots.isSubsetOf(view.myself.slots)) this.handle('taken');
   }
 
   /** Called ten times a second. */
@@ -134,8 +132,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   /** The target has the slots. Its claim may still be on the way over the bus. */
   onTaken(owner: KnownNode, epoch: Epoch): void {
     const { ownership, scheduler } = this.parts;
-    const slots = new SlotSet(owner.slots.bitmap);
-    for (const slot of this.slots) slots.add(slot);
+    const slots = owner.slots.copy();
+    slots.addAll(this.slots);
     ownership.handleUpdate({ type: 'update', owner: owner.id, configEpoch: epoch, slots: slots.bitmap });
     scheduler.wake();
     this.check();
@@ -337,9 +335,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     if (view.find(target.id) !== target || !target.isMaster) return 'the target is not a master any more';
     if (target.health === 'failed') return 'the target has failed';
     if (stream?.isBroken === true) return 'the dataset was emptied or replaced';
-    for (const slot of this.slots) {
-      if (view.ownerOf(slot) !== view.myself) return `slot ${slot} belongs to another node`;
-      if (view.migratingTo.has(slot)) return `slot ${slot} is in state migrating`;
+    const foreign = this.slots.difference(view.myself.slots).first;
+    if (foreign !== null) return `slot ${foreign} belongs to another node`;
+    for (const slot of view.migratingTo.keys()) {
+      if (this.slots.has(slot)) return `slot ${slot} is in state migrating`;
     }
     return null;
   }

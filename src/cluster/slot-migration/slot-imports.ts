@@ -190,7 +190,7 @@ export class SlotImports {
     const found = this.imports.get(name);
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
-    return [...slots].every((slot) => view.ownerOf(slot) === view.myself);
+    return slots.isSubsetOf(view.myself.slots);
   }
 
   /** Ends all imports: this node has another role, or leaves the cluster. */
@@ -207,7 +207,7 @@ export class SlotImports {
       view.ledger.observe(mark.epoch);
       myself.configEpoch = mark.epoch;
     }
-    for (const slot of mark.slots) view.setOwner(slot, myself);
+    view.setOwnerOfAll(mark.slots, myself);
     this.change(taken, 'success');
     this.foreignKeys.marks.reveal(mark);
     store.saveBinding();
@@ -270,7 +270,7 @@ export class SlotImports {
     const { view } = this.parts.context;
     const source = view.find(toNodeId(mark.owner));
     if (source === undefined || source.health === 'failed') return false;
-    return [...mark.slots].every((slot) => view.ownerOf(slot) === source);
+    return mark.slots.isSubsetOf(source.slots);
   }
 
   private of(client: Client): SlotImport | undefined {

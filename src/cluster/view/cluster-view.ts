@@ -18,6 +18,7 @@ export const VOTE_SUBJECT = 'cluster';
 export class ClusterView {
   private readonly nodesById = new Map<NodeId, KnownNode>();
   private readonly owners = new Array<KnownNode | null>(SLOT_COUNT).fill(null);
+  private readonly unassigned = SlotSet.all();
   /** This node's slots that are migrating, with their targets. */
   readonly migratingTo = new Map<Slot, KnownNode>();
   /** Slots that this node is importing, with their sources. */
@@ -99,7 +100,7 @@ export class ClusterView {
 
   /** Removes a node. Its slots lose their owner, its replicas their master. */
   remove(node: KnownNode): void {
-    for (const slot of [...node.slots]) this.setOwner(slot, null);
+    this.setOwnerOfAll(node.slots, null);
     for (const [slot, target] of this.migratingTo) if (target === node) this.migratingTo.delete(slot);
     for (const [slot, source] of this.importingFrom) if (source === node) this.importingFrom.delete(slot);
     for (const replica of [...node.replicas]) this.setMaster(replica, null);
@@ -118,14 +119,45 @@ export class ClusterView {
     return this.owners[slot];
   }
 
+  /** Divides slots by their owners, in the order of the slots. Null: no owner. */
+  byOwner(slots: SlotSet): Map<KnownNode | null, SlotSet> {
+    const shares = new Map<KnownNode | null, SlotSet>();
+    const rest = slots.copy();
+    for (let slot = rest.first; slot !== null; slot = rest.first) {
+      const owner = this.owners[slot];
+      const share = rest.intersection(this.slotsOf(owner));
+      shares.set(owner, share);
+      rest.deleteAll(share);
+    }
+    return shares;
+  }
+
   setOwner(slot: Slot, owner: KnownNode | null): void {
-    this.onChange();
-    this.owners[slot]?.slots.delete(slot);
+    this.slotsOf(this.owners[slot]).delete(slot);
+    this.beforeAssigning(owner);
+    this.slotsOf(owner).add(slot);
     this.owners[slot] = owner;
     this.unclaimed.delete(slot);
-    if (owner === null) return;
-    owner.slots.add(slot);
-    if (owner.slots.size === 1 && this.hasReplicas) owner.acceptsMigration = true;
+  }
+
+  /** @param slots may be the set of a node */
+  setOwnerOfAll(slots: SlotSet, owner: KnownNode | null): void {
+    for (const [former, share] of this.byOwner(slots)) {
+      this.slotsOf(former).deleteAll(share);
+      this.beforeAssigning(owner);
+      this.slotsOf(owner).addAll(share);
+      for (const { first, last } of share.ranges()) this.owners.fill(owner, first, last + 1);
+      this.unclaimed.deleteAll(share);
+    }
+  }
+
+  private slotsOf(owner: KnownNode | null): SlotSet {
+    return owner?.slots ?? this.unassigned;
+  }
+
+  private beforeAssigning(owner: KnownNode | null): void {
+    this.onChange();
+    if (owner?.slots.size === 0 && this.hasReplicas) owner.acceptsMigration = true;
   }
 
   /** Replicas can migrate only in a cluster that has some. */

@@ -16,32 +16,19 @@ export function isSlot(value: number): value is Slot {
   return Number.isInteger(value) && value >= 0 && value < SLOT_COUNT;
 }
 
-/** All slots in order. */
-export function* allSlots(): Generator<Slot> {
-  for (let slot = 0; slot < SLOT_COUNT; slot++) yield slot as Slot;
-}
-
 export function hasSlot(bitmap: Uint8Array, slot: Slot): boolean {
   return (bitmap[slot >> 3] & (1 << (slot & 7))) !== 0;
 }
 
-/** The slots of a bitmap in order. */
-export function* slotsOf(bitmap: Uint8Array): Generator<Slot> {
-  for (let at = 0; at < SLOT_BITMAP_BYTES; at++) {
-    for (let rest = bitmap[at]; rest !== 0; rest &= rest - 1) yield ((at << 3) + trailingZeros(rest)) as Slot;
-  }
-}
+const WORD_BITS = 32;
+const WORDS = SLOT_COUNT / WORD_BITS;
+/** A word with all bits set. */
+const FULL = -1;
 
-/** The slots that are in one bitmap and not in the other, in order. Fast when the two differ little. */
-export function* slotsOnlyIn(bitmap: Uint8Array, other: Uint8Array): Generator<Slot> {
-  for (let at = 0; at < SLOT_BITMAP_BYTES; at++) {
-    for (let rest = bitmap[at] & ~other[at]; rest !== 0; rest &= rest - 1)
-      yield ((at << 3) + trailingZeros(rest)) as Slot;
-  }
-}
-
-function trailingZeros(byte: number): number {
-  return 31 - Math.clz32(byte & -byte);
+function countBits(word: number): number {
+  let count = 0;
+  for (let rest = word; rest !== 0; rest &= rest - 1) count++;
+  return count;
 }
 
 /** A run of consecutive slots, both ends included. */
@@ -50,17 +37,26 @@ export interface SlotRange {
   readonly last: Slot;
 }
 
-/** A set of slots in the format of the bus: slot s is bit (s & 7), lowest first, of byte s >> 3. */
+/**
+ * A set of slots in the format of the bus: slot s is bit (s & 7), lowest first, of byte s >> 3.
+ *
+ * Operations on whole sets take 32 slots at a time. A failover gives thousands of slots another owner on every node, in code
+ * that runs too seldom to be compiled. Slot by slot that takes longer than the election.
+ */
 export class SlotSet {
-  readonly bitmap: Uint8Array;
+  private readonly words = new Int32Array(WORDS);
+  readonly bitmap = new Uint8Array(this.words.buffer);
   private count = 0;
 
   /** @param bitmap 2048 bytes, which are copied; without it the set is empty */
   constructor(bitmap?: Uint8Array) {
-    this.bitmap = new Uint8Array(SLOT_BITMAP_BYTES);
     if (bitmap === undefined) return;
     this.bitmap.set(bitmap.subarray(0, SLOT_BITMAP_BYTES));
-    for (const byte of this.bitmap) for (let rest = byte; rest !== 0; rest &= rest - 1) this.count++;
+    this.combine(this, 'and');
+  }
+
+  static all(): SlotSet {
+    return new SlotSet(new Uint8Array(SLOT_BITMAP_BYTES).fill(0xff));
   }
 
   get size(): number {
@@ -87,37 +83,90 @@ export class SlotSet {
     return true;
   }
 
+  addAll(other: SlotSet): void {
+    if (other.count > 0) this.combine(other, 'or');
+  }
+
+  deleteAll(other: SlotSet): void {
+    if (this.count > 0 && other.count > 0) this.combine(other, 'and-not');
+  }
+
+  copy(): SlotSet {
+    const copy = new SlotSet();
+    copy.words.set(this.words);
+    copy.count = this.count;
+    return copy;
+  }
+
+  /** A new set of the slots that are in both sets. */
+  intersection(other: SlotSet): SlotSet {
+    const result = this.copy();
+    result.combine(other, 'and');
+    return result;
+  }
+
+  /** A new set of the slots that are not in the other set. */
+  difference(other: SlotSet): SlotSet {
+    const result = this.copy();
+    result.deleteAll(other);
+    return result;
+  }
+
+  isSubsetOf(other: SlotSet): boolean {
+    return this.difference(other).size === 0;
+  }
+
+  private combine({ words: others }: SlotSet, operation: 'and' | 'and-not' | 'or'): void {
+    const { words } = this;
+    const inversion = operation === 'and-not' ? FULL : 0;
+    let count = 0;
+    for (let at = 0; at < WORDS; at++) {
+      const word = operation === 'or' ? words[at] | others[at] : words[at] & (others[at] ^ inversion);
+      words[at] = word;
+      if (word !== 0) count += word === FULL ? WORD_BITS : countBits(word);
+    }
+    this.count = count;
+  }
+
   equals(bitmap: Uint8Array): boolean {
     return Buffer.compare(this.bitmap, bitmap) === 0;
+  }
+
+  /** The lowest slot; null: the set is empty. */
+  get first(): Slot | null {
+    return this.count === 0 ? null : (this.seek(0, true) as Slot);
   }
 
   /** Ascending. The iteration sees changes to slots that it has not reached. */
   *[Symbol.iterator](): Generator<Slot> {
     if (this.count === 0) return;
-    for (let at = 0; at < SLOT_BITMAP_BYTES; at++) {
-      if (this.bitmap[at] === 0) continue;
-      for (let slot = at << 3; slot < (at + 1) << 3; slot++) if (this.has(slot as Slot)) yield slot as Slot;
-    }
+    for (let slot = this.seek(0, true); slot < SLOT_COUNT; slot = this.seek(slot + 1, true))
+      yield slot as Slot;
   }
 
   /** Ascending runs of consecutive slots. */
   ranges(): SlotRange[] {
     const ranges: SlotRange[] = [];
-    if (this.count === 0) return ranges;
-    let first = -1;
-    for (let slot = 0; slot <= SLOT_COUNT; slot++) {
-      const byte = this.bitmap[slot >> 3];
-      // Most bytes are 0 or 0xff, so that a range neither begins nor ends in them.
-      if ((slot & 7) === 0 && byte === (first === -1 ? 0 : 0xff)) {
-        slot += 7;
-        continue;
-      }
-      const isMember = slot < SLOT_COUNT && this.has(slot as Slot);
-      if (isMember === (first !== -1)) continue;
-      if (!isMember) ranges.push({ first: first as Slot, last: (slot - 1) as Slot });
-      first = isMember ? slot : -1;
+    for (let end = 0, left = this.count; left > 0;) {
+      const first = this.seek(end, true);
+      end = this.seek(first, false);
+      left -= end - first;
+      ranges.push({ first: first as Slot, last: (end - 1) as Slot });
     }
     return ranges;
+  }
+
+  /** The next slot from `start` on that is a member, or that is none; SLOT_COUNT: there is no such slot. */
+  private seek(start: number, isMember: boolean): number {
+    const { words } = this;
+    const skipped = isMember ? 0 : FULL;
+    let slot = start;
+    while (slot < SLOT_COUNT) {
+      if (words[slot >> 5] === skipped) slot = (slot | (WORD_BITS - 1)) + 1;
+      else if (this.has(slot as Slot) === isMember) break;
+      else slot++;
+    }
+    return slot;
   }
 }
 

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
@@ -9,7 +10,49 @@ function node(name: string): KnownNode {
   return new KnownNode({ id, shardId: id, host: '127.0.0.1', port: 7000, busPort: 17000 }, 1);
 }
 
+/** Slots in a few runs. Their ends are often near both ends of the bitmap, and they often overlap. */
+const someSlots = fc
+  .array(fc.tuple(fc.oneof(fc.nat(200), fc.integer({ min: 16_200, max: 16_383 })), fc.nat(100)), {
+    maxLength: 6,
+  })
+  .map((runs) => runs.flatMap(([first, length]) => Array.from({ length }, (_, index) => first + index)))
+  .map((slots) => ascending(slots.filter((slot) => slot < 16_384)));
+
+function ascending(slots: readonly number[]): Slot[] {
+  return [...new Set(slots)].sort((a, b) => a - b) as Slot[];
+}
+
+function setOf(slots: readonly Slot[]): SlotSet {
+  const set = new SlotSet();
+  for (const slot of slots) set.add(slot);
+  return set;
+}
+
+function expectSlots(set: SlotSet, slots: readonly Slot[]): void {
+  expect([...set]).toEqual(slots);
+  expect(set.size).toBe(slots.length);
+  expect(set.first).toBe(slots[0] ?? null);
+  const members = new Set<number>(slots);
+  expect(set.ranges().map(({ first }) => first)).toEqual(slots.filter((slot) => !members.has(slot - 1)));
+  expect(set.ranges().map(({ last }) => last)).toEqual(slots.filter((slot) => !members.has(slot + 1)));
+}
+
 describe('a set of slots', () => {
+  it('is combined with another one like a list', () => {
+    const property = fc.property(someSlots, someSlots, (ours, theirs) => {
+      const [set, other] = [new SlotSet(setOf(ours).bitmap), setOf(theirs)];
+      const shared = ours.filter((slot) => theirs.includes(slot));
+      const onlyOurs = ours.filter((slot) => !theirs.includes(slot));
+      expectSlots(set.intersection(other), shared);
+      expectSlots(set.difference(other), onlyOurs);
+      expect(set.isSubsetOf(other)).toBe(onlyOurs.length === 0);
+      expectSlots(set, ours);
+      set.addAll(other);
+      expectSlots(set, ascending([...ours, ...theirs]));
+    });
+    fc.assert(property, { seed: 1 });
+  });
+
   it('uses the bit order of the bus', () => {
     const slots = new SlotSet();
     for (const slot of [5461, 5462, 5463] as Slot[]) slots.add(slot);
@@ -36,6 +79,30 @@ describe('the view of the cluster', () => {
     expect(view.myself.slots.size).toBe(0);
     expect([...other.slots]).toEqual([5]);
     expect(view.unclaimed.has(slot)).toBe(false);
+  });
+
+  it('assigns many slots at once as it does one by one', () => {
+    const changes = fc.array(fc.tuple(someSlots, fc.constantFrom(0, 1, null)), { maxLength: 5 });
+    const property = fc.property(changes, (assignments) => {
+      const [atOnce, oneByOne] = [true, false].map((isAtOnce) => {
+        const nodes = [node('a'), node('b')];
+        const view = new ClusterView(nodes[0]);
+        view.add(nodes[1]);
+        view.unclaimed.addAll(SlotSet.all());
+        for (const [slots, index] of assignments) {
+          const owner = index === null ? null : nodes[index];
+          if (isAtOnce) view.setOwnerOfAll(setOf(slots), owner);
+          else for (const slot of slots) view.setOwner(slot, owner);
+        }
+        return {
+          owners: assignments.flatMap(([slots]) => slots.map((slot) => view.ownerOf(slot)?.id)),
+          shares: [...view.byOwner(SlotSet.all())].map(([owner, share]) => [owner?.id, share.ranges()]),
+          unclaimed: view.unclaimed.ranges(),
+        };
+      });
+      expect(atOnce).toEqual(oneByOne);
+    });
+    fc.assert(property, { seed: 1 });
   });
 
   it('rejects a second node with the same id, and a node as its own master', () => {

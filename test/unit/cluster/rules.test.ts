@@ -14,7 +14,7 @@ import {
 import { decideVote, type VoteRequest } from '../../../src/cluster/rules/voting.js';
 import { ClusterView, VOTE_SUBJECT } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
-import { allSlots, SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
+import { SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
 import type { CandidateFacts } from '../../../src/failover/candidacy.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
 import { toNodeId } from '../../../src/failover/identity.js';
@@ -358,7 +358,7 @@ describe('the state of the cluster', () => {
     const me = node('a', 1);
     const others = [node('b', 2), node('c', 3)];
     const view = viewOf(me, ...others);
-    for (const slot of allSlots()) view.setOwner(slot, [me, ...others][slot % 3]);
+    for (const slot of SlotSet.all()) view.setOwner(slot, [me, ...others][slot % 3]);
     return { view, others };
   }
 
@@ -384,7 +384,7 @@ describe('the state of the cluster', () => {
     const state = new ServingState(true);
     expect(state.evaluate(view, 1000, { ...rules, requiresFullCoverage: false })).toBeNull();
     expect(view.isServing).toBe(false);
-    for (const slot of allSlots()) view.setOwner(slot, [...view.nodes][slot % 2]);
+    for (const slot of SlotSet.all()) view.setOwner(slot, [...view.nodes][slot % 2]);
     expect(state.evaluate(view, 1001, rules)).toBeNull();
     expect(view.isServing).toBe(true);
   });
