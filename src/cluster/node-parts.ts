@@ -99,7 +99,15 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     group,
   });
   const recalledSlots = new RecalledSlots(context, bus, messenger);
-  const ownership = new SlotOwnership({ context, messenger, events, role, recalledSlots, slotDeletion });
+  const ownership = new SlotOwnership({
+    context,
+    messenger,
+    events,
+    role,
+    recalledSlots,
+    slotDeletion,
+    state,
+  });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const voter = new Voter(context, messenger, events);
   const candidate = new Candidate({

@@ -147,7 +147,10 @@ export class OperatorActions implements ClusterActions {
 
   unassignSlots(slots: readonly Slot[]): void {
     this.parts.recalledSlots.end();
-    for (const slot of slots) this.view.setOwner(slot, null);
+    for (const slot of slots) {
+      this.parts.ownership.endedImports.forget(slot);
+      this.view.setOwner(slot, null);
+    }
     this.saveBinding();
   }
 
@@ -156,7 +159,8 @@ export class OperatorActions implements ClusterActions {
    * a key that has been moved does not exist.
    */
   setMigrating(slot: Slot, target: KnownNode): void {
-    const { context, scheduler } = this.parts;
+    const { context, ownership, scheduler } = this.parts;
+    ownership.endedImports.forget(slot);
     this.view.migratingTo.set(slot, target);
     if (this.keysIn(slot) > 0) context.store.saveForReply();
     else context.store.save('later');
@@ -165,7 +169,8 @@ export class OperatorActions implements ClusterActions {
 
   /** After a crash without the saved state the keys that have arrived show that the slot is being imported. */
   setImporting(slot: Slot, source: KnownNode): void {
-    const { server, context, scheduler } = this.parts;
+    const { server, context, ownership, scheduler } = this.parts;
+    ownership.endedImports.forget(slot);
     server.slotDeletion.complete(slot);
     this.view.importingFrom.set(slot, source);
     context.store.save('later');
@@ -184,13 +189,14 @@ export class OperatorActions implements ClusterActions {
   }
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
-    const { server, context, ownership, role, messenger, scheduler } = this.parts;
+    const { server, context, ownership, role, scheduler } = this.parts;
     const { view, values, log, store } = context;
     const { myself } = view;
     const hasKeys = this.keysIn(slot) > 0;
     if (!hasKeys) view.migratingTo.delete(slot);
     const wasMine = view.ownerOf(slot) === myself;
     if (owner === myself) server.slotDeletion.complete(slot);
+    else ownership.endedImports.forget(slot);
     view.setOwner(slot, owner);
     // A slot of another node need not be on disk before the reply, because its owner tells it again. An empty slot that
     // this node has imported need not be either, because the other nodes tell it after a crash (recalled-slots.ts).
@@ -204,10 +210,17 @@ export class OperatorActions implements ClusterActions {
       role.follow(owner);
       store.saveBinding();
     }
-    if (owner === myself && view.importingFrom.delete(slot)) {
-      if (ownership.bumpEpoch() !== null) log.notice('configEpoch updated after importing slot');
-      messenger.broadcastPong();
-    }
+    if (owner === myself) this.endImport(slot);
+  }
+
+  private endImport(slot: Slot): void {
+    const { context, ownership, messenger } = this.parts;
+    const source = this.view.importingFrom.get(slot);
+    if (source === undefined) return;
+    this.view.importingFrom.delete(slot);
+    ownership.endedImports.add(slot, source);
+    if (ownership.bumpEpoch() !== null) context.log.notice('configEpoch updated after importing slot');
+    messenger.broadcastPong();
   }
 
   bumpEpoch(): Epoch | null {

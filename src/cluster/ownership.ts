@@ -11,6 +11,7 @@ import type { NodeContext } from './node-context.js';
 import type { OwnRole } from './own-role.js';
 import type { RecalledSlots } from './recalled-slots.js';
 import { applyDemotion } from './rules/demotion.js';
+import { EndedImports } from './rules/ended-imports.js';
 import {
   applyClaims,
   betterOwner,
@@ -18,6 +19,7 @@ import {
   mustYieldEpoch,
   needsGreaterEpoch,
 } from './rules/slot-claims.js';
+import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet } from './view/slots.js';
 
@@ -28,13 +30,17 @@ export interface SlotOwnershipParts {
   readonly role: OwnRole;
   readonly recalledSlots: RecalledSlots;
   readonly slotDeletion: SlotDeletion;
+  readonly state: StateMonitor;
 }
 
 export class SlotOwnership {
   /** Slots were granted to another node, and this one still claims them. A greater epoch would take them back. */
   hasGranted: () => boolean = () => false;
+  readonly endedImports: EndedImports;
 
-  constructor(private readonly parts: SlotOwnershipParts) {}
+  constructor(private readonly parts: SlotOwnershipParts) {
+    this.endedImports = new EndedImports(parts.context.view);
+  }
 
   /** Adopts greater epochs. An epoch never decreases. */
   handleEpochs(sender: KnownNode, header: MessageHeader): void {
@@ -91,6 +97,7 @@ export class SlotOwnership {
   handleClaims(sender: KnownNode, header: MessageHeader): void {
     const { context, messenger } = this.parts;
     const { view, log } = context;
+    this.endReopenedImports(sender, header);
     const claimant = sender.isMaster ? sender : sender.master;
     if (claimant === null) return;
     const differs = !claimant.slots.equals(header.slots) || view.unclaimed.size > 0;
@@ -107,11 +114,35 @@ export class SlotOwnership {
     messenger.update(sender, owner);
   }
 
+  private endReopenedImports(sender: KnownNode, header: MessageHeader): void {
+    const { context, messenger, state } = this.parts;
+    // The new epoch must take no slots back, neither from a successor nor from the target of a grant.
+    if (state.mayBeReplaced || this.hasGranted()) return;
+    const count = this.endedImports.takeReleased(sender, header.slots);
+    if (count === 0) return;
+    context.log.notice(
+      `Node ${describeNode(sender)} has given up ${count} imported slots. Taking them again.`,
+    );
+    this.bumpEpoch();
+    context.store.saveBinding();
+    messenger.broadcastPong();
+  }
+
+  private reopenImports(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+    const { store, log } = this.parts.context;
+    const count = this.endedImports.reopenOutbid(claimant, epoch, bitmap);
+    if (count === 0) return;
+    log.warning(
+      `Node ${describeNode(claimant)} still claims ${count} imported slots, with a greater epoch. ` +
+        'Keeping their keys, in importing state.',
+    );
+    store.save();
+  }
+
   /** If another master has the same configuration epoch, one of the two takes a new one. */
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.parts.context;
-    if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
-    if (!this.takeNextEpoch()) return;
+    if (!mustYieldEpoch(view, sender, header.configEpoch) || !this.takeNextEpoch()) return;
     log.verbose(
       `WARNING: configEpoch collision with node ${describeNode(sender)}. ` +
         `Updating my configEpoch to ${view.myself.configEpoch}`,
@@ -139,6 +170,7 @@ export class SlotOwnership {
     const { context, events, role, slotDeletion } = this.parts;
     const { view, store, values, log } = context;
     const former = view.myMaster;
+    this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
     // The claimant tells it again after a crash. A new epoch of the claimant, which it tells first, is binding.
     if (outcome.rebound > 0) store.save('later');
@@ -158,7 +190,7 @@ export class SlotOwnership {
 
   /**
    * Takes a greater configuration epoch than any other node, without an election. Null: this node's is the greatest
-   * already, or there is no greater one.
+   * already, there is no greater one, or slots are granted.
    */
   bumpEpoch(): Epoch | null {
     const { view, store, log } = this.parts.context;
@@ -172,6 +204,7 @@ export class SlotOwnership {
 
   private takeNextEpoch(): boolean {
     const { view, log } = this.parts.context;
+    if (this.hasGranted()) return false;
     const epoch = nextEpoch(view.currentEpoch);
     if (epoch === null) {
       log.warning('No epoch is left after 9223372036854775807.');

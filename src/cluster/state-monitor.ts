@@ -8,6 +8,12 @@ export class StateMonitor {
     private readonly serving: ServingState,
   ) {}
 
+  /** A replica may have replaced this master without its knowledge. */
+  get mayBeReplaced(): boolean {
+    const { nowMs, nodeTimeoutMs } = this.context;
+    return nowMs < this.serving.rejoinMs(nodeTimeoutMs);
+  }
+
   /** Returns when the state can change without another event. */
   update(): number {
     const { view, values, nodeTimeoutMs, nowMs, log } = this.context;

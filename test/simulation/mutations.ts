@@ -2,6 +2,7 @@
 import { ReplyError } from '../../src/client/reply.js';
 import { Lineage } from '../../src/cluster/lineage.js';
 import { ServingState } from '../../src/cluster/rules/serving-state.js';
+import { EndedImports } from '../../src/cluster/rules/ended-imports.js';
 import { SlotImports } from '../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../src/cluster/slot-migration/slot-stream.js';
 import { WritePause } from '../../src/cluster/slot-migration/write-pause.js';
@@ -29,6 +30,7 @@ import {
   clusterScenario,
   LATE_MOVE,
   MOVED_SLOT,
+  OUTBID_MOVE,
   REPLICA_MOVES,
   REPLACED_TARGET,
   replicationScenario,
@@ -352,6 +354,13 @@ export const mutations: readonly Mutation[] = [
       ]),
     seeds: 10,
     rules: ['whole-slots'],
+  },
+  {
+    name: 'the target of a slot gives it up when its source outbids it',
+    apply: () => patch(EndedImports, 'reopenOutbid', () => () => 0),
+    plan: (seed) => clusterScenario(seed, OUTBID_MOVE),
+    seeds: 3,
+    rules: ['migrated-keys'],
   },
   {
     name: 'a node continues as before after a standstill',

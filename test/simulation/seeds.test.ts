@@ -38,6 +38,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
   it.each([
     ['365', 'a master took slots with the epoch in which it had just granted others'],
     ['1472', "a former master's claims got the epoch of its successor"],
+    ['1588', 'the source of a move key by key outbid the target, and then nobody had the slot'],
   ])('cluster %s: %s', (seed) =>
     expectNothingBroken(drawFastMovesPlan('cluster', seed), `--kind cluster --seed ${seed} --fast-moves`),
   );

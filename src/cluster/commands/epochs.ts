@@ -5,6 +5,7 @@ import type { Client } from '../../server/client.js';
 import {
   CHANGE_FLAGS,
   NONDETERMINISTIC,
+  SLOTS_ARE_GRANTED,
   subcommand,
   type SubcommandContext,
   type ClusterSubcommand,
@@ -20,6 +21,7 @@ export const epochSubcommands: readonly ClusterSubcommand[] = [
       tips: NONDETERMINISTIC,
     },
     ({ reply }, _args, { actions }) => {
+      if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
       const epoch = actions.bumpEpoch();
       reply.simple(epoch === null ? `STILL ${actions.view.myself.configEpoch}` : `BUMPED ${epoch}`);
     },

@@ -7,6 +7,7 @@ import {
   CHANGE_FLAGS,
   nodeArgument,
   slotArgument,
+  SLOTS_ARE_GRANTED,
   subcommand,
   type SubcommandContext,
   type ClusterSubcommand,
@@ -88,9 +89,8 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
     );
     return;
   }
-  // The end of an import raises this node's epoch, which would take the granted slots back.
   if (owner === view.myself && view.importingFrom.has(slot) && context.actions.slotMigrations.hasGranted) {
-    client.reply.error('TRYAGAIN This node is handing whole slots over to another one');
+    client.reply.error(SLOTS_ARE_GRANTED);
     return;
   }
   context.actions.setSlotOwner(slot, owner);

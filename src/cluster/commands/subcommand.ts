@@ -35,6 +35,9 @@ export const ADMIN_WHILE_LOADING_FLAGS: readonly CommandFlag[] = ['admin', 'load
 export const ADMIN_FLAGS: readonly CommandFlag[] = ['admin', 'stale'];
 export const CHANGE_FLAGS: readonly CommandFlag[] = ['no_async_loading', 'admin', 'stale'];
 
+/** The reply to a command that would raise this node's epoch, which would take granted slots back. */
+export const SLOTS_ARE_GRANTED = 'TRYAGAIN This node is handing whole slots over to another one';
+
 export const NONDETERMINISTIC: readonly string[] = ['nondeterministic_output'];
 
 type Declaration = Pick<CommandSpec, 'name' | 'arity' | 'summary' | 'flags'> &

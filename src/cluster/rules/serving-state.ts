@@ -35,6 +35,12 @@ export class ServingState {
     view.isServing = false;
   }
 
+  /** When the other nodes have had the time to tell this master that it was replaced while it was cut off. */
+  rejoinMs(nodeTimeoutMs: number): number {
+    if (this.isCutOff) return Infinity;
+    return this.cutOffMs + Math.min(Math.max(nodeTimeoutMs, SHORTEST_REJOIN_MS), LONGEST_REJOIN_MS);
+  }
+
   /**
    * Updates `view.size` and `view.isServing`.
    * @returns when the state can change without another event; null: never
@@ -56,8 +62,7 @@ export class ServingState {
       view.isServing = works;
       return null;
     }
-    const rejoinMs =
-      this.cutOffMs + Math.min(Math.max(rules.nodeTimeoutMs, SHORTEST_REJOIN_MS), LONGEST_REJOIN_MS);
+    const rejoinMs = this.rejoinMs(rules.nodeTimeoutMs);
     if (nowMs < rejoinMs) return rejoinMs;
     view.isServing = true;
     return null;

@@ -75,7 +75,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     if (!isOver(this.state)) this.finish('failed', reason);
   }
 
-  get isGranted(): boolean {
+  private get isGranted(): boolean {
     return this.state === 'failover-granted';
   }
 
@@ -141,9 +141,9 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** A greater epoch than the granted one makes sure that no claim of the target wins later. */
   onNotTaken(reason: string): void {
+    this.handle('not-taken', reason);
     this.parts.ownership.bumpEpoch();
     this.parts.scheduler.wake();
-    this.handle('not-taken', reason);
   }
 
   private handle(event: ExportEvent, message = ''): void {

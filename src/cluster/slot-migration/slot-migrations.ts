@@ -43,7 +43,7 @@ export class SlotMigrations {
 
   /** Slots were granted to another node. No replica may take over from this one until it is known who has them. */
   get hasGranted(): boolean {
-    return this.exports[0]?.isGranted === true;
+    return this.grantedEpoch !== null;
   }
 
   /** The epoch of that grant; null without one. */
@@ -65,8 +65,9 @@ export class SlotMigrations {
   }
 
   migrate(requests: readonly MigrationRequest[]): void {
-    const { server, context } = this.parts;
+    const { server, context, ownership } = this.parts;
     for (const { slots, target } of requests) {
+      for (const slot of slots) ownership.endedImports.forget(slot);
       const { nowMs, view } = context;
       const entry: MigrationEntry = {
         name: server.platform.random.hex(40),

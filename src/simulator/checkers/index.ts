@@ -11,6 +11,7 @@ import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
+import { checkImportedSlots } from './imported-slots.js';
 import { checkMigratedKeys } from './migrated-keys.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
 import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
@@ -42,6 +43,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkStreamPrefix(scene);
   checkWaitPromise(scene);
   checkMigratedKeys(scene);
+  checkImportedSlots(scene);
   checkWholeSlots(scene);
   checkStandstill(scene);
   checkRecovery(scene);

@@ -185,6 +185,23 @@ export const WHOLE_MOVE: readonly Fault[] = [
   at(3000, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' }),
 ];
 
+/**
+ * In a cluster scenario: as in {@link SLOW_MOVE}, m2 takes the slot at about 4250 ms. Just before, m1 has got two new epochs
+ * with slots of m3. Its claims in these epochs are still on their way to m2.
+ */
+export const OUTBID_MOVE: readonly Fault[] = [
+  at(1000, 7000, {
+    kind: 'slow-link',
+    left: ['m2'],
+    right: ['m3', 'r1-1', 'r2-1', 'r3-1'],
+    minMs: 200,
+    maxMs: 200,
+  }),
+  ...SLOW_MOVE,
+  at(4080, 0, { kind: 'whole-slot-move', slot: 16_000, count: 1, target: 'm1' }),
+  at(4150, 0, { kind: 'whole-slot-move', slot: 16_001, count: 1, target: 'm1' }),
+];
+
 /** In a sentinel scenario: the master restarts before it is suspected. */
 export const EMPTY_MASTER: readonly Fault[] = [at(3000, 200, { kind: 'kill', target: 'server-1' })];
 export const WITHOUT_PERSISTENCE = { downAfterMs: 3000, persistence: 'none' } as const;
@@ -354,6 +371,12 @@ export const scenarios: readonly Scenario[] = [
     story:
       'The keys of the first MIGRATE are delayed until it gives up. A second MIGRATE moves the same keys over another connection. The delayed keys must not replace them.',
     plan: clusterScenario('late-migrate', LATE_MOVE),
+  },
+  {
+    name: 'the source of a slot outbids its target',
+    story:
+      'The keys have moved, and the target has taken the slot. Then it gets a claim of the source, which has just taken a greater epoch for other slots. The target must keep the keys, and have the slot in the end.',
+    plan: clusterScenario('outbid-target', OUTBID_MOVE),
   },
   {
     name: 'the target of whole slots dies when it has just taken them',

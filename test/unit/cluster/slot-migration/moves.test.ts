@@ -102,7 +102,7 @@ describe('whole slots', () => {
     },
   );
 
-  it('are not taken back by the end of an import key by key', () => {
+  it('are not taken back by the end of an import key by key, or by BUMPEPOCH', () => {
     const cluster = filled();
     cluster.call('m1', 'CLUSTER', 'SETSLOT', 16_000, 'IMPORTING', cluster.id('m3'));
     const settle = (): string =>
@@ -111,6 +111,7 @@ describe('whole slots', () => {
     cluster.until(() => stateOf(cluster, 'm1') === 'failover-granted', 2000);
     cluster.pause('m2');
     expect(settle()).toContain('TRYAGAIN');
+    expect(String(cluster.call('m1', 'CLUSTER', 'BUMPEPOCH'))).toContain('TRYAGAIN');
     cluster.resume('m2');
     cluster.until(() => stateOf(cluster, 'm1') !== 'failover-granted', 5000);
     expect(settle()).toBe('OK');
