@@ -272,6 +272,7 @@ export class Cluster implements BusHandler {
     const candidateMs = candidate.runDue(nowMs);
     const handOverMs = handOver.runDue(nowMs);
     const migrationMs = this.migrate(nowMs);
+    const broadcastMs = this.parts.messenger.runDue(nowMs);
     // This is the end of a turn already. Without this call the bus would write at the end of the next one.
     this.bus.flush();
     this.server.scheduleTurnEnd();
@@ -283,6 +284,7 @@ export class Cluster implements BusHandler {
       candidateMs,
       handOverMs,
       migrationMs,
+      broadcastMs,
     );
   }
 

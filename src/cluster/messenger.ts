@@ -23,8 +23,11 @@ import { chooseGossip } from './rules/gossip-selection.js';
 import { claimedSlots } from './rules/slot-claims.js';
 import type { KnownNode } from './view/node.js';
 import { flagBits } from './view/node-flags.js';
+import type { WorkScheduler } from './work-scheduler.js';
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
+/** See {@link Messenger.broadcastPongSoon}. */
+const BROADCAST_INTERVAL_MS = 50;
 
 /** Counts messages by type, in the order of the type numbers. */
 export class MessageCounter {
@@ -46,11 +49,14 @@ export interface MessengerParts {
   readonly lineage: Lineage;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
   readonly forgottenNodes: ForgottenNodes;
+  readonly scheduler: WorkScheduler;
   readonly random: Randomness;
 }
 
 export class Messenger {
   readonly sent = new MessageCounter();
+  private nextBroadcastMs = 0;
+  private isBroadcastOwed = false;
 
   constructor(private readonly parts: MessengerParts) {}
 
@@ -95,10 +101,30 @@ export class Messenger {
 
   /** Tells all nodes about a change of this node, without waiting for their PINGs. */
   broadcastPong(): void {
+    this.nextBroadcastMs = this.parts.context.nowMs + BROADCAST_INTERVAL_MS;
+    this.isBroadcastOwed = false;
     this.broadcast(this.gossip('pong'));
   }
 
-  /** Tells the other replicas of the same master this replica's offset. */
+  /**
+   * The same for changes that may come by the thousand: those that follow a broadcast closely share the next one. Only this
+   * master's replicas are told at once, because one of them may have to replace it.
+   */
+  broadcastPongSoon(): void {
+    const { nowMs, view } = this.parts.context;
+    if (nowMs >= this.nextBroadcastMs) return this.broadcastPong();
+    if (!this.isBroadcastOwed) this.parts.scheduler.wake();
+    this.isBroadcastOwed = true;
+    if (view.myself.replicas.size > 0) this.broadcastPongToReplicas();
+  }
+
+  /** Sends an owed broadcast when its time has come. Returns the next deadline. */
+  runDue(nowMs: number): number {
+    if (this.isBroadcastOwed && nowMs >= this.nextBroadcastMs) this.broadcastPong();
+    return this.isBroadcastOwed ? this.nextBroadcastMs : Infinity;
+  }
+
+  /** Tells the replicas of this node's shard its offset and its slots. */
   broadcastPongToReplicas(): void {
     const { myMaster, myself } = this.parts.context.view;
     this.broadcast(

@@ -76,7 +76,16 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const forgottenNodes = new ForgottenNodes(context);
   const suspicions = new NodeSuspicions(context);
   const election = new ElectionAttempt(random);
-  const messenger = new Messenger({ context, bus, suspicions, lineage, persistence, forgottenNodes, random });
+  const messenger = new Messenger({
+    context,
+    bus,
+    suspicions,
+    lineage,
+    persistence,
+    forgottenNodes,
+    scheduler,
+    random,
+  });
   const detector = new FailureDetector({ context, bus, messenger, events, suspicions, random });
   const manualFailover = new ManualFailover({
     context,

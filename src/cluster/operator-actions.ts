@@ -159,22 +159,20 @@ export class OperatorActions implements ClusterActions {
    * a key that has been moved does not exist.
    */
   setMigrating(slot: Slot, target: KnownNode): void {
-    const { context, ownership, scheduler } = this.parts;
+    const { context, ownership } = this.parts;
     ownership.endedImports.forget(slot);
     this.view.migratingTo.set(slot, target);
     if (this.keysIn(slot) > 0) context.store.saveForReply();
     else context.store.save('later');
-    scheduler.wake();
   }
 
   /** After a crash without the saved state the keys that have arrived show that the slot is being imported. */
   setImporting(slot: Slot, source: KnownNode): void {
-    const { server, context, ownership, scheduler } = this.parts;
+    const { server, context, ownership } = this.parts;
     ownership.endedImports.forget(slot);
     server.slotDeletion.complete(slot);
     this.view.importingFrom.set(slot, source);
     context.store.save('later');
-    scheduler.wake();
   }
 
   setStable(slot: Slot): void {
@@ -194,7 +192,8 @@ export class OperatorActions implements ClusterActions {
     const { myself } = view;
     const hasKeys = this.keysIn(slot) > 0;
     if (!hasKeys) view.migratingTo.delete(slot);
-    const wasMine = view.ownerOf(slot) === myself;
+    const former = view.ownerOf(slot);
+    const wasMine = former === myself;
     if (owner === myself) server.slotDeletion.complete(slot);
     else ownership.endedImports.forget(slot);
     view.setOwner(slot, owner);
@@ -202,7 +201,8 @@ export class OperatorActions implements ClusterActions {
     // this node has imported need not be either, because the other nodes tell it after a crash (recalled-slots.ts).
     if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBinding();
     else store.save('later');
-    scheduler.wake();
+    // The state of the cluster depends only on whether all slots have owners, and on who has any.
+    if (former === null || former.slots.size === 0 || owner.slots.size === 1) scheduler.wake();
     if (wasMine && owner !== myself && myself.slots.size === 0 && values['cluster-allow-replica-migration']) {
       log.notice(
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(owner)}`,
@@ -219,8 +219,10 @@ export class OperatorActions implements ClusterActions {
     if (source === undefined) return;
     this.view.importingFrom.delete(slot);
     ownership.endedImports.add(slot, source);
-    if (ownership.bumpEpoch() !== null) context.log.notice('configEpoch updated after importing slot');
-    messenger.broadcastPong();
+    const hasNewEpoch = ownership.bumpEpoch() !== null;
+    if (hasNewEpoch) context.log.notice('configEpoch updated after importing slot');
+    if (hasNewEpoch || this.keysIn(slot) > 0) messenger.broadcastPong();
+    else messenger.broadcastPongSoon();
   }
 
   bumpEpoch(): Epoch | null {

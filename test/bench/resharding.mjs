@@ -7,7 +7,7 @@
  *
  *   npm run bench:resharding -- [--keys 1000000] [--slots 4096] [--nodes stock,vedette]
  *                               [--managers redis-cli,vedette-cli] [--rounds 1] [--rate 1000] [--pipeline 10]
- *                               [--value-bytes 32]
+ *                               [--value-bytes 32] [--warm]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -27,6 +27,8 @@ const { values: options } = parseArgs({
     /** Keys per MIGRATE; without it each manager's default. */
     pipeline: { type: 'string' },
     'value-bytes': { type: 'string', default: '32' },
+    /** The slots move there and back before, so that the time in which V8 compiles a new process does not count. */
+    warm: { type: 'boolean', default: false },
   },
 });
 const keyCount = Number(options.keys);
@@ -196,10 +198,23 @@ async function errorCounts({ nodes }) {
   return [...counts].map(([code, count]) => `${count} ${code}`).join(', ') || 'none';
 }
 
+function reshard(manager, source, target) {
+  return manage(
+    manager,
+    ...['reshard', `${HOST}:${source.port}`, '--cluster-yes', '--cluster-slots', String(slotCount)],
+    ...['--cluster-from', source.id, '--cluster-to', target.id],
+    ...(options.pipeline === undefined ? [] : ['--cluster-pipeline', options.pipeline]),
+  );
+}
+
 async function trial(engine, manager, keys) {
   const cluster = await BenchCluster.start(engine, { masters: MASTERS });
   try {
     const [source, target, bystander] = cluster.nodes;
+    if (options.warm) {
+      await reshard(manager, source, target);
+      await reshard(manager, target, source);
+    }
     await fill(source.client, keys);
     const load = new Load(keys, bystander.port);
     load.start();
@@ -209,12 +224,7 @@ async function trial(engine, manager, keys) {
     load.beginMove();
     const used = () => cluster.nodes.map(({ child }) => processorSeconds(child.pid));
     const usedBefore = used();
-    const managed = await manage(
-      manager,
-      ...['reshard', `${HOST}:${source.port}`, '--cluster-yes', '--cluster-slots', String(slotCount)],
-      ...['--cluster-from', source.id, '--cluster-to', target.id],
-      ...(options.pipeline === undefined ? [] : ['--cluster-pipeline', options.pipeline]),
-    );
+    const managed = await reshard(manager, source, target);
     const busySeconds = [...used().map((after, i) => after - usedBefore[i]), managed.processorSeconds];
     await load.stop();
     const problems = [...load.problems, ...(await check(cluster, keys, load))];

@@ -1,4 +1,4 @@
-/** A move key by key whose source takes a greater epoch between the last two steps. */
+/** The last steps of a move key by key, in which the slot gets its new owner. */
 import { describe, expect, it } from 'vitest';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
@@ -99,5 +99,24 @@ describe('a slot that has just been imported', () => {
     }
     expectOwner(cluster, 'm1');
     expect(cluster.call('m1', 'GET', KEY)).toBe('value');
+  });
+});
+
+describe('many empty slots that a master imports', () => {
+  it('are told to its replica at once, and to the other nodes in few messages', () => {
+    const cluster = ClusterWorld.of(3, 1, []);
+    const slots = 100;
+    const ownerAt = (name: string): unknown => cluster.cluster(name).view.ownerOf((slots - 1) as Slot)?.id;
+    const pongsAt = (name: string): number =>
+      cluster.cluster(name).actions.messageCounts.received.get('pong') ?? 0;
+    const [toReplica, toOther] = [pongsAt('r2-1'), pongsAt('m3')];
+    for (let slot = 0; slot < slots; slot++) {
+      cluster.call('m2', 'CLUSTER', 'SETSLOT', slot, 'IMPORTING', cluster.id('m1'));
+      cluster.call('m2', 'CLUSTER', 'SETSLOT', slot, 'NODE', cluster.id('m2'));
+    }
+    cluster.advance(55);
+    for (const name of cluster.names) expect(ownerAt(name), name).toBe(cluster.id('m2'));
+    expect(pongsAt('r2-1') - toReplica).toBeGreaterThanOrEqual(slots);
+    expect(pongsAt('m3') - toOther).toBeLessThan(slots / 4);
   });
 });
