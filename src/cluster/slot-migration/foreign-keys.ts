@@ -96,13 +96,18 @@ export class ForeignKeys {
     const { server } = this.parts;
     if (this.dropping.size === 0) return;
     for (const name of [...this.dropping]) {
-      const slots = this.marks.find(name)?.slots ?? [];
-      if ([...slots].some((slot) => server.slotDeletion.isPending(slot))) continue;
+      if (this.hasKeysToDelete(name)) continue;
       this.dropping.delete(name);
       this.marks.remove(name);
       if (server.role === 'master') this.record('dropped', name);
     }
     server.dispatcher.endUnit(true);
+  }
+
+  private hasKeysToDelete(name: string): boolean {
+    const { slotDeletion } = this.parts.server;
+    for (const slot of this.marks.find(name)?.slots ?? []) if (slotDeletion.isPending(slot)) return true;
+    return false;
   }
 
   private dropAll(): void {
