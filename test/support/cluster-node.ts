@@ -41,9 +41,7 @@ class RecordedActions implements ClusterActions {
   constructor(readonly view: ClusterView) {}
 
   /** Whole slots are only moved between nodes with a bus; see ClusterWorld. */
-  get slotMigrations(): never {
-    throw new Error('this node has no bus');
-  }
+  readonly slotMigrations = { hasGranted: false } as ClusterActions['slotMigrations'];
 
   whenSaved(run: () => void): void {
     run();
