@@ -5,9 +5,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { parseResults, type CompareResults } from '../../src/tool/compare/results.js';
-import { whySkipped } from '../../src/tool/compare/settings.js';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseResults } from '../../src/tool/compare/results-file.js';
+import type { CompareResults } from '../../src/tool/compare/results.js';
+import { ELECTION_DELAYS, whySkipped } from '../../src/tool/compare/settings.js';
+import { startSubject } from '../../src/tool/compare/subject.js';
 import { runVedette } from '../../src/tool/program.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { exampleResults } from '../support/comparison.js';
@@ -29,8 +31,11 @@ const SHOWN = PAGES.flatMap(shellBlocks)
   .flatMap((block) => block.trim().split('\n'))
   .map((line) => line.replace(/^vedette compare /, '').split(' '));
 
-/** Runs the command of a page with one short trial of each kind and stock servers, because only the tool is tested. */
-async function compareOnce(fault: string): Promise<{ results: CompareResults; said: string }> {
+/** Runs the command of a page with one short trial of each kind and by default with stock servers. */
+async function compareOnce(
+  fault: string,
+  engine = 'stock',
+): Promise<{ results: CompareResults; said: string }> {
   const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
   const file = join(directory, `${fault}.json`);
   const terminal = new ScriptedTerminal(false);
@@ -38,7 +43,7 @@ async function compareOnce(fault: string): Promise<{ results: CompareResults; sa
   const status = await runVedette(platform, terminal, [
     'compare',
     ...inDirectory(shown),
-    ...['--engine', 'stock', ...shorter, '--json', file],
+    ...['--engine', engine, ...shorter, '--json', file],
   ]);
   expect(terminal.errors).toContain('trial 1');
   expect(status).toBe(0);
@@ -80,6 +85,32 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
       expect(trial.writes.failed).toBeGreaterThan(0);
     }
   });
+
+  test('shows the cluster of Vedette with the standard and with the fast election', async () => {
+    const { results, said } = await compareOnce('kill', 'vedette');
+    expect(results.columns.map(({ electionDelay }) => electionDelay)).toEqual([null, 'standard', 'fast']);
+    expect(said).toMatch(/Cluster vedette: writes were unavailable for \d+ ms/);
+    expect(said).toMatch(/Fast cluster vedette: writes were unavailable for \d+ ms/);
+    for (const { trials } of results.columns) expect(trials[0]!.promotions).toBeGreaterThan(0);
+  });
+
+  test.each(ELECTION_DELAYS)(
+    'starts all nodes of a column with its election delay: %s',
+    async (electionDelay) => {
+      const engine = { name: 'vedette', engine: 'vedette' } as const;
+      const column = { mode: 'cluster', engine, durability: null, electionDelay } as const;
+      const { topology } = await startSubject(
+        platform,
+        column,
+        { downAfterMs: 5000, hasTls: false },
+        undefined,
+      );
+      onTestFinished(() => topology.close());
+      for (const node of topology.members) {
+        expect(await node.call('CONFIG', 'GET', 'cluster-election-delay')).toContain(electionDelay);
+      }
+    },
+  );
 
   test('finds the lost writes when a master is cut off with half of the clients', async () => {
     const { results } = await compareOnce('partition-master');
@@ -147,6 +178,9 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
   test.each([
     [['--fault', 'earthquake'], /partition-master/],
     [['--engine', 'keydb'], /vedette, stock or/],
+    [['--election-delay', 'fast,slow'], /standard, fast or/],
+    [['--election-delay', 'fast', '--engine', 'stock'], /no fast election/],
+    [['--election-delay', 'standard,fast', '--durable'], /Choose standard or fast/],
     [['--clients', '1'], /from 2 on/],
     [['--from', '/nonexistent.json'], /no file/],
     [['--out', '/nonexistent/report.html'], /cannot be written/],

@@ -9,7 +9,7 @@ import {
 } from '../../src/tool/compare/results.js';
 import { analyse } from '../../src/tool/compare/analysis.js';
 import { budgetOf } from '../../src/tool/compare/budget.js';
-import type { Durability, Fault, Mode } from '../../src/tool/compare/settings.js';
+import type { Durability, ElectionDelay, Fault, Mode } from '../../src/tool/compare/settings.js';
 
 export const OLD = '127.0.0.1:7000';
 export const NEW = '127.0.0.1:7001';
@@ -85,14 +85,20 @@ export function columnOf(
   trials: readonly TrialResult[],
   fault: Fault = 'kill',
   durability: Durability | null = null,
+  electionDelay: ElectionDelay | null = mode === 'cluster' ? 'standard' : null,
 ): ColumnResults {
   return {
     mode,
     engine: 'vedette',
     durability,
+    electionDelay,
     version: '7.2.6',
     skipped: null,
-    budget: budgetOf({ mode, engine: { name: 'vedette', engine: 'vedette' }, durability }, fault, 1000),
+    budget: budgetOf(
+      { mode, engine: { name: 'vedette', engine: 'vedette' }, durability, electionDelay },
+      fault,
+      1000,
+    ),
     trials,
   };
 }

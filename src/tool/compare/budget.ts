@@ -27,14 +27,11 @@ export function expectsNewMaster(fault: Fault, durability: Durability | null): b
 
 type Span = readonly [fromMs: number, toMs: number, why: string];
 
-export function budgetOf(
-  { mode, engine, durability }: Column,
-  fault: Fault,
-  downAfterMs: number,
-): BudgetStep[] {
+export function budgetOf(column: Column, fault: Fault, downAfterMs: number): BudgetStep[] {
+  const { mode, engine, durability } = column;
   if (!expectsNewMaster(fault, durability)) return [];
   const steps =
-    mode === 'sentinel' ? sentinelSteps(engine.name, downAfterMs) : clusterSteps(engine.name, downAfterMs);
+    mode === 'sentinel' ? sentinelSteps(engine.name, downAfterMs) : clusterSteps(column, downAfterMs);
   const names = ['detection', 'agreement', 'election', 'promotion', 'discovery'] as const;
   return names
     .map((step, index): BudgetStep => {
@@ -71,14 +68,16 @@ function sentinelSteps(engine: 'vedette' | 'stock', downAfterMs: number): readon
   ];
 }
 
-function clusterSteps(engine: 'vedette' | 'stock', nodeTimeoutMs: number): readonly Span[] {
+function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number): readonly Span[] {
   const half = Math.round(nodeTimeoutMs / 2);
   const delay = 'the protocol: 500 ms and up to 500 ms at random';
-  if (engine === 'vedette') {
+  if (engine.name === 'vedette') {
     return [
       [nodeTimeoutMs, nodeTimeoutMs + half, 'node timeout; for a frozen master up to half of it more'],
       [0, 20, 'a suspicion is told to the masters at once'],
-      [500, 1000, delay],
+      electionDelay === 'fast'
+        ? [0, 20, 'cluster-election-delay fast: the best placed replica asks at once']
+        : [500, 1000, delay],
       [0, 30, 'votes, on disk first'],
       [0, 50, 'MOVED, or the table of slots'],
     ];

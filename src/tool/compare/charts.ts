@@ -1,6 +1,6 @@
 /** The charts of the report, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
-import { firstOf, nameOfColumn, triedOf } from './figures.js';
+import { firstOf, kindOf, nameOfColumn, triedOf } from './figures.js';
 import type { ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
 import { median } from './statistics.js';
 
@@ -14,7 +14,7 @@ export interface ReportChart {
 }
 
 /** Distinguishable with colour blindness, and visible on white and on black. */
-export const COLUMN_COLORS = ['#2f81d6', '#d55e00', '#1a936f', '#b0579f'] as const;
+export const COLUMN_COLORS = ['#2f81d6', '#d55e00', '#1a936f', '#b0579f', '#b8960c'] as const;
 const QUIET = 'rgba(128, 128, 128, 0.28)';
 /**
  * Height of a row in the timeline. With many trials rows become thinner, so that the chart and its axis fit into a
@@ -90,7 +90,7 @@ function timeline(columns: readonly ColumnResults[]): ReportChart {
             axis: 'y',
             position: 'left',
             offset: true,
-            labels: columns.map(({ mode, engine, durability }) => [mode, durability ?? engine]),
+            labels: columns.map((column) => [kindOf(column), column.durability ?? column.engine]),
             grid: { offset: true },
             ticks: { autoSkip: false },
           },

@@ -1,7 +1,14 @@
 /** The command-line options of `vedette compare`. */
 import { InvalidArgumentError, type Command } from 'commander';
 import type { Engine } from '../../topologies/programs.js';
-import { FAULTS, type CompareSettings, type Fault, type NamedEngine } from './settings.js';
+import {
+  ELECTION_DELAYS,
+  FAULTS,
+  type CompareSettings,
+  type ElectionDelay,
+  type Fault,
+  type NamedEngine,
+} from './settings.js';
 
 export interface CompareFlags {
   readonly fault: Fault;
@@ -10,6 +17,7 @@ export interface CompareFlags {
   readonly rate: number;
   readonly clients: number;
   readonly engine: readonly NamedEngine['name'][];
+  readonly electionDelay?: readonly ElectionDelay[];
   readonly stockBin?: string;
   readonly out?: string;
   readonly json?: string;
@@ -29,6 +37,11 @@ export function compareOptions(
     .option('--rate <ops>', 'operations per second, at fixed times', countFrom(1), 500)
     .option('--clients <count>', 'clients that share these operations', countFrom(2), 10)
     .option('--engine <names>', 'vedette, stock, or both: vedette,stock', engineNames, ['vedette'])
+    .option(
+      '--election-delay <names>',
+      "of Vedette's cluster: standard, fast, or standard,fast (default: both; with --durable standard)",
+      electionDelayNames,
+    )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
     .option('--tls', 'use TLS for all connections')
     .option('--stock-bin <directory>', 'directory of redis-server and redis-sentinel, if not on the path')
@@ -37,7 +50,7 @@ export function compareOptions(
     .option('--from <file>', 'run no trials; report results that --json wrote');
 }
 
-/** @throws RangeError for `--durable` with stock servers */
+/** @throws RangeError for options that contradict each other */
 export function settingsOf(flags: CompareFlags): CompareSettings {
   const { stockBin } = flags;
   const comparesDurability = flags.durable ?? false;
@@ -56,10 +69,24 @@ export function settingsOf(flags: CompareFlags): CompareSettings {
     downAfterMs: flags.downAfter,
     rate: flags.rate,
     clients: flags.clients,
+    electionDelays: electionDelaysOf(flags),
     comparesDurability,
     hasTls: flags.tls ?? false,
     engines: flags.engine.map((name) => ({ name, engine: name === 'stock' ? stock : name })),
   };
+}
+
+function electionDelaysOf({ electionDelay, engine, durable }: CompareFlags): readonly ElectionDelay[] {
+  if (electionDelay === undefined) return durable === true ? ['standard'] : ELECTION_DELAYS;
+  if (electionDelay.includes('fast') && !engine.includes('vedette')) {
+    throw new RangeError('Stock Redis has no fast election. Add vedette to --engine');
+  }
+  if (durable === true && electionDelay.length > 1) {
+    throw new RangeError(
+      '--durable compares two modes with the same election delay. Choose standard or fast',
+    );
+  }
+  return electionDelay;
 }
 
 function faultName(text: string): Fault {
@@ -73,4 +100,12 @@ function engineNames(text: string): NamedEngine['name'][] {
     if (name === 'vedette' || name === 'stock') return name;
     throw new InvalidArgumentError('It must be vedette, stock or vedette,stock.');
   });
+}
+
+function electionDelayNames(text: string): ElectionDelay[] {
+  const names = new Set(text.split(','));
+  const delays = ELECTION_DELAYS.filter((name) => names.has(name));
+  if (delays.length < names.size)
+    throw new InvalidArgumentError('It must be standard, fast or standard,fast.');
+  return delays;
 }

@@ -13,7 +13,8 @@ import { headlineOf } from './headline.js';
 import { Interrupted } from './interruption.js';
 import { Progress } from './progress.js';
 import { renderReport } from './report.js';
-import { parseResults, type CompareResults } from './results.js';
+import { parseResults, resultsFileOf } from './results-file.js';
+import type { CompareResults } from './results.js';
 import { runComparison } from './run.js';
 import { columnsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
 import { sum } from './statistics.js';
@@ -21,6 +22,8 @@ import { STEP_CAPTION, STEP_HEADINGS, stepsOf, WHY_COLUMN } from './steps.js';
 import { FAULT_TEXTS, summarise, TLS_REMARK } from './summary.js';
 import { headingsOf, TABLE_CAPTION, tableOf } from './table.js';
 import { formatTable, wrapText } from './text-layout.js';
+
+const COLUMNS_IN_A_LINE = 4;
 
 export interface CompareOutputs {
   /** Path of the HTML report. */
@@ -119,8 +122,16 @@ function announce(screen: Screen, settings: CompareSettings, expectedMs: readonl
   screen.line();
 }
 
-function nameOf({ mode, engine, durability }: Column): string {
-  return nameOfColumn({ mode, engine: engine.name, durability });
+function nameOf(column: Column): string {
+  return nameOfColumn({ ...column, engine: column.engine.name });
+}
+
+/** All results in one table, or a table for each engine if their columns do not fit into a line. */
+function partsForTerminal(results: CompareResults): CompareResults[] {
+  const tried = triedOf(results);
+  if (tried.length <= COLUMNS_IN_A_LINE) return [results];
+  const engines = new Set(tried.map(({ engine }) => engine));
+  return [...engines].map((name) => ({ ...results, columns: tried.filter(({ engine }) => engine === name) }));
 }
 
 function conclude(
@@ -133,8 +144,10 @@ function conclude(
   for (const line of wrapText(headlineOf(results))) screen.line(bold(line));
   screen.line();
   paragraph(screen, `${TABLE_CAPTION} ${capitalised(countOfTrials(results))}.`);
-  for (const line of formatTable(headingsOf(results), tableOf(results))) screen.line(line);
-  screen.line();
+  for (const part of partsForTerminal(results)) {
+    for (const line of formatTable(headingsOf(part), tableOf(part))) screen.line(line);
+    screen.line();
+  }
   const steps = stepsOf(results);
   if (steps.length > 0) {
     paragraph(screen, STEP_CAPTION);
@@ -144,7 +157,10 @@ function conclude(
   for (const sentence of summarise(results)) paragraph(screen, sentence);
   const { reportFile, resultsFile } = outputs;
   if (resultsFile !== undefined) {
-    platform.disk.writeFileSync(resultsFile, Buffer.from(`${JSON.stringify(results, null, 1)}\n`));
+    platform.disk.writeFileSync(
+      resultsFile,
+      Buffer.from(`${JSON.stringify(resultsFileOf(results), null, 1)}\n`),
+    );
     screen.line(`Results: ${resultsFile}`);
   }
   if (reportFile !== undefined) {

@@ -2,6 +2,7 @@
 import {
   capitalised,
   comparesDurability,
+  kindOf,
   speedOf,
   spreadOf,
   steadyPercentileOf,
@@ -49,7 +50,7 @@ export function costsOf(results: CompareResults): string[] {
         `${latencyOf(durable, percentile)} ms instead of ${latencyOf(plain, percentile)} (p${percentile})`,
     );
     return [
-      `${capitalised(mode)} without a fault: durable mode acknowledged ${Math.round(after)} writes a second at full speed ` +
+      `${capitalised(kindOf(durable))} without a fault: durable mode acknowledged ${Math.round(after)} writes a second at full speed ` +
         `instead of ${Math.round(before)} (${difference > 0 ? '+' : ''}${difference} %); the latency at ` +
         `${results.settings.rate} operations a second was ${latencies.join(' and ')}.`,
     ];

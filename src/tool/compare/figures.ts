@@ -7,13 +7,16 @@ export interface Spread {
   readonly worst: number;
 }
 
+/** `sentinel`, `cluster`, or `fast cluster` for a cluster with the fast election. */
+export function kindOf({ mode, electionDelay }: Pick<ColumnResults, 'mode' | 'electionDelay'>): string {
+  return electionDelay === 'fast' ? `fast ${mode}` : mode;
+}
+
 /** `sentinel vedette`; `sentinel durable` if the comparison is about the two modes. */
-export function nameOfColumn({
-  mode,
-  engine,
-  durability,
-}: Pick<ColumnResults, 'mode' | 'engine' | 'durability'>): string {
-  return `${mode} ${durability ?? engine}`;
+export function nameOfColumn(
+  column: Pick<ColumnResults, 'mode' | 'engine' | 'durability' | 'electionDelay'>,
+): string {
+  return `${kindOf(column)} ${column.durability ?? column.engine}`;
 }
 
 /** Whether the comparison is about plain and durable mode. */

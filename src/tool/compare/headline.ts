@@ -1,7 +1,16 @@
 /** The result in one sentence, and in one card for each column. Pure. */
 import { expectsNewMaster } from './budget.js';
 import { safetyOf } from './durability.js';
-import { capitalised, nameOfColumn, speedOf, spreadOf, totalOf, triedOf, unrecoveredIn } from './figures.js';
+import {
+  capitalised,
+  kindOf,
+  nameOfColumn,
+  speedOf,
+  spreadOf,
+  totalOf,
+  triedOf,
+  unrecoveredIn,
+} from './figures.js';
 import { counted } from '../wrap.js';
 import type { ColumnResults, CompareResults } from './results.js';
 import { median } from './statistics.js';
@@ -66,14 +75,14 @@ function fastestOf(results: CompareResults): string {
 
 function contendersOf(results: CompareResults): Contender[] {
   const tried = triedOf(results);
-  const hasOneOfEachMode = new Set(tried.map(({ engine, durability }) => durability ?? engine)).size === 1;
+  const hasOneOfEachKind = new Set(tried.map(({ engine, durability }) => durability ?? engine)).size === 1;
   return tried
     .map((column): Contender => {
       const times = column.trials.map(({ windowMs }) => windowMs ?? Infinity).sort((a, b) => a - b);
       const last = times.length - 1;
       return {
         column,
-        name: capitalised(hasOneOfEachMode ? column.mode : nameOfColumn(column)),
+        name: capitalised(hasOneOfEachKind ? kindOf(column) : nameOfColumn(column)),
         medianMs: median(times)!,
         fromMs: times[Math.floor(last / 4)]!,
         toMs: times[Math.ceil((last * 3) / 4)]!,

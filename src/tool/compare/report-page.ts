@@ -22,7 +22,7 @@ h1 { font-size: 1.9rem; line-height: 1.2; margin: 0 0 .5rem; }
 h2 { font-size: 1.25rem; margin: 2.5rem 0 .5rem; }
 .lead { font-size: 1.15rem; margin: .75rem 0 1.25rem; }
 .quiet, figcaption { color: var(--quiet); font-size: .9rem; }
-.cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(13rem, 1fr)); gap: 1rem; margin: 1.5rem 0; }
+.cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(11rem, 1fr)); gap: 1rem; margin: 1.5rem 0; }
 .card { background: var(--card); border-top: 4px solid var(--column); border-radius: 4px; padding: .75rem 1rem; }
 .card h3 { font-size: 1rem; margin: 0; }
 .card .figure { font-size: 1.8rem; font-weight: 600; white-space: nowrap; line-height: 1.3; font-variant-numeric: tabular-nums; }
@@ -60,7 +60,7 @@ th:first-child { text-align: left; padding-left: 0; }
   :root { color-scheme: light; ${LIGHT} }
   :root { font-size: 12px; }
   body { font-size: 1rem; margin: 0; padding: 0; max-width: none; }
-  .cards { grid-template-columns: repeat(auto-fit, minmax(11rem, 1fr)); gap: .75rem; }
+  .cards { grid-template-columns: repeat(auto-fit, minmax(10rem, 1fr)); gap: .75rem; }
   .card, figure, tr, li { break-inside: avoid; }
   h2 { break-after: avoid; }
   th, td { padding: .15rem .4rem; }

@@ -5,6 +5,7 @@ import { chartsOf, COLUMN_COLORS, type ReportChart } from './charts.js';
 import { capitalised, comparesDurability, countOfTrials, triedOf } from './figures.js';
 import { cardsOf, headlineOf, type Card } from './headline.js';
 import { DRAW, STYLE } from './report-page.js';
+import { resultsFileOf } from './results-file.js';
 import type { CompareResults } from './results.js';
 import { STEP_CAPTION, STEP_HEADINGS, stepsOf, WHY_COLUMN } from './steps.js';
 import { FAULT_TEXTS, FAULT_TITLES, summarise, TLS_REMARK } from './summary.js';
@@ -47,7 +48,7 @@ ${stepsHtml(results)}
 ${METHOD}
 ${comparesDurability(results) ? DURABILITY_METHOD : ''}
 <p class="quiet">${escape(describeVersions(results))}</p>
-<script type="application/json" id="results">${embedded(results)}</script>
+<script type="application/json" id="results">${embedded(resultsFileOf(results))}</script>
 <script type="application/json" id="charts">${embedded(drawn)}</script>
 <script>${chartLibrary(platform)}</script>
 <script>${DRAW}</script>

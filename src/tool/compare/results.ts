@@ -1,11 +1,10 @@
 /**
- * The results of a comparison as `--json` writes them. docs/compare.md documents each field. An incompatible change
+ * The results of a comparison (results-file.ts writes and reads them). docs/compare.md documents each field. An incompatible change
  * increases the number in `schema`.
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.
  */
-import { LabError } from '../../topologies/errors.js';
-import type { Durability, Fault, Mode } from './settings.js';
+import type { Durability, ElectionDelay, Fault, Mode } from './settings.js';
 
 export const SCHEMA = 'vedette-compare/1';
 
@@ -34,6 +33,8 @@ export interface ColumnResults {
   readonly engine: 'vedette' | 'stock';
   /** Null if the comparison is not about it; then it is plain. */
   readonly durability: Durability | null;
+  /** Null with Sentinel. */
+  readonly electionDelay: ElectionDelay | null;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
   /** The reason why there are no trials; null otherwise. */
@@ -130,33 +131,4 @@ export interface Throughput {
   /** Number of operations per bucket, by the time of their outcome. */
   readonly acknowledged: readonly number[];
   readonly failed: readonly number[];
-}
-
-/** @throws LabError BAD_RESULTS */
-export function parseResults(text: string): CompareResults {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    throw new LabError('BAD_RESULTS', `The file contains no results: ${(error as Error).message}`);
-  }
-  const schema = typeof value === 'object' && value !== null && 'schema' in value ? value.schema : undefined;
-  if (schema === SCHEMA) return withAllFields(value as CompareResults);
-  throw new LabError(
-    'BAD_RESULTS',
-    `The file contains no results of schema ${SCHEMA}, but schema ${String(schema)}`,
-  );
-}
-
-/** Version 0.1.0 wrote neither `tls`, `durability` nor `beforeFault`. */
-function withAllFields(results: CompareResults): CompareResults {
-  return {
-    ...results,
-    settings: { ...results.settings, tls: results.settings.tls ?? false },
-    columns: results.columns.map((column) => ({
-      ...column,
-      durability: column.durability ?? null,
-      trials: column.trials.map((trial) => ({ ...trial, beforeFault: trial.beforeFault ?? null })),
-    })),
-  };
 }

@@ -62,6 +62,7 @@ export async function runComparison(
       mode: column.mode,
       engine: column.engine.name,
       durability: column.durability,
+      electionDelay: column.electionDelay,
       version: versions[index]!,
       skipped: whySkipped(fault, column.mode),
       budget: budgetOf(column, fault, downAfterMs),

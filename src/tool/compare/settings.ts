@@ -21,6 +21,10 @@ export type Fault = (typeof FAULTS)[number];
 /** How masters acknowledge writes: as in Redis, or when enough replicas have them too. */
 export type Durability = 'plain' | 'durable';
 
+/** The values of `cluster-election-delay`. */
+export const ELECTION_DELAYS = ['standard', 'fast'] as const;
+export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
+
 export interface CompareSettings {
   readonly fault: Fault;
   /** Number of trials for each column. */
@@ -31,6 +35,8 @@ export interface CompareSettings {
   readonly rate: number;
   readonly clients: number;
   readonly engines: readonly NamedEngine[];
+  /** Vedette's cluster gets a column for each. Redis has only the standard delay. */
+  readonly electionDelays: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
   /** All connections of all columns use TLS. */
@@ -48,13 +54,20 @@ export interface Column {
   readonly engine: NamedEngine;
   /** Null if the comparison is not about it; then it is plain. */
   readonly durability: Durability | null;
+  /** Null with Sentinel. */
+  readonly electionDelay: ElectionDelay | null;
 }
 
-export function columnsOf({ engines, comparesDurability }: CompareSettings): Column[] {
+export function columnsOf({ engines, electionDelays, comparesDurability }: CompareSettings): Column[] {
   const durabilities = comparesDurability ? (['plain', 'durable'] as const) : [null];
-  return engines.flatMap((engine) =>
-    MODES.flatMap((mode) => durabilities.map((durability) => ({ mode, engine, durability }))),
-  );
+  return engines.flatMap((engine) => {
+    const delays = engine.name === 'vedette' ? electionDelays : (['standard'] as const);
+    const kinds: Pick<Column, 'mode' | 'electionDelay'>[] = [
+      { mode: 'sentinel', electionDelay: null },
+      ...delays.map((electionDelay) => ({ mode: 'cluster' as const, electionDelay })),
+    ];
+    return kinds.flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
+  });
 }
 
 /** The reason why the fault does not apply to this kind of topology; null: it does. */

@@ -50,7 +50,7 @@ const RETRY_DELAY_MS = 20;
 
 export async function startSubject(
   platform: Platform,
-  { mode, engine, durability }: Column,
+  { mode, engine, durability, electionDelay }: Column,
   { downAfterMs, hasTls }: Pick<CompareSettings, 'downAfterMs' | 'hasTls'>,
   network: FaultNetwork | undefined,
 ): Promise<Subject> {
@@ -68,7 +68,8 @@ export async function startSubject(
   }
   // A durable master needs a replica also after a failover. Both modes are compared with the same number of servers.
   const replicas = durability === null ? engines : [...engines, ...engines];
-  const options = { ...common, masters: engines, replicas, nodeTimeoutMs: downAfterMs };
+  const serverDirectives = electionDelay === 'fast' ? ['cluster-election-delay fast'] : [];
+  const options = { ...common, masters: engines, replicas, nodeTimeoutMs: downAfterMs, serverDirectives };
   const topology = await startClusterTopology(platform, options);
   return ClusterSubject.of(platform, topology);
 }

@@ -47,6 +47,7 @@ export function summarise(results: CompareResults): string[] {
       ? failoverOf(column, fault, downAfterMs)
       : needlessFailoversOf(column),
   );
+  sentences.push(...fastElectionOf(tried));
   for (const column of tried) sentences.push(...lossOf(column));
   sentences.push(...costsOf(results));
   if (expectsNewMaster(fault, null)) sentences.push(...otherKeysOf(tried));
@@ -78,6 +79,15 @@ function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): s
     );
   }
   return sentences;
+}
+
+/** Names the setting of the fast cluster, so that the reader can use it. */
+function fastElectionOf(columns: readonly ColumnResults[]): string[] {
+  if (!columns.some(({ electionDelay }) => electionDelay === 'fast')) return [];
+  return [
+    'The fast cluster has cluster-election-delay fast. With standard, the default, a replica waits for 500 to 1000 ms ' +
+      'before it asks for votes, as in Redis.',
+  ];
 }
 
 /** Needless failovers, after faults that require none. */

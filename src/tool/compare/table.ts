@@ -3,6 +3,7 @@ import {
   comparesDurability,
   errorsOf,
   firstOf,
+  kindOf,
   percentileOf,
   speedOf,
   spreadOf,
@@ -38,7 +39,7 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
  */
 export function headingsOf(results: CompareResults): string[] {
   return triedOf(results).map((column) =>
-    [column.mode, ...(column.durability === null ? programOf(results, column) : [column.durability])].join(
+    [kindOf(column), ...(column.durability === null ? programOf(results, column) : [column.durability])].join(
       '\n',
     ),
   );

@@ -6,7 +6,7 @@ import { settingsOf } from '../../../../src/tool/compare/command.js';
 import { costsOf, safetyOf } from '../../../../src/tool/compare/durability.js';
 import { cardsOf, headlineOf } from '../../../../src/tool/compare/headline.js';
 import { renderReport } from '../../../../src/tool/compare/report.js';
-import { parseResults } from '../../../../src/tool/compare/results.js';
+import { parseResults } from '../../../../src/tool/compare/results-file.js';
 import { columnsOf } from '../../../../src/tool/compare/settings.js';
 import { summarise } from '../../../../src/tool/compare/summary.js';
 import { headingsOf, tableOf } from '../../../../src/tool/compare/table.js';

@@ -6,7 +6,15 @@ import type { CompareSettings, Fault, NamedEngine } from '../../../../src/tool/c
 function settings(fault: Fault, trials: number, ...names: NamedEngine['name'][]): CompareSettings {
   const engines = names.map((name) => ({ name, engine: name }));
   const load = { downAfterMs: 1000, rate: 500, clients: 10 };
-  return { fault, trials, ...load, engines, comparesDurability: false, hasTls: false };
+  return {
+    fault,
+    trials,
+    ...load,
+    engines,
+    electionDelays: ['standard'],
+    comparesDurability: false,
+    hasTls: false,
+  };
 }
 
 test('the estimate lists each trial with the duration of its topology', () => {

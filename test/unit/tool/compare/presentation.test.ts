@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { analyse } from '../../../../src/tool/compare/analysis.js';
 import { budgetOf, totalOf } from '../../../../src/tool/compare/budget.js';
 import { chartsOf, medianThroughput } from '../../../../src/tool/compare/charts.js';
-import { parseResults, SCHEMA } from '../../../../src/tool/compare/results.js';
+import { parseResults } from '../../../../src/tool/compare/results-file.js';
+import { SCHEMA } from '../../../../src/tool/compare/results.js';
 import { FAULTS, MODES, type Column } from '../../../../src/tool/compare/settings.js';
 import { STEP_HEADINGS, stepsOf, WHY_COLUMN } from '../../../../src/tool/compare/steps.js';
 import { sum } from '../../../../src/tool/compare/statistics.js';
@@ -21,7 +22,12 @@ import {
 const results = exampleResults();
 
 function column(mode: Column['mode'], name: 'vedette' | 'stock'): Column {
-  return { mode, engine: { name, engine: name }, durability: null };
+  return {
+    mode,
+    engine: { name, engine: name },
+    durability: null,
+    electionDelay: mode === 'cluster' ? 'standard' : null,
+  };
 }
 
 describe('the budget', () => {

@@ -1,0 +1,55 @@
+/** The results as `--json` writes them and `--from` reads them. */
+import { LabError } from '../../topologies/errors.js';
+import { SCHEMA, type ColumnResults, type CompareResults } from './results.js';
+
+/**
+ * Clusters with the fast election are not among `columns`, because programs that read this schema find a column there by its
+ * mode and engine, or by its position.
+ */
+interface ResultsFile extends CompareResults {
+  readonly fastColumns?: readonly ColumnResults[];
+}
+
+export function resultsFileOf(results: CompareResults): ResultsFile {
+  return {
+    ...results,
+    columns: results.columns.filter(({ electionDelay }) => electionDelay !== 'fast'),
+    fastColumns: results.columns.filter(({ electionDelay }) => electionDelay === 'fast'),
+  };
+}
+
+/** @throws LabError BAD_RESULTS */
+export function parseResults(text: string): CompareResults {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    throw new LabError('BAD_RESULTS', `The file contains no results: ${(error as Error).message}`);
+  }
+  const schema = typeof value === 'object' && value !== null && 'schema' in value ? value.schema : undefined;
+  if (schema === SCHEMA) return withAllFields(withAllColumns(value as ResultsFile));
+  throw new LabError(
+    'BAD_RESULTS',
+    `The file contains no results of schema ${SCHEMA}, but schema ${String(schema)}`,
+  );
+}
+
+/** The fast clusters follow the other columns of Vedette, as in the trials. */
+function withAllColumns({ fastColumns = [], ...results }: ResultsFile): CompareResults {
+  const position = results.columns.findLastIndex(({ engine }) => engine === 'vedette') + 1;
+  return { ...results, columns: results.columns.toSpliced(position, 0, ...fastColumns) };
+}
+
+/** Version 0.1.0 wrote none of `tls`, `durability`, `electionDelay` and `beforeFault`. */
+function withAllFields(results: CompareResults): CompareResults {
+  return {
+    ...results,
+    settings: { ...results.settings, tls: results.settings.tls ?? false },
+    columns: results.columns.map((column) => ({
+      ...column,
+      durability: column.durability ?? null,
+      electionDelay: column.mode === 'cluster' ? (column.electionDelay ?? 'standard') : null,
+      trials: column.trials.map((trial) => ({ ...trial, beforeFault: trial.beforeFault ?? null })),
+    })),
+  };
+}
