@@ -5,6 +5,7 @@
  * Guarantees:
  * - Each round asks three nodes at the same time. If two nodes claim a slot, the claim with the greater configuration
  *   epoch wins, so a node with an outdated view cannot redirect clients.
+ * - Subscriptions at two nodes start a round as soon as these nodes know of a failover.
  * - The `master` event follows only after the master has confirmed its role with ROLE. One connection to each master
  *   stays open, so that its end is noticed.
  * - A master that has lost all its slots is dropped, whether or not the new owner answers.
@@ -26,6 +27,7 @@ import {
 } from './discovery.js';
 import { ClientError } from './errors.js';
 import { ClusterRound } from './cluster-round.js';
+import { FailoverSubscriptions } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { NodeList } from './node-list.js';
 import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
@@ -73,6 +75,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private readonly map = new SlotMap();
   private readonly list: NodeList;
   private readonly queries: QueryPool<ClusterQuery>;
+  private readonly subscriptions: FailoverSubscriptions;
   /** Keys are node ids. */
   private readonly watched = new Map<string, Watched>();
   /**
@@ -84,7 +87,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private readonly lastMasters = new Array<ClusterMaster | null>(SLOT_COUNT).fill(null);
   /** The masters that failed verification, by node id. */
   private readonly failedChecks = new Map<string, Refusal>();
-  /** Nodes to ask first, because a MOVED reply named them. */
+  /** Nodes to ask first, because a MOVED reply named them or they reported a failover. */
   private preferredNodes: HostAndPort[] = [];
 
   constructor(machine: ClientPlatform, given: ClusterDiscoveryOptions) {
@@ -96,6 +99,17 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     const timeoutMs = options.nodeTimeoutMs ?? 500;
     this.list = new NodeList(options.nodes);
     this.queries = new QueryPool((address) => new ClusterQuery(platform, address, credentials, timeoutMs));
+    this.subscriptions = new FailoverSubscriptions({
+      platform,
+      masterName: null,
+      credentials,
+      timeoutMs,
+      pingIntervalMs: this.pollIntervalMs,
+      retryDelayMs: this.retryDelayMs,
+      servers: () => this.nodes,
+      onHint: (node) => this.askFirst([node]),
+      onListening: () => this.startRound(),
+    });
   }
 
   /** The verified masters, ordered by their first slots. */
@@ -171,11 +185,15 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   moved(slot: number, to: HostAndPort): void {
     const owner = this.map.ownerOf(slot);
     const held = owner === null ? undefined : this.watched.get(owner);
-    this.preferredNodes = [this.toReachable(to), ...(held === undefined ? [] : [held.master.address])];
-    this.restartRound();
+    this.askFirst([this.toReachable(to), ...(held === undefined ? [] : [held.master.address])]);
   }
 
   // Rounds of queries
+
+  private askFirst(nodes: HostAndPort[]): void {
+    this.preferredNodes = nodes;
+    this.restartRound();
+  }
 
   protected override newRound(): ClusterRound {
     const first = this.preferredNodes;
@@ -208,6 +226,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private finishRound(answered: number, refusals: readonly Refusal[]): void {
     this.queries.keepOnly(this.nodes);
     this.endRound(answered === 0 ? new DiscoveryError('any slot', refusals) : undefined);
+    if (this.isWatching) this.subscriptions.update();
   }
 
   // The masters in use
@@ -221,6 +240,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   }
 
   protected override release(): void {
+    this.subscriptions.stop();
     this.queries.close();
     for (const { check, watch } of this.watched.values()) {
       check?.close();

@@ -30,13 +30,13 @@ import {
   type DiscoveryOptions,
 } from './discovery.js';
 import { ClientError } from './errors.js';
+import { FailoverSubscriptions } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
 import { QueryPool } from './query-pool.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
-import { SentinelList, type ListedSentinel } from './sentinel-list.js';
+import { SentinelList } from './sentinel-list.js';
 import { SentinelQuery } from './sentinel-query.js';
-import { SentinelWatches } from './sentinel-watch.js';
 import { tls, withTls, type TlsOptions } from './tls-options.js';
 
 export interface MasterDiscoveryOptions extends DiscoveryOptions {
@@ -70,7 +70,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   private readonly options: MasterDiscoveryOptions;
   private readonly list: SentinelList;
   private readonly queries: QueryPool<SentinelQuery>;
-  private readonly sentinelWatches: SentinelWatches;
+  private readonly subscriptions: FailoverSubscriptions;
   /** The master's name as bytes, as in the sentinels' replies. */
   private readonly masterName: string;
 
@@ -95,13 +95,14 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const platform = withTls(machine, options.sentinelTls ?? options.tls);
     this.list = new SentinelList(options.sentinels);
     this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
-    this.sentinelWatches = new SentinelWatches(this.list, {
+    this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: this.masterName,
       credentials,
       timeoutMs,
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,
+      servers: () => this.sentinels,
       onHint: (sentinel) => this.handleHint(sentinel),
       onListening: () => this.startRound(),
     });
@@ -119,7 +120,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
 
   override start(): void {
     super.start();
-    if (this.isWatching) this.sentinelWatches.fill();
+    if (this.isWatching) this.subscriptions.update();
   }
 
   /**
@@ -167,12 +168,13 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     } else {
       this.endRound(new DiscoveryError(this.options.name, outcome.refusals));
     }
-    if (this.isWatching) this.sentinelWatches.fill();
+    if (this.isWatching) this.subscriptions.update();
   }
 
   /** A subscription reported a failover. */
-  private handleHint(sentinel: ListedSentinel): void {
-    this.list.moveToFront(sentinel);
+  private handleHint(source: HostAndPort): void {
+    const sentinel = this.list.inOrder().find(({ address }) => sameAddress(address, source));
+    if (sentinel !== undefined) this.list.moveToFront(sentinel);
     this.restartRound();
   }
 
@@ -187,7 +189,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   }
 
   protected override release(): void {
-    this.sentinelWatches.stop();
+    this.subscriptions.stop();
     this.queries.close();
     this.current?.watch.close();
     this.current = null;

@@ -1,5 +1,5 @@
 /** Discovery in a cluster of real processes, by `ClusterDiscovery` and by `vedette discover`, while a master hangs. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../src/client/address.js';
 import { ClusterDiscovery } from '../../src/client/cluster-discovery.js';
 import { startClusterTopology, type ClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
@@ -44,6 +44,37 @@ test('the command prints all masters with their slots, or the master of one slot
     slots: [{ first: 10923, last: 16383 }],
   });
 });
+
+test(
+  'a failover is reported without a periodic query, with the rights that the guide names',
+  async () => {
+    const rights = ['+cluster|nodes', '+role', '+subscribe', '+ping', '&+switch-master', '&+promoted-slave'];
+    for (const node of topology.nodes)
+      await node.call('ACL', 'SETUSER', 'finder', 'on', '>secret', ...rights);
+    const discovery = new ClusterDiscovery(platform, {
+      nodes: [topology.nodes[1]!.address],
+      username: 'finder',
+      password: 'secret',
+      pollIntervalMs: 3_600_000,
+      nodeTimeoutMs: LIMIT_MS,
+    });
+    onTestFinished(() => discovery.stop());
+    discovery.start();
+    await waitUntil(platform, LIMIT_MS, async () => {
+      const channels = await Promise.all(
+        topology.nodes.map((node) => node.call('PUBSUB', 'CHANNELS', '+switch-master')),
+      );
+      return channels.flat().length === 2 && discovery.masters.length === 3 ? null : 'not subscribed';
+    });
+    const replica = topology.nodes[3]!;
+    await replica.call('CLUSTER', 'FAILOVER');
+    await waitUntil(platform, LIMIT_MS, () =>
+      Promise.resolve(discovery.masterOf(0)?.address.port === replica.address.port ? null : 'not reported'),
+    );
+    await topology.waitReady(LIMIT_MS);
+  },
+  TEST_LIMIT_MS,
+);
 
 test(
   'the class and the command report that a hanging master is lost and replaced',

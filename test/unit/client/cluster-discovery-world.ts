@@ -21,11 +21,15 @@ export interface Layout {
 export class ScriptedNode extends ScriptedServer {
   /** The node's own view; null when it has the common one. */
   layout: Layout | null = null;
+  forbidsSubscriptions = false;
 
   constructor(scene: ClusterDiscoveryWorld, process: VirtualProcess) {
-    super(process, ([command, subcommand]) =>
-      command === 'CLUSTER' && subcommand === 'NODES' ? bulk(scene.describeTo(this)) : UNKNOWN_COMMAND,
-    );
+    super(process, ([command, ...args], connection) => {
+      if (command === 'CLUSTER' && args[0] === 'NODES') return bulk(scene.describeTo(this));
+      if (command !== 'SUBSCRIBE') return UNKNOWN_COMMAND;
+      if (this.forbidsSubscriptions) return '-NOPERM No permissions to access a channel\r\n';
+      return this.program.subscribe(args, connection);
+    });
   }
 
   get name(): NodeName {
@@ -60,6 +64,11 @@ export class ClusterDiscoveryWorld extends DiscoveryWorld<
 
   node(name: NodeName): ScriptedNode {
     return this.servers.find((node) => node.name === name)!;
+  }
+
+  /** The nodes that have a subscriber. */
+  get subscribed(): ScriptedNode[] {
+    return this.servers.filter(({ program }) => program.subscribers.length > 0);
   }
 
   /** One node's reply to CLUSTER NODES. */

@@ -230,3 +230,55 @@ describe('moved slots', () => {
     discovery.stop();
   });
 });
+
+describe('the subscriptions', () => {
+  test('report a failover at once, although other nodes do not know of it yet', () => {
+    const scene = new ClusterDiscoveryWorld();
+    const discovery = scene.started({ pollIntervalMs: 60_000 });
+    scene.heard();
+    const publisher = scene.subscribed[0]!;
+    for (const node of scene.servers) if (node !== publisher && node.name !== 'd') node.layout = scene.layout;
+    scene.promoteReplica();
+    publisher.program.publish('+switch-master', 'shard 10.0.0.1 6379 10.0.0.4 6379');
+    scene.advance(20);
+    expect(scene.heard()).toEqual(['lost a: SUPERSEDED', 'master d 0-5460 instead of a']);
+    discovery.stop();
+  });
+
+  test('change nothing for a message that the nodes do not confirm', () => {
+    const scene = new ClusterDiscoveryWorld();
+    const discovery = scene.started();
+    scene.heard();
+    scene.subscribed[0]!.program.publish('+switch-master', 'shard 10.0.0.1 6379 10.0.0.4 6379');
+    scene.advance(100);
+    expect(scene.heard()).toEqual([]);
+    discovery.stop();
+  });
+
+  test('move away from a node that has left the cluster', () => {
+    const scene = new ClusterDiscoveryWorld();
+    for (const name of ['a', 'b'] as const) scene.node(name).forbidsSubscriptions = true;
+    const discovery = scene.started({}, 2000);
+    const leaving = scene.servers.pop()!;
+    expect(leaving.program.subscribers).toHaveLength(1);
+    scene.advance(3000);
+    expect(leaving.program.subscribers).toHaveLength(0);
+    discovery.stop();
+  });
+
+  test('are tried once a minute if the ACL forbids them, and periodic queries find the failover', () => {
+    const scene = new ClusterDiscoveryWorld();
+    for (const node of scene.servers) node.forbidsSubscriptions = true;
+    const discovery = scene.started();
+    scene.promoteReplica();
+    scene.advance(10_000);
+    expect(discovery.masterOf(0)?.address).toEqual(scene.node('d').address);
+    for (const node of scene.servers) {
+      expect(node.program.received.filter((line) => line.startsWith('SUBSCRIBE'))).toHaveLength(1);
+      node.forbidsSubscriptions = false;
+    }
+    scene.advance(55_000);
+    expect(scene.subscribed).toHaveLength(2);
+    discovery.stop();
+  });
+});

@@ -21,7 +21,6 @@ export class ScriptedSentinel {
   /** The address that the sentinel announces to others. */
   announced: HostAndPort;
   readonly program: ScriptedProgram;
-  private readonly subscribers = new Map<Connection, Set<string>>();
 
   constructor(
     readonly process: VirtualProcess,
@@ -41,9 +40,7 @@ export class ScriptedSentinel {
 
   /** The number of subscribed clients. */
   get subscriberCount(): number {
-    if (!this.process.isAlive) return 0;
-    return [...this.subscribers.keys()].filter((connection) => this.program.connections.has(connection))
-      .length;
+    return this.program.subscribers.length;
   }
 
   /** Reports another master, by default with a newer configuration. */
@@ -53,10 +50,7 @@ export class ScriptedSentinel {
   }
 
   publish(channel: string, payload: string): void {
-    for (const [connection, channels] of this.subscribers) {
-      if (!channels.has(channel) || !this.program.connections.has(connection)) continue;
-      connection.write(Buffer.from(bulks('message', channel, payload), 'latin1'));
-    }
+    this.program.publish(channel, payload);
   }
 
   /** Publishes +switch-master like a real sentinel. */
@@ -70,8 +64,8 @@ export class ScriptedSentinel {
 
   private answer(args: readonly string[], connection: Connection): string {
     const [command, subcommand, name] = args;
-    if (command === 'PING') return this.subscribers.has(connection) ? bulks('pong', '') : '+PONG\r\n';
-    if (command === 'SUBSCRIBE') return this.subscribe(args.slice(1), connection);
+    if (command === 'PING') return this.program.pong(connection);
+    if (command === 'SUBSCRIBE') return this.program.subscribe(args.slice(1), connection);
     if (command !== 'SENTINEL') return UNKNOWN_COMMAND;
     if (subcommand === 'MYID') return bulk(this.runId);
     const isKnown = name === this.masterName && this.master !== null;
@@ -99,17 +93,6 @@ export class ScriptedSentinel {
       return `*${others.length}\r\n${others.join('')}`;
     }
     return UNKNOWN_COMMAND;
-  }
-
-  private subscribe(channels: readonly string[], connection: Connection): string {
-    const all = this.subscribers.get(connection) ?? new Set();
-    this.subscribers.set(connection, all);
-    return channels
-      .map((channel) => {
-        all.add(channel);
-        return `*3\r\n${bulk('subscribe')}${bulk(channel)}:${all.size}\r\n`;
-      })
-      .join('');
   }
 }
 

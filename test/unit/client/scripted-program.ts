@@ -16,6 +16,7 @@ export class ScriptedProgram {
   readonly connections = new Set<Connection>();
   /** The names of the received commands, in order. */
   readonly received: string[] = [];
+  private readonly channels = new WeakMap<Connection, readonly string[]>();
 
   constructor(
     readonly process: VirtualProcess,
@@ -34,6 +35,30 @@ export class ScriptedProgram {
 
   get address(): HostAndPort {
     return { host: this.process.host.address, port: this.port };
+  }
+
+  get subscribers(): Connection[] {
+    return this.process.isAlive ? [...this.connections].filter((each) => this.channels.has(each)) : [];
+  }
+
+  /** Returns the reply to SUBSCRIBE. */
+  subscribe(channels: readonly string[], connection: Connection): string {
+    this.channels.set(connection, channels);
+    return channels
+      .map((channel, index) => `*3\r\n${bulk('subscribe')}${bulk(channel)}:${index + 1}\r\n`)
+      .join('');
+  }
+
+  publish(channel: string, payload: string): void {
+    for (const connection of this.subscribers) {
+      if (!this.channels.get(connection)!.includes(channel)) continue;
+      connection.write(Buffer.from(bulks('message', channel, payload), 'latin1'));
+    }
+  }
+
+  /** The reply to PING. */
+  pong(connection: Connection): string {
+    return this.channels.has(connection) ? bulks('pong', '') : '+PONG\r\n';
   }
 
   private serve(connection: Connection, answer: Answer): void {
@@ -91,7 +116,7 @@ export class ScriptedServer {
     }
     if (this.password !== null && !this.authenticated.has(connection))
       return '-NOAUTH Authentication required.\r\n';
-    if (command === 'PING') return '+PONG\r\n';
+    if (command === 'PING') return this.program.pong(connection);
     if (command === 'ROLE') return this.role === 'master' ? bulks('master', '0') : bulks('slave', 'x', '1');
     return this.answerMore(args, connection);
   }
