@@ -9,7 +9,8 @@
  *   npm run bench:cluster-failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--node-timeout 1000]
  *     [--election-delay fast] [--masters 7 --failing 3] [--replicas 1]
  *
- * `--engines vedette,vedette+durable --replicas 2` shows what durable groups cost.
+ * `--engines vedette,vedette+durable --replicas 2` shows what durable groups cost. `--engines mixed` has Redis masters with
+ * Vedette replicas.
  */
 import { parseArgs } from 'node:util';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
@@ -70,18 +71,17 @@ async function recovery({ replicas, tag, writer }, faultAtMs) {
 
 async function trial(engine, fault) {
   const [program, mode] = engine.split('+');
-  const engines = Array.from({ length: Number(options.masters) }, () => program);
+  const [masterEngine, replicaEngine] = program === 'mixed' ? ['stock', 'vedette'] : [program, program];
+  const masters = Array.from({ length: Number(options.masters) }, () => masterEngine);
   const topology = await startClusterTopology(platform, {
-    masters: engines,
-    replicas: Array.from({ length: engines.length * Number(options.replicas) }, () => program),
+    masters,
+    replicas: Array.from({ length: masters.length * Number(options.replicas) }, () => replicaEngine),
     isDurable: mode === 'durable',
     nodeTimeoutMs,
   });
   try {
-    if (program === 'vedette') {
-      for (const node of topology.nodes) {
-        await node.call('CONFIG', 'SET', 'cluster-election-delay', options['election-delay']);
-      }
+    for (const node of topology.nodes.filter((each) => each.engine === 'vedette')) {
+      await node.call('CONFIG', 'SET', 'cluster-election-delay', options['election-delay']);
     }
     const failing = topology.nodes.slice(0, Number(options.failing));
     const shards = await Promise.all(failing.map((master) => observe(topology, master)));

@@ -83,6 +83,12 @@ describe('a cluster of real processes', () => {
       await failOver(running, 0, 3);
     });
 
+    test('Redis masters vote in a fast election', { timeout: TEST_LIMIT_MS }, async () => {
+      const running = await start(STOCK_SERVER, STOCK_SERVER, STOCK_SERVER, OUR_SERVER);
+      expect(await running.clients[3]!.call('CONFIG', 'SET', 'cluster-election-delay', 'fast')).toBe('OK');
+      await failOver(running, 0, 3);
+    });
+
     test('a Redis replica takes over from a Vedette master', { timeout: TEST_LIMIT_MS }, async () => {
       const running = await start(OUR_SERVER, STOCK_SERVER, OUR_SERVER, STOCK_SERVER);
       await failOver(running, 0, 3);
