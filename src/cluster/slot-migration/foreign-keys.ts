@@ -2,6 +2,7 @@
  * Keys on this node whose slots belong to another one: parts of imports, and what is left of slots that were moved away. It
  * marks them for this node's replicas and log, and deletes them unless the slots become this node's.
  */
+import type { KnownNode } from '../view/node.js';
 import type { SlotSet } from '../view/slots.js';
 import { ImportMarks, type ImportMark, type MarkKind, type RecordKind } from './import-marks.js';
 import type { MigrationParts } from './migration-parts.js';
@@ -21,7 +22,7 @@ export class ForeignKeys {
       // The bus brings the same claim. But this replica may have to replace its master before that.
       if (epoch > master.configEpoch) master.configEpoch = epoch;
       view.ledger.observe(epoch);
-      for (const slot of mark.slots) if (view.ownerOf(slot)?.id === mark.owner) view.setOwner(slot, master);
+      this.transfer(mark, master);
       store.save();
     });
     replication.onImportRecord = (text) => this.marks.apply(text);
@@ -51,11 +52,15 @@ export class ForeignKeys {
    */
   takeOver(): void {
     const { view } = this.parts.context;
-    for (const { epoch, slots, owner } of this.marks.all) {
-      if (epoch === null) continue;
-      for (const slot of slots) if (view.ownerOf(slot)?.id === owner) view.setOwner(slot, view.myself);
-    }
+    for (const mark of this.marks.all) if (mark.epoch !== null) this.transfer(mark, view.myself);
     this.dropAll();
+  }
+
+  /** Gives the target those slots of an import that still belong to its source. */
+  private transfer({ slots, owner }: ImportMark, target: KnownNode): void {
+    const { view } = this.parts.context;
+    for (const [source, share] of view.byOwner(slots))
+      if (source?.id === owner) view.setOwnerOfAll(share, target);
   }
 
   /** Keys of these slots are about to arrive, or the slots were moved away. */

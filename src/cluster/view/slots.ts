@@ -3,6 +3,7 @@
  *
  * Reference: the bus of Redis Cluster 7.2.
  */
+import { countBits } from '../../keyspace/count-bits.js';
 import { SLOT_COUNT } from '../../keyspace/key-slot.js';
 
 declare const slotBrand: unique symbol;
@@ -25,12 +26,6 @@ const WORDS = SLOT_COUNT / WORD_BITS;
 /** A word with all bits set. */
 const FULL = -1;
 
-function countBits(word: number): number {
-  let count = 0;
-  for (let rest = word; rest !== 0; rest &= rest - 1) count++;
-  return count;
-}
-
 /** A run of consecutive slots, both ends included. */
 export interface SlotRange {
   readonly first: Slot;
@@ -52,6 +47,7 @@ export class SlotSet {
   constructor(bitmap?: Uint8Array) {
     if (bitmap === undefined) return;
     this.bitmap.set(bitmap.subarray(0, SLOT_BITMAP_BYTES));
+    // This changes no slot, and counts them.
     this.combine(this, 'and');
   }
 
@@ -112,8 +108,10 @@ export class SlotSet {
     return result;
   }
 
-  isSubsetOf(other: SlotSet): boolean {
-    return this.difference(other).size === 0;
+  isSubsetOf({ words: others }: SlotSet): boolean {
+    const { words } = this;
+    for (let at = 0; at < WORDS; at++) if ((words[at] & ~others[at]) !== 0) return false;
+    return true;
   }
 
   private combine({ words: others }: SlotSet, operation: 'and' | 'and-not' | 'or'): void {

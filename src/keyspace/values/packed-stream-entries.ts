@@ -8,6 +8,7 @@
  * | 1 | 1 if the entry has other fields than the node's base fields, otherwise 0 |
  * | the rest | the values as packed elements, then the entry's own fields |
  */
+import { countBits } from '../count-bits.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import {
   elementEnd,
@@ -168,10 +169,4 @@ export class PackedStreamEntries {
     const fields = bytes[flagAt] === 0 ? this.baseFields : values.splice(values.length / 2);
     return { id: this.idAt(start), fields, values };
   }
-}
-
-function countBits(mask: number): number {
-  let count = 0;
-  for (let rest = mask; rest !== 0; rest &= rest - 1) count++;
-  return count;
 }
