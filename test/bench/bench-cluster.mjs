@@ -124,6 +124,15 @@ export class BenchCluster {
     }
   }
 
+  /** Starts a master without slots, and lets it join. */
+  async addMaster() {
+    await this.#startNode(this.nodes.length, []);
+    const added = this.nodes.at(-1);
+    await manage('redis-cli', 'add-node', `${HOST}:${added.port}`, `${HOST}:${this.nodes[0].port}`);
+    await this.settled();
+    return added;
+  }
+
   async #startNode(number, directives) {
     const port = await freePort();
     const directory = join(this.#directory, String(number));

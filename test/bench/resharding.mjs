@@ -1,9 +1,10 @@
 /**
- * Measures a resharding from one master to another while clients read and write, for Vedette and Redis nodes, with
+ * Measures a resharding from a master to a new one while clients read and write, for Vedette and Redis nodes, with
  * vedette-cli and redis-cli. It prints the time, and the processor time of the nodes and of the manager per slot and
  * per key, with ratios to the first combination. Every key must be readable all the time. Afterwards it must be on
  * exactly one node with its last value. `--keys 0` measures slots without keys. vedette-cli moves whole slots between Vedette
- * nodes; with `--pipeline` it moves them key by key. The latencies of the clients before the resharding are printed, too.
+ * nodes; a manager with a number, as `vedette-cli:100`, moves them key by key with so many keys for each MIGRATE. The
+ * latencies of the clients before the resharding are printed, too.
  *
  *   npm run bench:resharding -- [--keys 1000000] [--slots 4096] [--nodes stock,vedette]
  *                               [--managers redis-cli,vedette-cli] [--rounds 1] [--rate 1000] [--pipeline 10]
@@ -24,7 +25,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '1' },
     /** Operations of the clients per second. */
     rate: { type: 'string', default: '1000' },
-    /** Keys per MIGRATE; without it each manager's default. */
+    /** Keys per MIGRATE for all managers; without it each manager's default. */
     pipeline: { type: 'string' },
     'value-bytes': { type: 'string', default: '32' },
     /** The slots move there and back before, so that the time in which V8 compiles a new process does not count. */
@@ -171,7 +172,7 @@ async function check({ nodes }, keys, load) {
   const stored = sizes.reduce((sum, size) => sum + size, 0);
   if (stored !== keys.length)
     problems.push(`${stored} keys are stored, not ${keys.length} (${sizes.join(', ')})`);
-  const { client } = nodes[1];
+  const { client } = nodes.at(-1);
   for (let i = 0; i < keys.length; i += BATCH) {
     const batch = keys.slice(i, i + BATCH);
     const pipeline = client.pipeline();
@@ -199,20 +200,24 @@ async function errorCounts({ nodes }) {
 }
 
 function reshard(manager, source, target) {
+  const [program, pipeline = options.pipeline] = manager.split(':');
   return manage(
-    manager,
+    program,
     ...['reshard', `${HOST}:${source.port}`, '--cluster-yes', '--cluster-slots', String(slotCount)],
     ...['--cluster-from', source.id, '--cluster-to', target.id],
-    ...(options.pipeline === undefined ? [] : ['--cluster-pipeline', options.pipeline]),
+    ...(pipeline === undefined ? [] : ['--cluster-pipeline', pipeline]),
   );
 }
 
 async function trial(engine, manager, keys) {
   const cluster = await BenchCluster.start(engine, { masters: MASTERS });
   try {
-    const [source, target, bystander] = cluster.nodes;
+    const [source, bystander] = cluster.nodes;
+    const target = await cluster.addMaster();
     if (options.warm) {
       await reshard(manager, source, target);
+      // Otherwise the target would become a replica when it has given its last slot back.
+      await target.client.config('SET', 'cluster-allow-replica-migration', 'no');
       await reshard(manager, target, source);
     }
     await fill(source.client, keys);
@@ -243,7 +248,7 @@ function report(name, { seconds, busySeconds, load, problems, errors }, first) {
     `${name}  ${seconds.toFixed(1)} s  ${((seconds / slotCount) * 1000).toFixed(2)} ms/slot${ratios}  ` +
       `processor: ${whole.toFixed(1)} s` +
       (keyCount === 0 ? '' : `, ${perKey} us/key`) +
-      `; ms/slot: source ${perSlot[0]}, target ${perSlot[1]}, bystander ${perSlot[2]}, manager ${perSlot[3]}` +
+      `; ms/slot: source ${perSlot[0]}, target ${perSlot[MASTERS]}, bystander ${perSlot[1]}, manager ${perSlot.at(-1)}` +
       (load.operations === 0
         ? ''
         : `  load: ${load.operations} operations, ${load.percentiles()} (before: ${load.before})`) +
