@@ -18,6 +18,15 @@ export class SlotIndex {
     return this.lists.keysIn(slot, limit);
   }
 
+  /** See {@link SlotLists.beginWalk}. The walk ends early if the table is replaced. */
+  beginWalk(slot: number): void {
+    this.lists.beginWalk(slot);
+  }
+
+  nextOfWalk(): string | null {
+    return this.lists.nextOfWalk();
+  }
+
   /** The slots that have keys, in ascending order. */
   occupiedSlots(): number[] {
     return this.lists.occupiedSlots();

@@ -2,9 +2,9 @@
  * The data of slots for their new owner, as commands: first every key, then every later change.
  *
  * A slot has three phases. While it waits, its changes are ignored, because its keys will be sent with their values of
- * that time. When all its keys have been sent, its changes are sent in order. In between, the keys that are still to be
- * sent are known. A change that concerns none of them is sent. Any other change is not: all keys of its unit are sent
- * again later instead. So this needs no view of one moment, no memory for old values, and works beside other snapshots.
+ * that time. When all its keys have been sent, its changes are sent in order. In between, a change is sent only if the target
+ * is known to have all its keys (unsent-keys.ts). Otherwise all keys of its unit are sent later instead. So this needs no view of
+ * one moment, no memory for old values, and works beside other snapshots.
  *
  * Large values come last in their slot. Some at a time are frozen, and sent piece by piece. The changes of the slot wait
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
@@ -25,13 +25,11 @@ import type { Server } from '../../server/server.js';
 import { KeyFinder } from './key-finder.js';
 import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
+import { UnsentKeys } from './unsent-keys.js';
 
 /** The limits of one slice; between two slices the server serves its clients. */
 const SLICE_BYTES = 64 * 1024;
 const SLICE_KEYS = 256;
-
-/** How many large values of a slot are frozen at first. Each further group is twice as large, so that the slot ends. */
-const FIRST_GROUP = 4;
 
 const ELSEWHERE = 0;
 const WAITING = 1;
@@ -61,12 +59,8 @@ export class SlotStream implements PropagationSink {
   private readonly dumpOptions: DumpOptions;
   private readonly finder: KeyFinder;
 
-  /** The slot whose keys are being sent, with the keys that are left. */
-  private current = -1;
-  private remaining = new Set<string>();
-  /** How many keys in a row were moved behind the others because of their size. */
-  private postponed = 0;
-  private groupSize = FIRST_GROUP;
+  /** What is left of the slot whose keys are being sent; null between two slots. */
+  private current: UnsentKeys | null = null;
   private large: LargeKey[] | null = null;
   /** Changes of the current slot that wait for its large values. */
   private held: Buffer[] = [];
@@ -163,14 +157,11 @@ export class SlotStream implements PropagationSink {
   }
 
   private endUnit(): void {
-    const { unitKeys, unitCommands, remaining } = this;
+    const { unitKeys, unitCommands, current } = this;
     if (unitCommands.length === 0) return;
-    if (unitKeys.some((key) => remaining.has(key))) {
+    if (current !== null && unitKeys.some((key) => current.mayHave(key))) {
       // All effects of the unit are in the present values. Sending it too would apply some effects twice.
-      for (const key of unitKeys) {
-        remaining.delete(key);
-        remaining.add(key);
-      }
+      for (const key of unitKeys) current.addChanged(key);
     } else {
       for (const command of unitCommands) {
         if (this.large === null) this.sendChange(command);
@@ -193,70 +184,61 @@ export class SlotStream implements PropagationSink {
   }
 
   private step(): boolean {
-    if (this.current === -1) return this.beginSlot();
+    const { current } = this;
+    if (current === null) return this.beginSlot();
     if (this.large !== null) {
       this.sendLarge(this.large);
       return true;
     }
-    for (const key of this.remaining) {
-      if (this.sendKey(key)) return true;
-      // Only large values are left, because they are moved behind the others.
-      this.freezeLarge();
+    const key = current.take();
+    if (key !== null) {
+      if (!this.sendKey(key)) current.addLarge(key);
       return true;
     }
-    this.endSlot();
+    const largeKeys = current.takeLarge();
+    if (largeKeys.length > 0) this.freezeLarge(largeKeys);
+    else this.endSlot(current.slot);
     return true;
   }
 
   private beginSlot(): boolean {
     const next = this.waiting.next();
     if (next.done === true) return false;
-    this.current = next.value;
+    this.current = new UnsentKeys(this.slotIndex, next.value);
     this.phases[next.value] = CURRENT;
-    this.remaining = new Set(this.slotIndex.keysIn(next.value));
-    this.postponed = 0;
-    this.groupSize = FIRST_GROUP;
     return true;
   }
 
-  private endSlot(): void {
-    this.phases[this.current] = SENT;
-    this.current = -1;
+  private endSlot(slot: number): void {
+    this.phases[slot] = SENT;
+    this.current = null;
     this.slotsSent++;
   }
 
-  /** Sends a key, or moves it behind the others. Returns false if all keys that are left are large. */
+  /** Returns false, and sends nothing, if the value is large. */
   private sendKey(key: string): boolean {
-    const { remaining, batch, dumps } = this;
+    const { batch, dumps } = this;
     const entry = this.database.peek(key);
-    remaining.delete(key);
     if (entry === undefined) {
       // The target may have an older value.
       batch.add(['DEL', key]);
-      this.postponed = 0;
       return true;
     }
     const value = smallValueOf(entry);
-    if (value === null) {
-      remaining.add(key);
-      return ++this.postponed <= remaining.size;
-    }
+    if (value === null) return false;
     const expireAtMs = entry.expiresAtMs ?? 0;
     if (typeof value === 'string' || (isStored(value) && value.kind === Packed.Not)) {
       batch.set(key, value, expireAtMs);
     } else {
       batch.restore(key, expireAtMs, dumps, dumps.prepare(value));
     }
-    this.postponed = 0;
     this.keysSent++;
     return true;
   }
 
-  private freezeLarge(): void {
+  private freezeLarge(keys: readonly string[]): void {
     const large: LargeKey[] = [];
-    for (const key of this.remaining) {
-      if (large.length === this.groupSize) break;
-      this.remaining.delete(key);
+    for (const key of keys) {
       const entry = this.database.peek(key);
       if (entry === undefined) {
         this.batch.add(['DEL', key]);
@@ -269,8 +251,6 @@ export class SlotStream implements PropagationSink {
       payload.serialiseNext();
       large.push({ key, expireAtMs: expiresAtMs ?? 0, payload });
     }
-    this.groupSize *= 2;
-    this.postponed = 0;
     this.large = large;
   }
 

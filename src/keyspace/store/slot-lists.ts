@@ -11,6 +11,8 @@ export class SlotLists {
   private readonly newest = new Int32Array(SLOT_COUNT);
   private readonly counts = new Uint32Array(SLOT_COUNT);
   readonly sizeBytes = SLOT_COUNT * 8;
+  /** The next record of the walk. */
+  private walkAt = NONE;
 
   constructor(private readonly records: Records) {}
 
@@ -31,6 +33,22 @@ export class SlotLists {
       keys.push(records.key(address));
     }
     return keys;
+  }
+
+  /**
+   * Begins a walk through the keys of a slot, in place of any earlier walk. The table may change between its steps. The walk has
+   * each key once that exists all the time, and no key that is added later.
+   */
+  beginWalk(slot: number): void {
+    this.walkAt = this.newest[slot];
+  }
+
+  /** The next key of the walk; null at its end. */
+  nextOfWalk(): string | null {
+    const { records, walkAt } = this;
+    if (walkAt === NONE) return null;
+    this.walkAt = records.olderInSlot(walkAt);
+    return records.key(walkAt);
   }
 
   /** The slots that have keys, in ascending order. */
@@ -59,6 +77,7 @@ export class SlotLists {
     if (newer === NONE) this.newest[slot] = older;
     else records.setOlderInSlot(newer, older);
     if (older !== NONE) records.setNewerInSlot(older, newer);
+    if (this.walkAt === address) this.walkAt = older;
     this.counts[slot]--;
   }
 
@@ -72,5 +91,6 @@ export class SlotLists {
     if (newer === NONE) this.newest[keySlot(records.key(to))] = to;
     else records.setOlderInSlot(newer, to);
     if (older !== NONE) records.setNewerInSlot(older, to);
+    if (this.walkAt === from) this.walkAt = to;
   }
 }

@@ -1,9 +1,10 @@
 /** The commands with which a master sends its slots to their new owner. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SlotStream } from '../../../../src/cluster/slot-migration/slot-stream.js';
 import { SlotSet, type Slot } from '../../../../src/cluster/view/slots.js';
 import { digestOfDatabases } from '../../../../src/commands/debug/digest.js';
 import { keySlot } from '../../../../src/keyspace/key-slot.js';
+import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const SLOT = keySlot('{b}') as Slot;
@@ -120,6 +121,65 @@ describe('the stream of a slot', () => {
     }
     expect(slices).toBeGreaterThan(20);
     stream.flush();
+    expectEqual();
+  });
+
+  it('reads no more keys of a crowded slot than it sends', () => {
+    const { call, begin, source } = pair(SLOT);
+    call('MSET', ...Array.from({ length: 5000 }, (_, i) => [`{b}${i}`, i]).flat());
+    const reads = vi.spyOn(source.keyspace.databases[0].entries.records, 'key');
+    const stream = begin();
+    stream.slice();
+    expect(stream.keysSent).toBeLessThan(1000);
+    expect(reads).toHaveBeenCalledTimes(stream.keysSent);
+  });
+
+  it.each([['DEL'], ['APPEND', 'x'.repeat(200)], ['EXPIRE', '100']])(
+    'goes on after %s of the key that it would send next',
+    (command, ...rest) => {
+      const { call, begin, expectEqual } = pair(SLOT);
+      for (let i = 999; i >= 0; i--) call('SET', `{b}${i}`, i);
+      const stream = begin();
+      stream.slice();
+      call(command, `{b}${stream.keysSent}`, ...rest);
+      // This key takes the memory that has become free.
+      call('SET', '{f}new', 100);
+      while (stream.slice());
+      call('DEL', '{f}new');
+      expectEqual();
+    },
+  );
+
+  it('ends although one command keeps changing all large values', () => {
+    const { call, begin, expectEqual } = pair(SLOT);
+    const keys = Array.from({ length: 12 }, (_, i) => `{b}${i}`);
+    for (const key of keys) call('SETBIT', key, 1_000_000, 1);
+    const script = "for _, key in ipairs(KEYS) do redis.call('APPEND', key, 'x') end";
+    const stream = begin();
+    for (let slices = 0; stream.slice(); slices++) {
+      expect(slices).toBeLessThan(1000);
+      call('EVAL', script, keys.length, ...keys);
+    }
+    expectEqual();
+  });
+
+  it.each([1, 2, 3, 4, 5])('follows random changes of small and large values: seed %i', (seed) => {
+    const { call, begin, expectEqual } = pair(SLOT);
+    const random = new SeededRandom(`slot-stream/${seed}`);
+    const few = (): string => `{b}${random.integer(20) * 75}`;
+    const any = (): string => (random.chance(0.1) ? few() : `{b}${random.integer(1600)}`);
+    const changes = [
+      () => call('APPEND', any(), 'x'.repeat(random.integer(50))),
+      () => call('DEL', any(), any()),
+      () => call('RENAME', any(), any()),
+      () => call('COPY', any(), any(), 'REPLACE'),
+      () => call('MSET', any(), 1, any(), 'text'),
+      () => call('EXPIRE', any(), 1000),
+    ];
+    call('MSET', ...Array.from({ length: 1500 }, (_, i) => [`{b}${i}`, i]).flat());
+    for (let i = 0; i < 20; i++) call('SETBIT', few(), 1_000_000, 1);
+    const stream = begin();
+    while (stream.slice()) for (let i = 0; i < 30; i++) changes[random.integer(changes.length)]!();
     expectEqual();
   });
 

@@ -1,0 +1,68 @@
+/**
+ * The keys of one slot that the target of a migration still needs, in the order in which they are sent: a walk through the slot,
+ * the keys that have changed meanwhile, and last those with large values.
+ *
+ * A slot can have millions of keys, if they share a hash tag. So nothing here lists them all.
+ */
+import type { SlotIndex } from '../../keyspace/slot-index.js';
+
+/** How many large values are taken at a time, as long as that makes them fewer. */
+const SMALLEST_GROUP = 4;
+
+export class UnsentKeys {
+  private isWalking = true;
+  private readonly changed = new KeyQueue();
+  private readonly large = new KeyQueue();
+  private groupSize = SMALLEST_GROUP;
+  private largeBeforeLastGroup = Infinity;
+
+  constructor(
+    private readonly index: SlotIndex,
+    readonly slot: number,
+  ) {
+    index.beginWalk(slot);
+  }
+
+  /** True for every key during the walk, because nothing records which keys it has passed. */
+  mayHave(key: string): boolean {
+    return this.isWalking || this.changed.has(key) || this.large.has(key);
+  }
+
+  addChanged(key: string): void {
+    if (!this.large.has(key)) this.changed.add(key);
+  }
+
+  addLarge(key: string): void {
+    this.large.add(key);
+  }
+
+  /** The next key; null if only large ones are left, or none. */
+  take(): string | null {
+    const key = this.isWalking ? this.index.nextOfWalk() : null;
+    if (key !== null) return key;
+    this.isWalking = false;
+    return this.changed.take();
+  }
+
+  /** Some of the large keys. If changes bring them back as fast as they are taken, the groups grow, so that the slot ends. */
+  takeLarge(): string[] {
+    const { large } = this;
+    if (large.size >= this.largeBeforeLastGroup) this.groupSize *= 2;
+    this.largeBeforeLastGroup = large.size;
+    return Array.from({ length: Math.min(this.groupSize, large.size) }, () => large.take()!);
+  }
+}
+
+/** A queue that has each key at most once. */
+class KeyQueue extends Set<string> {
+  /** One iterator for all keys, because a new one would first pass the places of those that were taken. */
+  private readonly front = this.values();
+
+  take(): string | null {
+    // An iterator that has reached the end does not see later keys.
+    if (this.size === 0) return null;
+    const key = this.front.next().value!;
+    this.delete(key);
+    return key;
+  }
+}
