@@ -217,7 +217,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   };
 
   private sendPart(stream: SlotStream): void {
-    if (!stream.slice()) {
+    for (let slices = this.pace.nextSlices(); slices > 0; slices--) {
+      if (stream.slice()) continue;
       this.handle('snapshot-sent');
       return;
     }
