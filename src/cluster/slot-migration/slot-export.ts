@@ -205,6 +205,12 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.isScheduled = false;
     const { stream, link, parts } = this;
     if (stream === null || link === null || isOver(this.state)) return;
+    if (parts.server.suspension.isActive) {
+      // The values have writes of a slow script already that it propagates only at its end. The target would get them twice.
+      this.isScheduled = true;
+      parts.server.suspension.afterwards(() => parts.server.platform.timers.endOfTurn(this.pump));
+      return;
+    }
     parts.server.beginTurn();
     if (link.unwrittenBytes > LARGEST_BACKLOG_BYTES) {
       this.fail('the target is too slow for the writes of the clients');

@@ -1,5 +1,6 @@
 /** CLUSTER MIGRATESLOTS between simulated nodes. */
 import { describe, expect, it } from 'vitest';
+import { encodeCommand } from '../../../../src/client/command-link.js';
 import { parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
 import { keySlot } from '../../../../src/keyspace/key-slot.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
@@ -64,6 +65,18 @@ describe('whole slots', () => {
     cluster.resume('m2');
     cluster.until(() => stateOf(cluster, 'm1') === 'success', 2000);
     expect(cluster.call('m2', 'DBSIZE')).toBe(keys.length);
+  });
+
+  it('have the writes of a slow script once, although it ran while they were sent', () => {
+    const cluster = filled(['busy-reply-threshold 1']);
+    const key = `${TAG}count`;
+    const script = "local count = redis.call('INCR', KEYS[1]) for i = 1, 3e7 do end return count";
+    const { clients, suspension } = cluster.service('m1').server;
+    migrate(cluster, 'm1', 'm2');
+    clients.createInternal('normal').onData(encodeCommand(['EVAL', script, '1', key]));
+    cluster.until(() => suspension.isActive && stateOf(cluster, 'm1') !== 'connecting', 2000);
+    cluster.until(() => stateOf(cluster, 'm1') === 'success', 10_000);
+    expect(cluster.call('m2', 'GET', key)).toBe('1');
   });
 
   it('move from several masters to one at the same time', () => {
