@@ -59,16 +59,24 @@ export class Persistence {
     return !this.refusesWrites && (!this.server.config.values.appendonly || this.aof.isComplete);
   }
 
+  /** A member of a durable group always needs its position, to show which acknowledged writes it has. */
+  private get resumesFromLog(): boolean {
+    const { values } = this.server.config;
+    return values['aof-resume-replication'] || values['min-replicas-to-acknowledge'] !== 0;
+  }
+
   /**
    * Loads the dataset when the server starts: from the append-only log if it is switched on, otherwise from the
    * snapshot file if there is one. Clients get -LOADING meanwhile.
    * @param done called with the text of the problem, or with null and the facts of the snapshot; these are null without a
-   * file, and for a log that does not say to which position in the replication stream it belongs
+   * file, and for a log whose position in the replication stream is unknown or not to be used
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
     const { server, saving, loading, snapshots, aof } = this;
     if (server.config.values.appendonly) {
-      aof.loadAtStart((problem, position) => done(problem, position === null ? null : factsOf(position)));
+      aof.loadAtStart((problem, position) =>
+        done(problem, position !== null && this.resumesFromLog ? factsOf(position) : null),
+      );
       this.hasFoundLog = !aof.isNew;
       return;
     }

@@ -113,6 +113,7 @@ describe.skipIf(!hasStockServer)('CONFIG, compared with a stock server', () => {
     ['cluster-forget-timeout', 'our own'],
     ['cluster-preferred-zone', 'our own'],
     ['cluster-replace-unwritable-master', 'our own'],
+    ['aof-resume-replication', 'our own'],
     ['availability-zone', 'our own'],
     ['replica-refuse-empty-master', 'our own'],
     ['cluster-announce-ip', 'refused where it would break the file of nodes; that has tests of its own'],

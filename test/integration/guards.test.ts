@@ -106,3 +106,33 @@ test('a master of a cluster that cannot save its data is replaced', async () => 
   expect(await replica.call('GET', '{b}key')).toBe('value');
   expect(await replica.call('SET', '{b}key', 'new')).toBe('OK');
 });
+
+test.each([
+  { directives: [], gets: 'the writes that it has missed', fullSyncs: '0' },
+  { directives: ['aof-resume-replication no'], gets: 'all data', fullSyncs: '1' },
+])(
+  'a replica in a cluster that restarts from its log with $directives gets $gets',
+  async ({ directives, fullSyncs }) => {
+    const cluster = await startClusterTopology(platform, {
+      replicas: [ours],
+      nodeTimeoutMs: LONG_MS,
+      serverDirectives: ['appendonly yes', ...directives],
+    });
+    topology = cluster;
+    const [master, , , replica] = cluster.nodes;
+    await master.call('SET', '{b}before', 'value');
+    await waitUntil(platform, LIMIT_MS, async () =>
+      String(await master.call('WAITAOF', '1', '1', '100')) === '1,1'
+        ? null
+        : 'the write is not in both logs',
+    );
+    await replica.kill();
+    await master.call('CONFIG', 'RESETSTAT');
+    await master.call('SET', '{b}missed', 'value');
+    await replica.start(LIMIT_MS);
+    await waitUntil(platform, LIMIT_MS, async () =>
+      (await replica.call('DBSIZE')) === 2 ? null : 'a key is missing',
+    );
+    expect(await master.info('sync_full', 'stats')).toBe(fullSyncs);
+  },
+);

@@ -11,6 +11,7 @@ export const replicationDirectives = {
   'replica-serve-stale-data': yesNo(true, { alias: 'slave-serve-stale-data' }),
   'replica-read-only': yesNo(true, { alias: 'slave-read-only' }),
   'replica-priority': integer({ default: 100, min: 0, max: INT_MAX, alias: 'slave-priority' }),
+  'aof-resume-replication': yesNo(true, { hidden: true }),
   'availability-zone': optionalText({ hidden: true }),
   'replica-announce-ip': optionalText({ alias: 'slave-announce-ip' }),
   'replica-announce-port': integer({ default: 0, min: 0, max: 65535, alias: 'slave-announce-port' }),

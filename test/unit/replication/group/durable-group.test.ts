@@ -167,6 +167,18 @@ describe('A durable group', () => {
     group.untilMembers('b', 3);
   });
 
+  it('keeps the positions of its logs in spite of aof-resume-replication no', () => {
+    const group = new Group(['a', 'b', 'c'], ['appendonly yes', 'aof-resume-replication no']);
+    group.call('a', 'SET', 'key', 'value');
+    group.advance(3000);
+    group.kill('b');
+    group.call('a', 'CONFIG', 'RESETSTAT');
+    group.restart('b');
+    group.untilHolds(() => group.isMember('b'));
+    group.advance(3000);
+    expect(group.call('a', 'INFO', 'stats')).toMatch(/sync_full:0\s+sync_partial_ok:1/);
+  });
+
   it('is not led by a restarted master that lacks a write and has executed others while it asked', () => {
     const group = new Group(['a', 'b', 'c']);
     group.call('a', 'SAVE');
