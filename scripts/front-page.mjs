@@ -17,7 +17,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const LIMIT_MS = 60_000;
-const SIZE = '1280,920';
+const SIZE = '1280,1010';
 const [what, file] = process.argv.slice(2);
 if (what === 'capture') writeCapture(excerptOf(await capture()));
 else if (what === 'picture' && file !== undefined) takePicture(file);

@@ -23,10 +23,10 @@ h2 { font-size: 1.25rem; margin: 2.5rem 0 .5rem; }
 .lead { font-size: 1.15rem; margin: .75rem 0 1.25rem; }
 .quiet, figcaption { color: var(--quiet); font-size: .9rem; }
 .cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(11rem, 1fr)); gap: 1rem; margin: 1.5rem 0; }
-.card { background: var(--card); border-top: 4px solid var(--column); border-radius: 4px; padding: .75rem 1rem; }
+.card { background: var(--card); border-top: 4px solid var(--column); border-radius: 4px; padding: .75rem; }
 .card h3 { font-size: 1rem; margin: 0; }
 .card .figure { font-size: 1.8rem; font-weight: 600; white-space: nowrap; line-height: 1.3; font-variant-numeric: tabular-nums; }
-.card p { margin: 0; }
+.card p { margin: 0; font-size: .8rem; text-wrap: balance; }
 .bad { color: var(--bad); font-weight: 600; }
 li { margin: .25rem 0; }
 figure { margin: 0; }
