@@ -11,7 +11,7 @@ const PARTS_AT_ONCE = 4;
 export const QUESTIONS_UNDER_WAY = 2;
 /** Clients count as served for this time after a command. */
 const SERVING_MS = 100;
-/** A part has one more slice for so many bytes that clients have sent and received since the last part: two slices' worth. */
+/** A part grows by one slice for this much traffic of the clients since the last part. */
 const TRAFFIC_PER_SLICE_BYTES = 128 * 1024;
 const MOST_SLICES = 16;
 

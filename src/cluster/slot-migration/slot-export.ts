@@ -206,7 +206,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     const { stream, link, parts } = this;
     if (stream === null || link === null || isOver(this.state)) return;
     if (parts.server.suspension.isActive) {
-      // The values have writes of a slow script already that it propagates only at its end. The target would get them twice.
+      // A slow script changes values now, and propagates these writes at its end. The target would get them twice.
       this.isScheduled = true;
       parts.server.suspension.afterwards(() => parts.server.platform.timers.endOfTurn(this.pump));
       return;

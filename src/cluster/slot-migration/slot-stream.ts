@@ -59,7 +59,7 @@ export class SlotStream implements PropagationSink {
   private readonly dumpOptions: DumpOptions;
   private readonly finder: KeyFinder;
 
-  /** What is left of the slot whose keys are being sent; null between two slots. */
+  /** The keys of the current slot that the target still needs; null between two slots. */
   private current: UnsentKeys | null = null;
   private large: LargeKey[] | null = null;
   /** Changes of the current slot that wait for its large values. */

@@ -36,8 +36,8 @@ export class SlotLists {
   }
 
   /**
-   * Begins a walk through the keys of a slot, in place of any earlier walk. The table may change between its steps. The walk has
-   * each key once that exists all the time, and no key that is added later.
+   * Begins a walk through the keys of a slot, in place of any earlier walk. The table may change between its steps. The walk
+   * returns a key once if the key exists the whole time. It does not return keys that are added later.
    */
   beginWalk(slot: number): void {
     this.walkAt = this.newest[slot];
