@@ -1,5 +1,5 @@
 /**
- * `npm run quick`: checks types, lint and format with cached results, and runs the unit tests near the files that
+ * `npm run quick`: checks types, lint and format, and runs the unit tests near the files that
  * changed since the last commit, or since REVISION (`npm run quick -- REVISION`). `npm test` checks everything.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -9,17 +9,19 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const CACHE = join('node_modules', '.cache', 'vedette');
+/** Two packages have a `tsc`: this one compiles, and tests use the library of the other one. */
+const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
 const [revision = 'HEAD'] = process.argv.slice(2);
 
 process.chdir(ROOT);
 mkdirSync(CACHE, { recursive: true });
 const changed = changedFiles();
 const checks = [
-  ['tsc', '--noEmit', '--incremental', '--tsBuildInfoFile', join(CACHE, 'types.tsbuildinfo')],
+  ['tsc'],
   ['prettier', '--check', '--cache', '--cache-location', join(CACHE, 'prettier'), '--log-level', 'warn', '.'],
 ];
 const linted = changed.filter((path) => /\.(ts|mts|js|mjs)$/.test(path));
-if (linted.length > 0) checks.push(['eslint', ...linted]);
+if (linted.length > 0) checks.push(['oxlint', ...linted]);
 const tests = [...new Set(changed.flatMap(testsNear))];
 if (tests.length > 0) checks.push(['vitest', 'run', ...tests]);
 
@@ -67,7 +69,9 @@ function testsIn(folder) {
 /** Runs one of the project's tools and collects its output. */
 function run([name, ...args]) {
   return new Promise((resolve, reject) => {
-    const child = spawn(join('node_modules', '.bin', name), args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(name === 'tsc' ? COMPILER : join('node_modules', '.bin', name), args, {
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     let output = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (chunk) => (output += chunk));

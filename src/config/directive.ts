@@ -82,7 +82,7 @@ export interface Directive<Value> extends Traits {
 }
 
 /** A part of the table: directives by name. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- a table of directives of all value types
+// oxlint-disable-next-line typescript/no-explicit-any -- a table of directives of all value types
 export type DirectiveTable = Readonly<Record<string, Directive<any>>>;
 
 /** The values of a table of directives, by name. */
