@@ -13,12 +13,13 @@ class LongestFirst extends BaseSequencer {
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
+    setupFiles: ['test/support/fixed-seeds.ts'],
     // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
     testTimeout: 180_000,
     hookTimeout: 180_000,
     // Runs two files at a time, because many files start several servers each.
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
-    reporters: process.env.CI ? ['default', './scripts/summary-reporter.mjs'] : ['default'],
+    reporters: ['default', './scripts/summary-reporter.mjs'],
   },
 });

@@ -4,20 +4,16 @@
  * their reasons.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { needs } from '../support/programs.js';
 import { ErrorReply, type TestReply } from '../support/resp.js';
-import {
-  hasStockServer,
-  OUR_SERVER,
-  RunningServer,
-  STOCK_SERVER,
-  type RawClient,
-} from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
 
 let servers: RunningServer[];
 let ours: RawClient;
 let stock: RawClient;
 
-describe.skipIf(!hasStockServer)('this server and a stock one', () => {
+describe('this server and a stock one', () => {
+  needs('redis');
   beforeAll(async () => {
     servers = await Promise.all(
       [OUR_SERVER, STOCK_SERVER].map((program) =>

@@ -13,7 +13,10 @@ import {
   type CliResult,
   type CliSurroundings,
 } from '../support/cli-comparison.js';
+import { needs } from '../support/programs.js';
 import { RealServers } from '../support/real-servers.js';
+
+needs('redis');
 
 const platform = createNodePlatform();
 const servers = new RealServers();

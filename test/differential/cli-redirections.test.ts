@@ -2,7 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { runRedisCli, runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { idOf, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 const PASSWORD = 'pass';
 /** `foo` is in slot 12182 on the third of three nodes, `bar` in slot 5061 on the first. */

@@ -8,15 +8,16 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { PseudoTerminal, pseudoTerminalProblem } from '../support/pseudo-terminal.js';
+import { needs } from '../support/programs.js';
+import { PseudoTerminal } from '../support/pseudo-terminal.js';
 import { RealServers } from '../support/real-servers.js';
 import type { Screen } from '../support/screen.js';
+
+needs('redis', 'script');
 
 const platform = createNodePlatform();
 const vedetteCli = fileURLToPath(new URL('../../bin/vedette-cli', import.meta.url));
 /** Both programs check whether they run in a terminal, so the tests need one. */
-const problem = pseudoTerminalProblem();
-if (problem !== null) console.warn(`vedette-cli is not compared in a pseudo-terminal: ${problem}`);
 
 const servers = new RealServers();
 let server: Member;
@@ -157,7 +158,7 @@ function says(...lines: string[]): Session {
   };
 }
 
-describe.skipIf(problem !== null)('in a terminal', { timeout: 180_000 }, () => {
+describe('in a terminal', { timeout: 180_000 }, () => {
   test('replies, repetitions, blank lines and unbalanced quotes are shown in the same way', async () => {
     const { screen, status } = await compare(
       says(

@@ -2,7 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { compareClis, runOurs, runStock, type CliResult } from '../support/cli-comparison.js';
+import { needs } from '../support/programs.js';
 import { RealServers } from '../support/real-servers.js';
+
+needs('redis');
 
 const servers = new RealServers();
 let server: Member;

@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runRedisCli, runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, idOf, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 let cluster: RealCluster;
 let address: string;

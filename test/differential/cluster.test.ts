@@ -6,9 +6,10 @@
  * database.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { needs } from '../support/programs.js';
 import { ErrorReply, type TestReply } from '../support/resp.js';
 import { RunningCluster } from '../support/running-cluster.js';
-import { hasStockServer, OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 
 type Argument = string | number;
 
@@ -45,7 +46,8 @@ class Side {
   }
 }
 
-describe.skipIf(!hasStockServer)('a Vedette cluster and a Redis cluster', () => {
+describe('a Vedette cluster and a Redis cluster', () => {
+  needs('redis');
   let ours: Side;
   let stock: Side;
 
@@ -227,7 +229,8 @@ describe.skipIf(!hasStockServer)('a Vedette cluster and a Redis cluster', () => 
   });
 });
 
-describe.skipIf(!hasStockServer)('Vedette and Redis outside cluster mode', () => {
+describe('Vedette and Redis outside cluster mode', () => {
+  needs('redis');
   test('give the same errors for cluster commands', async () => {
     const servers = await Promise.all(
       [OUR_SERVER, STOCK_SERVER].map((program) => RunningServer.start(program)),

@@ -9,7 +9,8 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DIRECTIVES } from '../../src/config/directives/index.js';
 import type { Directive } from '../../src/config/directive.js';
-import { hasStockServer, OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 
 /** A running server of either kind with a client. */
 class ConfiguredServer {
@@ -57,7 +58,8 @@ const NOT_IN_STOCK = new Set([
 /** These directives differ because they depend on the server's location. */
 const OWN_PLACE = ['port', 'dir'];
 
-describe.skipIf(!hasStockServer)('CONFIG, compared with a stock server', () => {
+describe('CONFIG, compared with a stock server', () => {
+  needs('redis');
   let ours: ConfiguredServer;
   let stock: ConfiguredServer;
 
@@ -183,7 +185,8 @@ describe.skipIf(!hasStockServer)('CONFIG, compared with a stock server', () => {
   });
 });
 
-describe.skipIf(!hasStockServer)('CONFIG REWRITE, compared with a stock server', () => {
+describe('CONFIG REWRITE, compared with a stock server', () => {
+  needs('redis');
   const FILE =
     '# a comment\n\n\nsave 900 1\nsave 300 10\n# another\nhash-max-ziplist-entries 20\nmaxmemory 100mb\n' +
     'slave-priority 50\nclient-output-buffer-limit pubsub 1mb 1mb 10\nloglevel verbose\nunixsocketperm 700\n' +

@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fill } from '../support/every-type.js';
-import { hasStockServer, OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 
 const KEYS = 8;
 const PATIENCE_MS = 60_000;
@@ -75,7 +76,8 @@ const DIRECTIONS = [
   ['stock', 'ours'],
 ] as const;
 
-describe.skipIf(!hasStockServer)('an append-only directory', () => {
+describe('an append-only directory', () => {
+  needs('redis');
   it.each(
     DIRECTIONS.flatMap((direction) => ['yes', 'no'].map((preamble) => [...direction, preamble] as const)),
   )('a log of %s is loaded by %s (aof-use-rdb-preamble %s)', async (writer, reader, preamble) => {
@@ -124,7 +126,8 @@ describe.skipIf(!hasStockServer)('an append-only directory', () => {
   });
 });
 
-describe.skipIf(!hasStockServer)('a snapshot file', () => {
+describe('a snapshot file', () => {
+  needs('redis');
   it.each(DIRECTIONS)('a snapshot file of %s is loaded by %s', async (writer, reader) => {
     const first = await FileServer.start(PROGRAMS[writer]);
     await fill(first.client, 'snapshot', KEYS);

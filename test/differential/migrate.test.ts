@@ -1,10 +1,12 @@
 /** Compares MIGRATE with that of Redis: its declaration, and its errors for bad arguments and unreachable targets. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { hasStockServer, OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 import type { RawClient } from '../support/running-server.js';
 import type { TestReply } from '../support/resp.js';
 
-describe.skipIf(!hasStockServer)('MIGRATE, compared with Redis', () => {
+describe('MIGRATE, compared with Redis', () => {
+  needs('redis');
   const servers: RunningServer[] = [];
   const clients: RawClient[] = [];
 

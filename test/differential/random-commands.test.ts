@@ -5,7 +5,7 @@
  */
 import fc, { type Arbitrary } from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { hasStockServer } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
 import type { RandomCommand } from './random/arguments.js';
 import { ComparedServers } from './random/compared-servers.js';
 import { GROUPS } from './random/groups.js';
@@ -13,17 +13,17 @@ import { blocking, lists } from './random/lists.js';
 import { sortedSets } from './random/sorted-sets.js';
 import { BEFORE_CLAIMS, claims } from './random/streams.js';
 
-/** The environment can set another seed or more runs: `DIFFERENTIAL_SEED=7 DIFFERENTIAL_RUNS=5000`. */
-const SEED = Number(process.env.DIFFERENTIAL_SEED ?? 20240601);
+/** The environment can ask for more runs: `DIFFERENTIAL_RUNS=5000`. */
 const RUNS = Number(process.env.DIFFERENTIAL_RUNS ?? 200);
 const DEFAULT_RUNS = 200;
 const LEAST_COMMANDS = 200_000;
 const TIME_LIMIT_MS = 240_000;
 
-describe.skipIf(!hasStockServer)(
+describe(
   'random commands to this server and a stock one get equal replies',
   { timeout: TIME_LIMIT_MS },
   () => {
+    needs('redis');
     let servers: ComparedServers;
 
     beforeAll(async () => {
@@ -41,7 +41,7 @@ describe.skipIf(!hasStockServer)(
     ): Promise<void> {
       return fc.assert(
         fc.asyncProperty(sequences, (commands) => servers.compare(protocol, [...before, ...commands])),
-        { seed: SEED, numRuns: RUNS },
+        { numRuns: RUNS },
       );
     }
 

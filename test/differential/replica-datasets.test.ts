@@ -1,22 +1,17 @@
 /** A Redis replica of a Vedette master, and the reverse, have the master's dataset after random writes of every type. */
 import fc, { type Arbitrary } from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
-import {
-  hasStockServer,
-  OUR_SERVER,
-  RunningServer,
-  STOCK_SERVER,
-  type RawClient,
-} from '../support/running-server.js';
+import { needs } from '../support/programs.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
 import { GROUPS } from './random/groups.js';
 import type { RandomCommand } from './random/arguments.js';
 
-const SEED = Number(process.env.DIFFERENTIAL_SEED ?? 20240601);
 const SEQUENCES_PER_GROUP = 20;
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
 const LIMIT_MS = 20_000;
 
-describe.skipIf(!hasStockServer)('after random commands to the master', () => {
+describe('after random commands to the master', () => {
+  needs('redis');
   const running: RunningServer[] = [];
 
   afterEach(async () => {
@@ -55,7 +50,7 @@ describe.skipIf(!hasStockServer)('after random commands to the master', () => {
                 expect(await replica.call('debug', 'digest')).toEqual(wanted);
               },
             ),
-            { seed: SEED, numRuns: SEQUENCES_PER_GROUP },
+            { numRuns: SEQUENCES_PER_GROUP },
           );
         for (const command of Object.values(GROUPS)) await property(command);
         expect(await replica.call('dbsize')).toEqual(await master.call('dbsize'));

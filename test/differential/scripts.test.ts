@@ -4,15 +4,17 @@
  * Redis 7.2 has changed.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SEED } from '../support/fixed-seeds.js';
+import { needs } from '../support/programs.js';
 import { ErrorReply } from '../support/resp.js';
-import { hasStockServer, OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 
-const SEED = 20_240_607;
 const GENERATED = 400;
 
 let servers: RunningServer[];
 
-describe.skipIf(!hasStockServer)('Vedette and a stock server', () => {
+describe('Vedette and a stock server', () => {
+  needs('redis');
   beforeAll(async () => {
     servers = await Promise.all([OUR_SERVER, STOCK_SERVER].map((program) => RunningServer.start(program)));
   });

@@ -6,11 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { hasStockServer } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
 
 let topology: SentinelTopology;
 
-describe.skipIf(!hasStockServer)('a Vedette sentinel and a stock sentinel', () => {
+describe('a Vedette sentinel and a stock sentinel', () => {
+  needs('redis');
   beforeAll(async () => {
     topology = await startSentinelTopology(createNodePlatform(), {
       sentinels: ['vedette', 'stock'],

@@ -15,7 +15,8 @@ import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
 import { KeyspaceLoader } from '../../src/persistence/loading/keyspace-loader.js';
 import { decodeDumpPayload, encodeDumpPayload } from '../../src/persistence/rdb/dump-payload.js';
 import { fill } from '../support/every-type.js';
-import { hasStockServer, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { needs } from '../support/programs.js';
+import { RunningServer, STOCK_SERVER } from '../support/running-server.js';
 import { ManualTimers } from '../unit/persistence/snapshot/manual-timers.js';
 
 const DATABASES = 16;
@@ -102,7 +103,8 @@ function write(keyspace: Keyspace, functions: readonly string[], compression: bo
   return Buffer.concat(pieces);
 }
 
-describe.skipIf(!hasStockServer)('snapshots and a stock redis-server', () => {
+describe('snapshots and a stock redis-server', () => {
+  needs('redis');
   let stock: StockServer;
   let digest = '';
   let snapshot: Buffer;

@@ -4,21 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePort } from '../support/ports.js';
+import { needs } from '../support/programs.js';
 import { ErrorReply } from '../support/resp.js';
-import {
-  hasStockServer,
-  OUR_SERVER,
-  RunningServer,
-  STOCK_SERVER,
-  type RawClient,
-} from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
 import { certificates } from '../support/tls-settings.js';
 
 let directory: string;
 let servers: RunningServer[];
 let clients: RawClient[];
 
-describe.skipIf(!hasStockServer)('this server and a stock one', () => {
+describe('this server and a stock one', () => {
+  needs('redis');
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'vedette-tls-'));
     writeFileSync(join(directory, 'ca.crt'), certificates.ca);

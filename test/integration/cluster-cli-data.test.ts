@@ -4,8 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runVedetteCli, type CliResult } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, RealCluster } from '../support/real-cluster.js';
 import { RunningServer, STOCK_SERVER } from '../support/running-server.js';
+
+needs('redis');
 
 const PASSWORD = 'secret';
 const KEY_COUNT = 2500;

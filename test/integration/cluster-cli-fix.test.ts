@@ -4,7 +4,10 @@ import type { Member } from '../../src/topologies/member.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { runVedetteCli, type CliResult } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 /**
  * All slots belong to the first node at first. Each test uses its own slot, so that no test hides the fault of

@@ -2,7 +2,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, idOf, nodeLines, ownLine, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 const PASSWORD = 'pass phrase';
 let cluster: RealCluster;

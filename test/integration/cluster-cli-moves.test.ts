@@ -3,7 +3,10 @@ import { Cluster as IoCluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 let cluster: RealCluster;
 let entry: string;

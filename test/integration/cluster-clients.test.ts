@@ -7,8 +7,9 @@ import { Cluster as IoRedisCluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keySlot } from '../../src/keyspace/key-slot.js';
+import { needs } from '../support/programs.js';
 import { RunningCluster } from '../support/running-cluster.js';
-import { hasStockServer, OUR_SERVER } from '../support/running-server.js';
+import { OUR_SERVER } from '../support/running-server.js';
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `{moving}:${index}`);
 
@@ -142,7 +143,8 @@ describe('cluster clients', () => {
     expect(await from.call('CLUSTER', 'COUNTKEYSINSLOT', slot)).toBe(0);
   });
 
-  test.skipIf(!hasStockServer)('include redis-cli -c, which follows redirections', async () => {
+  test('include redis-cli -c, which follows redirections', async () => {
+    needs('redis');
     const { port } = cluster.servers[0]!;
     const run = (...args: string[]): string =>
       spawnSync('redis-cli', ['-c', '-p', String(port), ...args], { encoding: 'utf8' }).stdout.trim();

@@ -1,7 +1,8 @@
 /** Failovers in clusters of real processes: Vedette nodes only, and together with Redis nodes. */
 import { afterEach, describe, expect, test } from 'vitest';
+import { needs } from '../support/programs.js';
 import { RunningCluster } from '../support/running-cluster.js';
-import { hasStockServer, OUR_SERVER, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, STOCK_SERVER } from '../support/running-server.js';
 
 const TIMEOUT_MS = 1500;
 const TEST_LIMIT_MS = 120_000;
@@ -77,7 +78,8 @@ describe('a cluster of real processes', () => {
     },
   );
 
-  describe.skipIf(!hasStockServer)('with Redis nodes', () => {
+  describe('with Redis nodes', () => {
+    needs('redis');
     test('a Vedette replica takes over from a Redis master', { timeout: TEST_LIMIT_MS }, async () => {
       const running = await start(STOCK_SERVER, OUR_SERVER, STOCK_SERVER, OUR_SERVER);
       await failOver(running, 0, 3);

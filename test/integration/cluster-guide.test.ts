@@ -18,6 +18,7 @@ import { createNodePlatform } from '../../src/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { shellBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needsEngines } from '../support/programs.js';
 
 const run = promisify(execFile);
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -110,6 +111,7 @@ class Guide {
 }
 
 describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine) => {
+  needsEngines(engine);
   test('works when all commands are run in order', { timeout: 180_000 }, async () => {
     expect(blocks).toHaveLength(12);
     const guide = await Guide.open(engine);

@@ -6,6 +6,7 @@ import { keySlot } from '../../src/keyspace/key-slot.js';
 import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/programs.js';
 import { RealServers, until } from '../support/real-servers.js';
 
 const HOST = '127.0.0.1';
@@ -102,6 +103,7 @@ const mixtures: readonly (readonly Engine[])[] = [
 test.each(mixtures)(
   '%s, %s and %s: no write is lost while slots migrate back and forth',
   async (...engines) => {
+    needs('redis');
     const nodes = await startCluster(engines);
     const names = counterNames();
     const client = new Cluster([{ host: HOST, port: nodes[2].address.port }], { maxRedirections: 64 });

@@ -5,13 +5,15 @@
 import { Cluster as IoRedisCluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keySlot } from '../../src/keyspace/key-slot.js';
+import { needs } from '../support/programs.js';
 import { RunningCluster } from '../support/running-cluster.js';
-import { hasStockServer, OUR_SERVER, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, STOCK_SERVER } from '../support/running-server.js';
 
 const OURS = 0;
 const STOCK = 1;
 
-describe.skipIf(!hasStockServer)('a cluster of Vedette and Redis nodes', () => {
+describe('a cluster of Vedette and Redis nodes', () => {
+  needs('redis');
   let cluster: RunningCluster;
 
   beforeAll(async () => {

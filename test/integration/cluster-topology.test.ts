@@ -13,12 +13,14 @@ import { repeatEngine } from '../../src/topologies/topology.js';
 import { sleep, waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
+import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();
 const started: ClusterTopology[] = [];
 const NODE_TIMEOUT_MS = 500;
 
 async function start(options: ClusterTopologySettings): Promise<ClusterTopology> {
+  needsEngines(...(options.masters ?? []));
   const topology = await startClusterTopology(platform, { nodeTimeoutMs: NODE_TIMEOUT_MS, ...options });
   started.push(topology);
   return topology;

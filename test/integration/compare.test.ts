@@ -1,6 +1,6 @@
 /** `vedette compare` from the first trial to the report in a browser. */
 import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -14,6 +14,7 @@ import { runVedette } from '../../src/tool/program.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { exampleResults } from '../support/comparison.js';
 import { shellBlocks } from '../support/documentation.js';
+import { needs, needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const run = promisify(execFile);
@@ -36,6 +37,7 @@ async function compareOnce(
   fault: string,
   engine = 'stock',
 ): Promise<{ results: CompareResults; said: string }> {
+  needsEngines(engine);
   const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
   const file = join(directory, `${fault}.json`);
   const terminal = new ScriptedTerminal(false);
@@ -141,6 +143,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
   });
 
   test('ends its processes and reports the complete trials after an interruption', async () => {
+    needs('redis');
     const file = join(directory, 'interrupted.json');
     const program = resolve(import.meta.dirname, '../../bin/vedette');
     const settings = ['--engine', 'stock', '--trials', '2', '--down-after', '500', '--json', file];
@@ -196,9 +199,6 @@ test('the bundle of the servers contains no library of `vedette compare`', () =>
   expect(bundle).not.toMatch(/chart\.js|HdrHistogram|highestTrackableValue/i);
 });
 
-/** The charts can be checked only in a browser, so this test is skipped on machines without one. */
-const CHROMIUM = '/usr/bin/chromium';
-
 /** Collects errors and warnings of the page, and counts the colors of each chart. */
 const BEFORE = `<script>
 const wrong = [];
@@ -214,7 +214,8 @@ const charts = [...document.querySelectorAll('canvas')].map((canvas) => {
 document.body.append(Object.assign(document.createElement('output'), { textContent: JSON.stringify({ wrong, charts }) }));
 </script>`;
 
-describe.skipIf(!existsSync(CHROMIUM))('the report in a browser', () => {
+describe('the report in a browser', () => {
+  needs('chromium');
   test('shows three charts, the summary and the figures without errors', async () => {
     const redraw = inDirectory(SHOWN.find(([flag]) => flag === '--from')!);
     const [, resultsFile, , reportFile] = redraw as [string, string, string, string];
@@ -229,7 +230,7 @@ describe.skipIf(!existsSync(CHROMIUM))('the report in a browser', () => {
       .replace('</body>', () => `${AFTER}</body>`);
     writeFileSync(reportFile, watched);
     const { stdout } = await run(
-      CHROMIUM,
+      'chromium',
       [
         ...['--headless', '--no-sandbox', '--disable-gpu', `--user-data-dir=${join(directory, 'browser')}`],
         ...[

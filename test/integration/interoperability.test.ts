@@ -5,6 +5,7 @@ import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();
 const stock: Engine = 'stock';
@@ -79,6 +80,7 @@ const combinations: readonly { name: string; servers: Engine[]; sentinels: Engin
 ];
 
 describe.each(combinations)('$name', ({ servers, sentinels }) => {
+  needsEngines(...servers, ...sentinels);
   test('a killed master is replaced without loss of data, and returns as a replica', async () => {
     topology = await startSentinelTopology(platform, {
       servers,

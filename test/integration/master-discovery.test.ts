@@ -5,6 +5,7 @@ import { MasterDiscovery, type MasterDiscoveryOptions } from '../../src/client/m
 import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();
 const discoveries: MasterDiscovery[] = [];
@@ -29,6 +30,7 @@ afterEach(() => {
 });
 
 describe.each(['stock', 'vedette'] as const)('with %s servers and sentinels', (engine) => {
+  needsEngines(engine);
   beforeAll(async () => {
     topology = await startSentinelTopology(platform, {
       servers: [engine, engine, engine],

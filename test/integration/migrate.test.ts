@@ -2,7 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
+import { needs } from '../support/programs.js';
 import { RealServers, until } from '../support/real-servers.js';
+
+needs('redis');
 
 const servers = new RealServers();
 const TIMEOUT_MS = '5000';

@@ -6,15 +6,16 @@ import { execFile } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
 import { InstalledPackage } from '../support/installed-package.js';
-import { nodeRelease, noReleasesReason } from '../support/node-releases.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needs } from '../support/programs.js';
+
+needs('node-releases');
 
 const run = promisify(execFile);
 const JEST = resolve(import.meta.dirname, '../../node_modules/jest/bin/jest.js');
 const LIMIT_MS = 300_000;
-/** The oldest release that `engines` allows, and the newest one of each line. */
-const RELEASES = ['20.0.0', '22.24.0', '24.24.0', '26.15.0'];
 /** Distance from a server's port to a sentinel's port. */
 const SENTINEL_DISTANCE = 20_000;
 
@@ -35,19 +36,8 @@ beforeAll(() => {
 });
 afterAll(() => installed.remove());
 
-/** The directory of this Node release. Without access to the registry the test is skipped, except in CI. */
-async function nodeOr(skip: (reason: string) => never, version: string): Promise<string> {
-  if (noReleasesReason !== null) return skip(noReleasesReason);
-  try {
-    return await nodeRelease(version);
-  } catch (error) {
-    if (process.env.CI) throw error;
-    return skip(`Node ${version} cannot be fetched from the npm registry`);
-  }
-}
-
-test.for(RELEASES)('Node %s starts a topology', { timeout: LIMIT_MS }, async (version, { skip }) => {
-  const node = await nodeOr(skip, version);
+test.for(NODE_RELEASES)('Node %s starts a topology', { timeout: LIMIT_MS }, async (version) => {
+  const node = nodeReleaseDirectory(version);
   const path = [node, dirname(installed.bin('vedette')), process.env.PATH].join(':');
   const options = { cwd: installed.project, env: installed.environment({ PATH: path }) };
 

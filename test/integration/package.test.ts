@@ -8,6 +8,7 @@ import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { shellBlocks } from '../support/documentation.js';
 import { InstalledPackage } from '../support/installed-package.js';
+import { needs, pathOf } from '../support/programs.js';
 import { freePort } from '../support/ports.js';
 
 const run = promisify(execFile);
@@ -68,27 +69,25 @@ describe('the executables', () => {
     }
   });
 
-  test.skipIf(!existsSync('/bin/busybox'))(
-    'start with the env and sh of BusyBox (needs /bin/busybox)',
-    async () => {
-      const tools = join(installed.project, 'busybox');
-      mkdirSync(tools);
-      for (const name of ['env', 'sh']) symlinkSync('/bin/busybox', join(tools, name));
-      symlinkSync(process.execPath, join(tools, 'node'));
-      for (const name of [...PROGRAMS, 'vedette-check-rdb', 'vedette-check-aof']) {
-        const path = realpathSync(installed.bin(name));
-        const [firstLine] = readFileSync(path, 'latin1').split('\n');
-        // The kernel passes everything behind the interpreter as one argument.
-        const argument = /^#!\/usr\/bin\/env (.+)$/.exec(firstLine!)![1]!;
-        const options = { env: { PATH: tools } };
-        const { stdout } = await run(join(tools, 'env'), [argument, path, '--version'], options).catch(
-          // The checkers have no --version and print their usage.
-          (error: { stdout: string }) => error,
-        );
-        expect(stdout, name).toMatch(/\d+\.\d+\.\d+|Usage/);
-      }
-    },
-  );
+  test('start with the env and sh of BusyBox', async () => {
+    needs('busybox');
+    const tools = join(installed.project, 'busybox');
+    mkdirSync(tools);
+    for (const name of ['env', 'sh']) symlinkSync(pathOf('busybox')!, join(tools, name));
+    symlinkSync(process.execPath, join(tools, 'node'));
+    for (const name of [...PROGRAMS, 'vedette-check-rdb', 'vedette-check-aof']) {
+      const path = realpathSync(installed.bin(name));
+      const [firstLine] = readFileSync(path, 'latin1').split('\n');
+      // The kernel passes everything behind the interpreter as one argument.
+      const argument = /^#!\/usr\/bin\/env (.+)$/.exec(firstLine!)![1]!;
+      const options = { env: { PATH: tools } };
+      const { stdout } = await run(join(tools, 'env'), [argument, path, '--version'], options).catch(
+        // The checkers have no --version and print their usage.
+        (error: { stdout: string }) => error,
+      );
+      expect(stdout, name).toMatch(/\d+\.\d+\.\d+|Usage/);
+    }
+  });
 });
 
 describe('the library', () => {
@@ -146,6 +145,7 @@ const STRICT = { strict: true, target: 'es2022', lib: ['es2022'], types: ['node'
 
 const TYPED_PROGRAM = `
 import { MasterDiscovery, startServer, type StartedServer } from 'vedette';
+import { needs, pathOf } from '../support/programs.js';
 
 export async function start(): Promise<StartedServer> {
   const server = await startServer({ port: 7000 });

@@ -11,17 +11,16 @@ import {
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();
 const started: SentinelTopology[] = [];
 
 /** Starts a topology, by default of stock programs. It is closed after the test. */
 async function start(options: SentinelTopologySettings = {}): Promise<SentinelTopology> {
-  const topology = await startSentinelTopology(platform, {
-    servers: ['stock', 'stock'],
-    sentinels: ['stock', 'stock', 'stock'],
-    ...options,
-  });
+  const { servers = ['stock', 'stock'], sentinels = ['stock', 'stock', 'stock'] } = options;
+  needsEngines(...servers, ...sentinels);
+  const topology = await startSentinelTopology(platform, { ...options, servers, sentinels });
   started.push(topology);
   return topology;
 }

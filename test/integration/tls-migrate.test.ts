@@ -4,6 +4,9 @@ import { keySlot } from '../../src/keyspace/key-slot.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { startClusterTopology, type ClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
 import type { Member } from '../../src/topologies/member.js';
+import { needs } from '../support/programs.js';
+
+needs('redis');
 
 /** Its slot belongs to the first node. */
 const TAG = '{3}';

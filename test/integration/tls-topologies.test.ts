@@ -14,7 +14,8 @@ import {
   type StartedCluster,
   type StartedTopology,
 } from '../../src/index.js';
-import { hasStockServer, OUR_CLI } from '../support/running-server.js';
+import { pathOf } from '../support/programs.js';
+import { OUR_CLI } from '../support/running-server.js';
 
 const run = promisify(execFile);
 const LIMIT_MS = 60_000;
@@ -150,7 +151,7 @@ test('files for other programs exist until the topology is stopped', async () =>
   }
   const options = ['-p', String(server.port), '--tls', '--cacert', files.ca, 'PING'];
   expect((await run(OUR_CLI, options)).stdout).toBe('PONG\n');
-  if (hasStockServer) expect((await run('redis-cli', options)).stdout).toBe('PONG\n');
+  if (pathOf('redis-cli') !== undefined) expect((await run('redis-cli', options)).stdout).toBe('PONG\n');
   await server.stop();
   expect(existsSync(files.ca)).toBe(false);
 });

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { runVedette } from '../../src/tool/program.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needsEngines } from '../support/programs.js';
 import { RunningServer } from '../support/running-server.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
@@ -43,6 +44,7 @@ const crash = (port: string): string =>
 const until = (condition: string): string => `for i in $(seq 300); do ${condition} && break; sleep 0.1; done`;
 
 describe.each(ENGINES)('with %s servers', (engine) => {
+  needsEngines(engine);
   test('the next run has the data, ports and roles after a failover, even if the directory was moved', async () => {
     const port = await freeFirstPort(2, 20_000);
     const start = [...SMALL, '--engine', engine, '--port', String(port)];

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needs, needsEngines } from '../support/programs.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const LIMIT_MS = 60_000;
@@ -71,6 +72,7 @@ describe.skipIf(process.platform !== 'linux')('no process and no file is left', 
   });
 
   test.each(['vedette', 'stock'])('after SIGKILL to vedette up with %s servers', async (engine) => {
+    needsEngines(engine);
     const port = await freeFirstPort(3, 10_000);
     const flags = ['--engine', engine, '--replicas', '0', '--port', String(port)];
     const vedette = start('bin/vedette', 'up', 'cluster', ...flags);
@@ -80,6 +82,7 @@ describe.skipIf(process.platform !== 'linux')('no process and no file is left', 
   });
 
   test('after SIGKILL at any moment of the start', async () => {
+    needs('redis');
     const port = await freeFirstPort(3, 10_000);
     const flags = ['--engine', 'stock', '--replicas', '0', '--port', String(port)];
     for (let delayMs = 0; delayMs < 100; delayMs += 20) {
@@ -102,6 +105,7 @@ describe.skipIf(process.platform !== 'linux')('no process and no file is left', 
   });
 
   test('after the terminal was closed', async () => {
+    needs('script');
     const port = await freeFirstPort(2, 20_000);
     // script(1) creates a terminal, which closes when script is killed.
     const command = `npm start -- ${SMALL.join(' ')} --port ${port}`;

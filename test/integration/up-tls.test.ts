@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { runVedette } from '../../src/tool/program.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const ENGINES = ['vedette', 'stock'] as const;
@@ -33,6 +34,7 @@ async function up(command: string, ...options: readonly string[]): Promise<strin
 }
 
 test.each(ENGINES)('sentinels of %s with TLS name a master that only speaks TLS', async (engine) => {
+  needsEngines(engine);
   const port = await freeFirstPort(2, 20_000);
   const sizes = ['--replicas', '1', '--sentinels', '1', '--port', String(port), '--engine', engine];
   const output = await up(

@@ -9,6 +9,7 @@ import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { freeFirstPort } from '../support/ports.js';
+import { needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const platform = createNodePlatform();
@@ -50,6 +51,7 @@ describe('vedette up sentinel', () => {
     [['--engine', 'stock'], 0],
     [[], 1],
   ])('with %j the servers run the chosen engine', async (flags, expected) => {
+    needsEngines(...flags);
     const port = await freeSentinelPort();
     // INFO shows the allocator of a stock server.
     const command = 'bin/vedette-cli -p $VEDETTE_MASTER_PORT INFO | grep -q "^mem_allocator:jemalloc"';
@@ -122,8 +124,8 @@ describe('vedette up sentinel', () => {
   test('a port in use is reported before any process starts', async () => {
     const port = await freeSentinelPort();
     const topology = await startSentinelTopology(platform, {
-      servers: ['stock'],
-      sentinels: ['stock'],
+      servers: ['vedette'],
+      sentinels: ['vedette'],
       firstPort: port + 1,
     });
     const terminal = new ScriptedTerminal(false);
@@ -207,7 +209,7 @@ describe('vedette up cluster', () => {
     const status = await upCluster(
       new ScriptedTerminal(false),
       port,
-      ...['--engine', 'stock', '--replicas', '0', '--exec', `env | grep ^VEDETTE_ > ${file}; exit 7`],
+      ...['--replicas', '0', '--exec', `env | grep ^VEDETTE_ > ${file}; exit 7`],
     );
     const said = readFileSync(file, 'utf8');
     rmSync(file);

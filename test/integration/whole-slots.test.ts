@@ -3,7 +3,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
 import { keySlot } from '../../src/keyspace/key-slot.js';
 import { runVedetteCli, type CliResult } from '../support/cluster-cli.js';
+import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';
+
+needs('redis');
 
 const TAGS = Array.from({ length: 400 }, (_, i) => `{tag-${i}}`);
 

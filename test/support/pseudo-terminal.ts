@@ -2,18 +2,11 @@
  * Runs a program in a pseudo-terminal and acts as its user. The pseudo-terminal comes from `script` of util-linux,
  * which is part of every Linux distribution, so no native package is needed.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { Screen } from './screen.js';
 
 const COLUMNS = 100;
 const LIMIT_MS = 60_000;
-
-/** The reason why no pseudo-terminal is available; null when there is one. */
-export function pseudoTerminalProblem(): string | null {
-  const { error, stdout } = spawnSync('script', ['--version'], { encoding: 'utf8' });
-  if (error !== undefined) return 'there is no script(1)';
-  return stdout.includes('util-linux') ? null : "script(1) is not util-linux's";
-}
 
 export class PseudoTerminal {
   readonly screen = new Screen(COLUMNS);

@@ -12,6 +12,7 @@ import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { freePort } from './ports.js';
+import { needsEngines } from './programs.js';
 
 const HOST = '127.0.0.1';
 const TIME_LIMIT_MS = 30_000;
@@ -24,6 +25,7 @@ export class RealServers {
 
   /** Starts a server, as a master unless the directives include `replicaof`. */
   async start(engine: Engine, directives: readonly string[] = []): Promise<Member> {
+    needsEngines(engine);
     const port = await freePort();
     const name = `${this.members.length}-${String(engine)}`;
     const address = { host: HOST, port };

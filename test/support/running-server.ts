@@ -2,7 +2,7 @@
  * A real server process of Vedette or Redis, started as an operator starts it: with options, in a directory with existing
  * files, or from a configuration file. Tests use a raw client to compare replies byte for byte, or ioredis.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,16 +10,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { freePort } from './ports.js';
+import { needsEngines } from './programs.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
 export const OUR_SERVER = fileURLToPath(new URL('../../bin/vedette-server', import.meta.url));
 export const OUR_CLI = fileURLToPath(new URL('../../bin/vedette-cli', import.meta.url));
 export const STOCK_SERVER = 'redis-server';
-/**
- * Whether Redis is installed. Without it the comparisons with Redis are skipped. The tests of `vedette`, of the cluster
- * manager and of replication fail instead, so that a missing Redis is noticed.
- */
-export const hasStockServer = spawnSync(STOCK_SERVER, ['--version']).status === 0;
 
 const HOST = '127.0.0.1';
 const CONFIGURATION_FILE = 'redis.conf';
@@ -85,6 +81,7 @@ export class RunningServer {
     args: readonly string[],
     location: Location,
   ): Promise<RunningServer> {
+    needsEngines(program);
     const child = spawn(program, args, { cwd: location.directory, stdio: 'ignore' });
     const server = new RunningServer(child, location);
     const deadline = Date.now() + START_LIMIT_MS;

@@ -9,6 +9,7 @@ import {
   makeLocalCertificates,
   type LocalCertificates,
 } from '../../../src/platform/node/certificates/local-certificates.js';
+import { needs } from '../../support/programs.js';
 
 const DAY_MS = 24 * 3600 * 1000;
 const nowMs = Math.floor(Date.now() / 1000) * 1000;
@@ -32,6 +33,7 @@ function verify(purpose: string, file: string): string {
 
 describe('certificates for local servers and clients', () => {
   it('are accepted by OpenSSL under its strict rules', () => {
+    needs('openssl');
     expect(verify('sslserver', 'server.crt')).toBe('server.crt: OK\n');
     expect(verify('sslclient', 'server.crt')).toBe('server.crt: OK\n');
     expect(verify('sslclient', 'client.crt')).toBe('client.crt: OK\n');
@@ -48,6 +50,7 @@ describe('certificates for local servers and clients', () => {
   });
 
   it('have the keys that belong to them, and an authority whose key is not there', () => {
+    needs('openssl');
     const ca = new X509Certificate(made.ca);
     expect(ca.ca).toBe(true);
     for (const { certificate, key } of [made.server, made.client]) {

@@ -1,0 +1,2 @@
+export const NODE_RELEASES: readonly string[];
+export function nodeReleaseDirectory(version: string): string;

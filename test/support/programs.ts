@@ -1,0 +1,92 @@
+/**
+ * Outside programs that tests need. A test is skipped without its program, and scripts/summary-reporter.mjs tells how
+ * to get the program.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { TestRunner } from 'vitest';
+import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
+
+interface MissingProgram {
+  readonly name: string;
+  readonly howToGet: string;
+}
+
+declare module 'vitest' {
+  interface TaskMeta {
+    missingProgram?: MissingProgram;
+  }
+}
+
+const REDIS_PROGRAMS = ['redis-server', 'redis-sentinel', 'redis-cli', 'redis-check-aof', 'redis-benchmark'];
+
+const PROGRAMS = {
+  redis: {
+    name: 'Redis 7.0',
+    howToGet: 'apt-get install redis-server redis-sentinel (Debian 12, Ubuntu 24.04)',
+    // Other versions have other replies and file formats than the tests expect.
+    isInstalled: () => REDIS_PROGRAMS.every(isOnPath) && versionText('redis-server').includes(' v=7.0.'),
+  },
+  chromium: {
+    name: 'Chromium',
+    howToGet: 'apt-get install chromium',
+    isInstalled: () => isOnPath('chromium'),
+  },
+  busybox: { name: 'BusyBox', howToGet: 'apt-get install busybox', isInstalled: () => isOnPath('busybox') },
+  openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
+  script: {
+    name: "util-linux's script",
+    howToGet: 'apt-get install bsdutils',
+    isInstalled: () => isOnPath('script') && versionText('script').includes('util-linux'),
+  },
+  'node-releases': {
+    name: 'other releases of Node',
+    howToGet: 'npm run fetch-node-releases (Linux on x64)',
+    isInstalled: () => NODE_RELEASES.every((version) => existsSync(nodeReleaseDirectory(version))),
+  },
+} satisfies Record<string, MissingProgram & { isInstalled(): boolean }>;
+
+export type Program = keyof typeof PROGRAMS;
+
+const installed = new Map<Program, boolean>();
+
+/**
+ * Skips the caller if a program is missing. The caller is a test, the body of a `describe`, or the top of a file. The
+ * hooks of a skipped suite or file do not run.
+ */
+export function needs(...programs: Program[]): void {
+  const missing = programs.find((program) => !isInstalled(program));
+  if (missing === undefined) return;
+  const { name, howToGet } = PROGRAMS[missing];
+  const test = TestRunner.getCurrentTest();
+  const { suite, file, name: suiteName } = TestRunner.getCurrentSuite();
+  const skipped = test ?? (suiteName === '' ? file! : suite!);
+  skipped.meta.missingProgram = { name, howToGet };
+  if (test === undefined) skipped.mode = 'skip';
+  else test.context.skip(`needs ${name}`);
+}
+
+/** For tests that run with several engines or executables: `needs('redis')` if one of them is Redis. */
+export function needsEngines(...engines: readonly unknown[]): void {
+  if (engines.some((engine) => engine === 'stock' || engine === 'redis-server')) needs('redis');
+}
+
+/** The path of an executable on the PATH. */
+export function pathOf(executable: string): string | undefined {
+  const directories = (process.env.PATH ?? '').split(delimiter);
+  return directories.map((directory) => join(directory, executable)).find((path) => existsSync(path));
+}
+
+function isInstalled(program: Program): boolean {
+  if (!installed.has(program)) installed.set(program, PROGRAMS[program].isInstalled());
+  return installed.get(program)!;
+}
+
+function isOnPath(executable: string): boolean {
+  return pathOf(executable) !== undefined;
+}
+
+function versionText(executable: string): string {
+  return spawnSync(executable, ['--version'], { encoding: 'utf8' }).stdout ?? '';
+}
