@@ -15,10 +15,14 @@ import { run } from './run/run.js';
 export interface BatchOptions {
   /** The plan that belongs to a seed. */
   readonly draw: (kind: RunKind, seed: string) => Plan;
+  /** The command that repeats one run. */
+  readonly replayCommand: (kind: RunKind, seed: string) => string;
   readonly kinds: readonly RunKind[];
   readonly from: number;
   /** Runs of each kind. */
   readonly seeds: number;
+  /** No run of a kind begins after this time. */
+  readonly limitMs: number;
   /** The file that keeps the progress; null: no file. */
   readonly resumePath: string | null;
   readonly shrinks: boolean;
@@ -75,13 +79,14 @@ export class Batch {
   }
 
   private runKind(kind: RunKind): void {
-    const { from, seeds } = this.options;
+    const { from, seeds, limitMs } = this.options;
     const progress = (this.progress[kind] ??= { next: from, failed: [], ...NOTHING_YET });
     const sum = new CoverageSum(progress.coverage);
     const { clock } = this.platform;
     const startedMs = clock.monotonicMs() - progress.tookMs;
-    while (progress.next < from + seeds) {
-      const outcome = run(this.options.draw(kind, String(progress.next)));
+    while (progress.next < from + seeds && progress.tookMs < limitMs) {
+      const seed = String(progress.next);
+      const outcome = run(this.options.draw(kind, seed));
       sum.add(outcome.coverage);
       progress.virtualMs += outcome.virtualMs;
       progress.tookMs = clock.monotonicMs() - startedMs;
@@ -89,6 +94,7 @@ export class Batch {
         progress.failed.push(progress.next);
         const told = this.options.shrinks ? shrink(outcome) : outcome;
         this.print(this.options.asMermaid ? mermaid(told.timeline) : outcomeReport(told));
+        this.print(`Replay: ${this.options.replayCommand(kind, seed)}\n`);
       }
       progress.next++;
       progress.coverage = sum.toTotals();

@@ -14,7 +14,8 @@ import { mermaid } from './report/timeline.js';
 import { run } from './run/run.js';
 
 interface Flags {
-  readonly seeds: number;
+  readonly seeds?: number;
+  readonly minutes?: number;
   readonly from: number;
   readonly kind?: RunKind;
   readonly resume?: string;
@@ -27,6 +28,8 @@ interface Flags {
   readonly shrink: boolean;
 }
 
+const DEFAULT_SEEDS = 100;
+
 /** Runs the simulator with its command-line arguments. Returns the exit status: 1 when a rule was broken. */
 export function runSimulator(platform: Platform, terminal: Terminal, args: readonly string[]): number {
   let status = 0;
@@ -34,7 +37,8 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .description(
       'Runs real sentinels, servers and cluster nodes in simulated time, under faults drawn from seeds.',
     )
-    .option('--seeds <count>', 'runs of each kind', readCount, 100)
+    .option('--seeds <count>', `runs of each kind (default: ${DEFAULT_SEEDS})`, readCount)
+    .option('--minutes <minutes>', 'run each kind for this time', readMinutes)
     .option('--from <seed>', 'the first seed', readCount, 1)
     .addOption(new Option('--kind <kind>', 'only runs of this kind').choices(RUN_KINDS))
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
@@ -78,9 +82,12 @@ function runBatch(
 ): number {
   const batch = new Batch(platform, terminal, {
     draw: drawingOf(flags),
+    replayCommand: (kind, seed) =>
+      ['npm run simulate -- --kind', kind, '--seed', seed, ...drawingFlags(flags)].join(' '),
     kinds: kind === undefined ? RUN_KINDS : [kind],
     from: flags.from,
-    seeds: flags.seeds,
+    seeds: flags.seeds ?? (flags.minutes === undefined ? DEFAULT_SEEDS : Infinity),
+    limitMs: (flags.minutes ?? Infinity) * 60_000,
     resumePath: flags.resume ?? null,
     shrinks: flags.shrink,
     asMermaid: flags.mermaid === true,
@@ -106,6 +113,19 @@ function drawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOpt
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
   if (fastMoves === true) return drawFastMovesPlan;
   return plain === true ? drawPlainPlan : drawPlan;
+}
+
+/** The flags that make {@link drawingOf} choose the same plans again. */
+function drawingFlags({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): string[] {
+  if (durable !== undefined) return ['--durable', durable];
+  if (fastMoves === true) return ['--fast-moves'];
+  return plain === true ? ['--plain'] : [];
+}
+
+function readMinutes(text: string): number {
+  const minutes = Number(text);
+  if (minutes > 0) return minutes;
+  throw new InvalidArgumentError('It must be a number above 0.');
 }
 
 function readCount(text: string): number {

@@ -29,7 +29,29 @@ it('a resumed batch also reports the earlier runs', () => {
   expect(resumed).toBe(summaryOf(3));
 });
 
+it('a batch with a time limit runs seeds until the time is over', () => {
+  const platform = createNodePlatform();
+  let nowMs = 0;
+  // The batch reads the clock at its start and after each run.
+  const clock = Object.create(platform.clock, { monotonicMs: { value: () => (nowMs += 30_000) } });
+  const terminal = new ScriptedTerminal(false);
+  const words = ['--kind', 'replication', '--from', '4', '--minutes', '1'];
+  expect(runSimulator({ ...platform, clock }, terminal, words)).toBe(0);
+  expect(terminal.output).toContain('replication: 2 runs, 0 failed');
+});
+
+it('a batch prints the command that replays a failure', () => {
+  const terminal = new ScriptedTerminal(false);
+  const words = ['--kind', 'replication', '--durable', 'plain', '--no-shrink'];
+  expect(runSimulator(createNodePlatform(), terminal, [...words, '--seeds', '3'])).toBe(1);
+  const flags = /^Replay: npm run simulate -- (.*)$/m.exec(terminal.output)![1]!.split(' ');
+  const replay = new ScriptedTerminal(false);
+  expect(runSimulator(createNodePlatform(), replay, [...flags, '--no-shrink'])).toBe(1);
+  expect(terminal.output).toContain(replay.output);
+});
+
 it.each([
+  [['--minutes', '0'], /'0' is invalid\. It must be a number above 0/],
   [['--seeds', 'abc'], /'abc' is invalid\. It must be a number/],
   [['--from', '-1'], /'-1' is invalid\. It must be a number/],
   [['--seed', '5'], /--seed needs --kind/],
