@@ -7,6 +7,7 @@ import { parseSafeInteger } from '../resp/numbers.js';
 import { Batch, ResumeFileError, type BatchOptions } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlainPlan, drawPlan } from './plan/draw-plan.js';
+import { FAMILY_NAMES, withOperator } from './plan/families/index.js';
 import { RUN_KINDS, type RunKind } from './plan/plan.js';
 import { outcomeReport } from './report/outcome-report.js';
 import { shrink } from './report/shrink.js';
@@ -23,12 +24,15 @@ interface Flags {
   readonly plain?: true;
   readonly fastMoves?: true;
   readonly durable?: DurablePlans;
+  readonly operator: readonly string[];
   readonly trace?: true;
   readonly mermaid?: true;
   readonly shrink: boolean;
 }
 
 const DEFAULT_SEEDS = 100;
+
+const DEFAULT_FAMILIES: readonly string[] = ['none'];
 
 /** Runs the simulator with its command-line arguments. Returns the exit status: 1 when a rule was broken. */
 export function runSimulator(platform: Platform, terminal: Terminal, args: readonly string[]): number {
@@ -50,6 +54,14 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
       ),
     )
     .option('--fast-moves', 'every cluster has fast elections and moves whole slots')
+    .addOption(
+      new Option(
+        '--operator <families>',
+        `an operator's work: random, none, or some of ${FAMILY_NAMES.join(',')}`,
+      )
+        .argParser(readFamilies)
+        .default(DEFAULT_FAMILIES, DEFAULT_FAMILIES.join()),
+    )
     .option('--trace', 'with --seed: also print the logs of the members')
     .option('--mermaid', 'print a timeline as a Mermaid sequence diagram')
     .option('--no-shrink', 'print a failure with its whole plan')
@@ -109,14 +121,26 @@ function runOne(terminal: Terminal, kind: RunKind, seed: string, flags: Omit<Fla
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-function drawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOptions['draw'] {
+function drawingOf(flags: Omit<Flags, 'kind'>): BatchOptions['draw'] {
+  const draw = basicDrawingOf(flags);
+  if (flags.plain === true) return draw;
+  const chosen = flags.operator.includes('random') ? undefined : flags.operator;
+  return (kind, seed) => withOperator(draw(kind, seed), chosen);
+}
+
+function basicDrawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOptions['draw'] {
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
   if (fastMoves === true) return drawFastMovesPlan;
   return plain === true ? drawPlainPlan : drawPlan;
 }
 
 /** The flags that make {@link drawingOf} choose the same plans again. */
-function drawingFlags({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): string[] {
+function drawingFlags(flags: Omit<Flags, 'kind'>): string[] {
+  const isDefault = flags.operator === DEFAULT_FAMILIES;
+  return [...basicDrawingFlags(flags), ...(isDefault ? [] : ['--operator', flags.operator.join()])];
+}
+
+function basicDrawingFlags({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): string[] {
   if (durable !== undefined) return ['--durable', durable];
   if (fastMoves === true) return ['--fast-moves'];
   return plain === true ? ['--plain'] : [];
@@ -126,6 +150,13 @@ function readMinutes(text: string): number {
   const minutes = Number(text);
   if (minutes > 0) return minutes;
   throw new InvalidArgumentError('It must be a number above 0.');
+}
+
+function readFamilies(text: string): readonly string[] {
+  const names = text.split(',');
+  if (text === 'random' || text === 'none' || names.every((name) => FAMILY_NAMES.includes(name)))
+    return names;
+  throw new InvalidArgumentError(`It must be random, none, or some of ${FAMILY_NAMES.join(',')}.`);
 }
 
 function readCount(text: string): number {

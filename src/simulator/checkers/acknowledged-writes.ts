@@ -26,6 +26,9 @@ export function checkAcknowledgedWrites(scene: Scene, onLost: (count: number) =>
         const place = past.reduce((a, b) => (b.offset > a.offset ? b : a));
         // Moving a slot deletes its keys at the source. migrated-keys.ts checks that the target has taken them.
         if (place.isRemoval) continue;
+        const { flushes } = scene.histories;
+        if (flushes.some((flush) => flush.offset > place.offset && scene.histories.includes(present, flush)))
+          continue;
         const where = `${place.replid.slice(0, 8)}:${place.offset}`;
         scene.violate(
           'acknowledged-writes',

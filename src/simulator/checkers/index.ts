@@ -4,6 +4,7 @@ import { checkAcknowledgedWrites } from './acknowledged-writes.js';
 import { checkAgreementQuorum } from './agreement-quorum.js';
 import { checkBestPlaced } from './best-placed.js';
 import { checkBestReplica } from './best-replica.js';
+import { checkCleanShutdown } from './clean-shutdown.js';
 import { checkConfigEpochs } from './config-epochs.js';
 import { checkDurableVotes } from './durable-votes.js';
 import { checkDurableWrites } from './durable-writes.js';
@@ -49,6 +50,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkRecovery(scene);
   checkRecoveryFromLog(scene);
   checkRecoveryFromSnapshot(scene);
+  checkCleanShutdown(scene);
   checkLogPosition(scene);
   checkAcknowledgedWrites(scene, onLost);
   checkDurableWrites(scene);

@@ -5,6 +5,7 @@
  * The moment may be that of another server, because a replica stores its master's snapshot before it loads it. Keys
  * that expire are left out, because a master does not load expired ones.
  */
+import type { DataService } from '../../launch/data-server.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from '../run/scene.js';
 import { digestOfLasting } from './dataset-digest.js';
@@ -36,11 +37,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     const record = known ?? { lastSaveAtMs: 0, former: null, saved: null, replaced: new Set() };
     records.set(member.name, record);
     record.lastSaveAtMs = status.lastSaveAtMs;
-    saving.idleListeners.push(() => {
-      if (status.lastSaveAtMs === record.lastSaveAtMs) return;
-      record.lastSaveAtMs = status.lastSaveAtMs;
-      reported(member, record, saving.path);
-    });
+    saving.idleListeners.push(() => noteSave(member, service));
     const file = member.fileText(saving.path);
     loaded.delete(member.name);
     if (file !== null) loaded.set(member.name, file);
@@ -48,8 +45,12 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     scene.violate('recovery', `${member.name} restores a snapshot older than the last reported save`);
   });
 
-  scene.on('ending', ({ name }, how) => {
-    if (how === 'replacement') records.delete(name);
+  // A save that blocks the server tells no listener.
+  scene.on('turn', noteSave);
+
+  scene.on('ending', (member, how) => {
+    if (how === 'shutdown' && member.dataService !== null) noteSave(member, member.dataService);
+    if (how === 'replacement') records.delete(member.name);
   });
 
   scene.on('snapshot', (member, service) => {
@@ -70,7 +71,12 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     scene.violate('recovery', `${member.name} restored a dataset that no server had when a snapshot began`);
   });
 
-  function reported(member: SimulatedMember, record: SaveRecord, path: string): void {
+  function noteSave(member: SimulatedMember, { server, persistence }: DataService): void {
+    const record = records.get(member.name);
+    const { lastSaveAtMs } = server.persistenceStatus;
+    if (record === undefined || lastSaveAtMs === record.lastSaveAtMs) return;
+    record.lastSaveAtMs = lastSaveAtMs;
+    const { path } = persistence.saving;
     const file = member.fileText(path);
     if (file === null || member.durableText(path) !== file) {
       scene.violate('recovery', `${member.name} reports a save that is not durable`);

@@ -5,12 +5,21 @@ import type { WholeSlotMove } from '../run/whole-slot-move.js';
 
 /** Stands for the server that is the master when the fault begins. */
 export const MASTER = '@master';
+/** Stands for the server that has begun the latest snapshot. */
+export const SNAPSHOTTING = '@snapshotting';
+/** Stands for a replica whose link to its master is not up. */
+export const SYNCHRONISING = '@synchronising';
+
+/** Ends a fault. */
+export type Undo = () => void;
 
 export type FaultKind = FaultDetail['kind'];
 
 export type FaultDetail =
   /** The process ends as by SIGKILL and is restarted at the end. */
   | { readonly kind: 'kill'; readonly target: string }
+  /** An operator stops the process with `SIGTERM` or a SHUTDOWN command. It is restarted at the end, or when it has exited. */
+  | { readonly kind: 'shutdown'; readonly target: string; readonly how: string }
   /** The machine loses power, and with it all data that was not synced. With `torn` a part of these data survives. */
   | { readonly kind: 'power-loss'; readonly target: string; readonly torn: boolean }
   /** Several machines lose power together. */
@@ -66,12 +75,15 @@ export type Fault = FaultDetail & {
   readonly atMs: number;
   /** The duration; 0 for a fault that happens at once. */
   readonly forMs: number;
+  /** If present, the fault waits from `atMs` on until any server begins a snapshot, and then for this time. */
+  readonly afterSnapshotMs?: number;
 };
 
 /** The targets that may lose data, or that end because they cannot write them. */
 export function losersOf(fault: FaultDetail): readonly string[] {
   switch (fault.kind) {
     case 'kill':
+    case 'shutdown':
     case 'power-loss':
     case 'replacement':
     case 'disk':

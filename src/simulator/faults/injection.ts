@@ -2,12 +2,13 @@
  * Applies the faults of a plan to a simulated world, each at its time, and ends them: each at its own time, and all
  * that are left at the end.
  */
-import type { SeededRandom } from '../../platform/virtual/index.js';
 import type { Ending, Scene } from '../run/scene.js';
 import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { describeFault, losersOf, MASTER, type Fault } from './fault.js';
+import { describeFault, losersOf, type Fault, type Undo } from './fault.js';
+import { Shutdowns } from './shutdowns.js';
+import { TargetNames } from './target-names.js';
 
 /** Operator actions, which depend on the kind of topology. */
 export interface Operators {
@@ -22,26 +23,26 @@ export interface Operators {
   addReplica(name: string): void;
 }
 
-type Undo = () => void;
-
 const POSTPONE_MS = 20;
 
 export class Injection {
   private readonly active = new Set<Undo>();
-  private readonly random: SeededRandom;
+  private readonly targets: TargetNames;
+  private readonly shutdowns: Shutdowns;
 
   constructor(
     private readonly scene: Scene,
     private readonly operators: Operators,
   ) {
-    this.random = scene.world.virtualWorld.randomFor('faults');
+    this.targets = new TargetNames(scene, () => operators.master());
+    this.shutdowns = new Shutdowns(scene, (member) => this.start(member));
   }
 
   /** Schedules all faults, relative to the present time. */
   schedule(faults: readonly Fault[]): void {
     const { virtualWorld } = this.scene.world;
     for (const fault of faults)
-      virtualWorld.scheduleAt(virtualWorld.nowMs + fault.atMs, null, () => this.begin(fault));
+      virtualWorld.scheduleAt(virtualWorld.nowMs + fault.atMs, null, () => this.aim(fault));
   }
 
   /** Ends all faults: the network is whole, all processes run, disks work. */
@@ -64,9 +65,16 @@ export class Injection {
     for (const member of this.scene.world.members) this.start(member);
   }
 
+  private aim(fault: Fault): void {
+    const { afterSnapshotMs } = fault;
+    if (afterSnapshotMs === undefined) this.begin(fault);
+    else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
+  }
+
   private begin(fault: Fault): void {
-    if (this.scene.losses?.allows(this.namesOf(losersOf(fault))) === false) {
-      this.postpone(fault);
+    if (this.scene.losses?.allows(this.targets.namesOf(losersOf(fault))) === false) {
+      // The group has to recover from earlier losses first.
+      this.postpone(fault, POSTPONE_MS);
       return;
     }
     const undo = this.inject(fault);
@@ -88,10 +96,9 @@ export class Injection {
     });
   }
 
-  /** Waits until the group has recovered from earlier losses. */
-  private postpone(fault: Fault): void {
+  private postpone(fault: Fault, byMs: number): void {
     const { virtualWorld } = this.scene.world;
-    virtualWorld.scheduleAt(virtualWorld.nowMs + POSTPONE_MS, null, () => {
+    virtualWorld.scheduleAt(virtualWorld.nowMs + byMs, null, () => {
       if (!this.scene.isHealed) this.begin(fault);
     });
   }
@@ -103,6 +110,8 @@ export class Injection {
     switch (fault.kind) {
       case 'kill':
         return this.onMember(fault.target, (member) => this.end(member, () => member.kill(), 'kill'));
+      case 'shutdown':
+        return this.onMember(fault.target, (member) => this.shutdowns.begin(member, fault.how));
       case 'power-loss':
         return this.onMember(fault.target, (member) =>
           this.end(member, () => member.losePower(fault.torn), 'power-loss'),
@@ -132,16 +141,19 @@ export class Injection {
           return nothing;
         });
       case 'partition': {
-        const left = this.namesOf(fault.left);
-        return network.partition(left, fault.right === null ? null : this.namesOf(fault.right));
+        const left = this.targets.namesOf(fault.left);
+        return network.partition(left, fault.right === null ? null : this.targets.namesOf(fault.right));
       }
       case 'one-way':
-        return network.partitionOneWay(this.namesOf(fault.from), this.namesOf(fault.to));
+        return network.partitionOneWay(this.targets.namesOf(fault.from), this.targets.namesOf(fault.to));
       case 'cut':
-        network.cut(this.namesOf(fault.left), fault.right === null ? null : this.namesOf(fault.right));
+        network.cut(
+          this.targets.namesOf(fault.left),
+          fault.right === null ? null : this.targets.namesOf(fault.right),
+        );
         return nothing;
       case 'slow-link': {
-        const [left, right] = [this.namesOf(fault.left), this.namesOf(fault.right)];
+        const [left, right] = [this.targets.namesOf(fault.left), this.targets.namesOf(fault.right)];
         network.setLatency(left, right, { minMs: fault.minMs, maxMs: fault.maxMs });
         return () => network.setLatency(left, right, null);
       }
@@ -168,13 +180,13 @@ export class Injection {
           return nothing;
         });
       case 'manual-failover':
-        this.operators.manualFailover(this.nameOf(fault.target), fault.how);
+        this.operators.manualFailover(this.targets.nameOf(fault.target), fault.how);
         return nothing;
       case 'promotion':
-        this.operators.promote(this.nameOf(fault.target));
+        this.operators.promote(this.targets.nameOf(fault.target));
         return nothing;
       case 'replica-move':
-        this.operators.moveReplica(this.nameOf(fault.target), this.nameOf(fault.master));
+        this.operators.moveReplica(this.targets.nameOf(fault.target), this.targets.nameOf(fault.master));
         return nothing;
       case 'slot-move':
         this.operators.moveSlot(fault, (stage) => this.scene.emit('slot-move', stage));
@@ -212,22 +224,9 @@ export class Injection {
   }
 
   private onMember(target: string, act: (member: SimulatedMember) => Undo | null): Undo | null {
-    const name = this.nameOf(target);
+    const name = this.targets.nameOf(target);
     const member = this.scene.world.members.find((each) => each.name === name);
     return member === undefined || !member.isRunning ? null : act(member);
-  }
-
-  private nameOf(target: string): string {
-    return target === MASTER ? (this.operators.master() ?? this.anyServer()) : target;
-  }
-
-  private namesOf(targets: readonly string[]): string[] {
-    return targets.map((target) => this.nameOf(target));
-  }
-
-  private anyServer(): string {
-    const servers = this.scene.world.members.filter(({ kind }) => kind === 'server');
-    return servers[this.random.integer(servers.length)].name;
   }
 }
 

@@ -123,13 +123,7 @@ export function drawDetail(random: SeededRandom, kind: FaultKind, targets: Targe
         target: random.chance(0.5) ? MASTER : oneOf(random, servers),
         args: oneOf(random, COMMANDS),
       };
-    case 'manual-failover':
-    case 'promotion':
-    case 'replica-move':
-    case 'slot-move':
-    case 'whole-slot-move':
-    case 'replacement':
-    case 'guest':
+    default:
       return targets.extra.get(kind)!(random);
   }
 }

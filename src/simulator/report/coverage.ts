@@ -8,6 +8,7 @@ const ENDINGS: Readonly<Record<Ending, string>> = {
   kill: 'kills',
   'power-loss': 'power losses',
   replacement: 'replaced machines',
+  shutdown: 'shutdowns',
   exit: 'processes that ended themselves',
 };
 
@@ -55,6 +56,16 @@ export function countCoverage(scene: Scene): Coverage {
   scene.on('composed', () => count('process starts'));
   scene.on('ending', (_member, how) => count(ENDINGS[how]));
   scene.on('snapshot', () => count('snapshots taken'));
+  scene.on('composed', ({ dataService }) => {
+    if (dataService === null) return;
+    const { server, persistence, replication } = dataService;
+    const report = (): void => {
+      if (persistence.snapshots.isRunning || persistence.saving.isRunning)
+        count('shutdowns during a snapshot');
+      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronisation');
+    };
+    server.shutdown.addParticipant({ report });
+  });
   scene.on('composed', ({ dataService }) => {
     dataService?.persistence.snapshots.idleListeners.push(() => {
       const isOvertaken = dataService.server.persistenceStatus.lastSaveCopiedBytes > 0;

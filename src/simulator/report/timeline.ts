@@ -15,6 +15,7 @@ const ENDINGS: Readonly<Record<Ending, string>> = {
   kill: 'is killed',
   'power-loss': 'loses power',
   replacement: 'is replaced by an empty machine',
+  shutdown: 'shuts down',
   exit: 'ends itself',
 };
 

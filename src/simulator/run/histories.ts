@@ -47,6 +47,7 @@ const COMMANDS = new RegExp(
   'g',
 );
 const KEYS = new RegExp(`\\n(${KEY_PREFIX}\\d+)`, 'g');
+const FLUSHES = /\r\nFLUSHALL\r\n/gi;
 const REMOVALS: ReadonlySet<string> = new Set(['DEL', 'UNLINK']);
 
 export class Histories {
@@ -54,6 +55,8 @@ export class Histories {
   private readonly readers = new Map<string, Reader>();
   /** By key: all positions of commands that write or delete it. */
   private readonly places = new Map<string, Place[]>();
+  /** The positions of commands that delete all keys. */
+  readonly flushes: Position[] = [];
   /** By process and history: the greatest offset that the process has reached. */
   private readonly reached = new Map<string, Map<string, number>>();
   /** By process: the writes that it loaded with a snapshot and that are in no stream. */
@@ -176,7 +179,9 @@ export class Histories {
     bytes.copy(history.bytes, history.length);
     const base = history.firstOffset + history.length;
     history.length = length;
-    for (const match of bytes.latin1Slice().matchAll(COMMANDS)) {
+    const text = bytes.latin1Slice();
+    for (const { index } of text.matchAll(FLUSHES)) this.flushes.push({ replid, offset: base + index });
+    for (const match of text.matchAll(COMMANDS)) {
       const [whole, command, keys] = match;
       const isRemoval = REMOVALS.has(command.toUpperCase());
       const place = { replid, offset: base + match.index + whole.length - 1, isRemoval };

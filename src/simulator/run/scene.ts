@@ -28,8 +28,8 @@ export interface Violation {
   readonly text: string;
 }
 
-/** How a process ends: by a fault (`replacement`: its disk is lost, too), or by its own decision. */
-export type Ending = 'kill' | 'power-loss' | 'replacement' | 'exit';
+/** How a process ends: by a fault (`replacement`: its disk is lost, too), by an operator's order, or by its own decision. */
+export type Ending = 'kill' | 'power-loss' | 'replacement' | 'shutdown' | 'exit';
 
 export interface SceneEvents {
   /** A process is composed and has not run yet. */
@@ -100,7 +100,7 @@ export class Scene extends EventEmitter<SceneEvents> {
         return begin(receiver);
       };
     });
-    world.onExit.push((member) => this.emit('ending', member, 'exit'));
+    world.onExit.push((member) => this.emit('ending', member, member.hasShutDown ? 'shutdown' : 'exit'));
     world.onStarted.push((member) => this.emit('started', member));
     world.onStartFailure = (member, problem) => this.startFailed(member, problem);
     this.histories = new Histories(this);

@@ -49,6 +49,7 @@ export class SimulatedCluster extends SimulatedWorld {
       'protected-mode no',
       'save ""',
       'repl-diskless-sync-delay 0',
+      'enable-debug-command yes',
       'cluster-enabled yes',
       `cluster-config-file /${name}/nodes.conf`,
       'cluster-node-timeout 1000',

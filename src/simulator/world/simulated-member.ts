@@ -8,6 +8,7 @@ import { ServerConfig } from '../../config/server-config.js';
 import { composeDataServer, type DataService } from '../../launch/data-server.js';
 import { composeSentinelServer, type SentinelService } from '../../launch/sentinel-server.js';
 import type { ServiceParts } from '../../launch/service.js';
+import { shutDownOnSignals } from '../../launch/signals.js';
 import { startService } from '../../launch/start-service.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import type { ProcessOptions, VirtualProcess, VirtualWorld } from '../../platform/virtual/index.js';
@@ -42,6 +43,8 @@ export interface StartObserver {
 }
 
 export class SimulatedMember {
+  /** Whether the latest process has completed an orderly shutdown. */
+  hasShutDown = false;
   private current: { readonly process: VirtualProcess; readonly service: MemberService } | null = null;
   private hasFile = false;
 
@@ -149,9 +152,12 @@ export class SimulatedMember {
       {
         onComposed: (service) => {
           this.current = { process, service };
+          this.hasShutDown = false;
+          shutDownOnSignals(service.server.shutdown, config, process.processes, log);
           this.observer.composed(this, service);
         },
         onReady: () => this.observer.started(this),
+        onShutdown: () => (this.hasShutDown = true),
         onFailure: (problem) => {
           process.exit(1);
           this.observer.failed(this, problem);

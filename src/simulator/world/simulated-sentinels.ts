@@ -69,6 +69,7 @@ export class SimulatedSentinels extends SimulatedWorld {
       'protected-mode no',
       'save ""',
       'repl-diskless-sync-delay 0',
+      'enable-debug-command yes',
       ...follow,
       ...directives,
     ];

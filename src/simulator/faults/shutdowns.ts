@@ -1,0 +1,35 @@
+/** Stops members in an orderly way, and starts them again as a service manager does. */
+import type { Scene } from '../run/scene.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import type { Undo } from './fault.js';
+
+/** The time between the end of a process and the next start, if the shutdown has outlasted its fault. */
+const RESTART_MS = 50;
+
+export class Shutdowns {
+  /** Members whose fault has ended before their process did. */
+  private readonly overdue = new Set<SimulatedMember>();
+
+  constructor(
+    private readonly scene: Scene,
+    private readonly start: (member: SimulatedMember) => void,
+  ) {
+    const { virtualWorld } = scene.world;
+    scene.on('ending', (member, how) => {
+      if (how !== 'shutdown' || !this.overdue.delete(member)) return;
+      virtualWorld.scheduleAt(virtualWorld.nowMs + RESTART_MS, null, () => start(member));
+    });
+  }
+
+  /** @param how `SIGTERM`, or a SHUTDOWN command with its options */
+  begin(member: SimulatedMember, how: string): Undo {
+    const { process } = member;
+    this.scene.losses?.expectEnd(member);
+    if (how === 'SIGTERM') process.signal(how);
+    else this.scene.world.send(member.name, how.split(' '), () => undefined);
+    return () => {
+      if (process.isAlive) this.overdue.add(member);
+      else this.start(member);
+    };
+  }
+}

@@ -1,0 +1,18 @@
+/** Adds an operator's work to a drawn plan: a random subset of the families of faults. */
+import { SeededRandom } from '../../../platform/virtual/index.js';
+import type { Plan } from '../plan.js';
+import type { Family } from './family.js';
+import { shutdowns, snapshotRaces } from './shutdowns.js';
+
+const FAMILIES: readonly Family[] = [shutdowns, snapshotRaces];
+
+export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);
+
+/** @param chosen the names of the families to add; absent: the plan's seed chooses them */
+export function withOperator(plan: Plan, chosen?: readonly string[]): Plan {
+  return FAMILIES.reduce((result, family) => {
+    const random = new SeededRandom(`${plan.kind}/${plan.seed}/operator/${family.name}`);
+    const isDrawn = random.chance(family.share);
+    return (chosen?.includes(family.name) ?? isDrawn) ? family.add(result, random) : result;
+  }, plan);
+}
