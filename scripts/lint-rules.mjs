@@ -12,4 +12,23 @@ const importDirection = {
   },
 };
 
-export default { meta: { name: 'vedette' }, rules: { 'import-direction': importDirection } };
+/** Reports code that fails inside a test runner, with its fake timers and its own `Error`. */
+const worksInTestRunners = {
+  create(context) {
+    return {
+      MemberExpression(node) {
+        if (node.object.name !== 'process' || node.property.name !== 'nextTick') return;
+        context.report({ node, message: 'Use soon() of src/platform/node/event-loop.ts.' });
+      },
+      BinaryExpression(node) {
+        if (node.operator !== 'instanceof' || node.right.name !== 'Error') return;
+        context.report({ node, message: 'Use isError() of src/platform/is-error.ts.' });
+      },
+    };
+  },
+};
+
+export default {
+  meta: { name: 'vedette' },
+  rules: { 'import-direction': importDirection, 'works-in-test-runners': worksInTestRunners },
+};

@@ -13,6 +13,7 @@
  *   handles them after {@link ReplyParser.feed} has returned.
  */
 import RedisParser from 'redis-parser';
+import { isError } from '../platform/is-error.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import { ClientError } from './errors.js';
@@ -61,7 +62,7 @@ export class ReplyParser {
     this.replies = [];
     if (replies.length > 0) this.bufferedBytes = 0;
     if (this.fatal !== null) {
-      const reason = this.fatal instanceof Error ? this.fatal.message : String(this.fatal);
+      const reason = isError(this.fatal) ? this.fatal.message : String(this.fatal);
       return { replies, error: new ClientError('PROTOCOL', `Malformed reply: ${reason}`) };
     }
     if (this.bufferedBytes > MAX_REPLY_BYTES) {
@@ -96,6 +97,6 @@ function convert(reply: unknown): Reply {
   }
   if (Array.isArray(reply)) return reply.map(convert);
   // The library decodes the text of an error as UTF-8. Encoding it again restores the bytes.
-  if (reply instanceof Error) return new ReplyError(bytesFromText(reply.message));
+  if (isError(reply)) return new ReplyError(bytesFromText(reply.message));
   return null;
 }

@@ -3,6 +3,7 @@
  *
  * The connection is kept for the next query; a failure closes it.
  */
+import { isError } from '../platform/is-error.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import type { HostAndPort } from './address.js';
@@ -60,7 +61,7 @@ export class SentinelQuery {
           if (error === null && replies.length < commands.length) return;
           answered = true;
           const result = error ?? readAnswer(masterName, replies);
-          if (result instanceof Error) callback(result, null);
+          if (isError(result)) callback(result, null);
           else callback(null, result);
         },
         this.timeoutMs,

@@ -1,4 +1,5 @@
 /** The TLS options of programs that use the package. */
+import { types } from 'node:util';
 import type { TlsClientSettings, TlsProtocol } from '../platform/tls.js';
 import type { ClientPlatform } from './connection.js';
 import { readOptions, text, yesOrNo, type OptionReader, type OptionReaders } from './options.js';
@@ -113,7 +114,7 @@ function verificationOf({
 }
 
 function isPem(given: unknown): given is PemText {
-  return (typeof given === 'string' || given instanceof Uint8Array) && bytesOf(given).includes('-----BEGIN ');
+  return (typeof given === 'string' || types.isUint8Array(given)) && bytesOf(given).includes('-----BEGIN ');
 }
 
 function bytesOf(given: PemText): Buffer {

@@ -5,6 +5,7 @@
  * do not change the process title and write no log output. With `processes: true` they are separate processes.
  */
 import { readOptions } from '../client/options.js';
+import { TestClock } from '../platform/node/test-clock.js';
 import { ClusterWatch } from '../topologies/cluster/cluster-watch.js';
 import { startClusterTopology } from '../topologies/cluster/cluster-topology.js';
 import { LabError } from '../topologies/errors.js';
@@ -119,7 +120,7 @@ async function inEnvironment<Started>(
 ): Promise<Started> {
   const refusal = whyNoServers(options.processes !== true);
   if (refusal !== null) throw new LabError('NOT_SUPPORTED', refusal);
-  const environment = new TopologyEnvironment(createNodePlatform(), options);
+  const environment = new TopologyEnvironment({ ...createNodePlatform(), clock: new TestClock() }, options);
   try {
     return await start(environment);
   } catch (error) {

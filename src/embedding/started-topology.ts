@@ -2,6 +2,7 @@
  * The functions of all started topologies: faults, the timeline, reset and stop. Functions for sentinels, clusters
  * and single servers are in files of their own.
  */
+import { isError } from '../platform/is-error.js';
 import { LabError } from '../topologies/errors.js';
 import type { Member } from '../topologies/member.js';
 import type { Topology } from '../topologies/topology.js';
@@ -177,7 +178,7 @@ export abstract class StartedTopology {
       return true;
     } catch (error) {
       // A command was refused, or a member does not reply. The members are then restarted.
-      if (error instanceof Error) return false;
+      if (isError(error)) return false;
       throw error;
     }
   }

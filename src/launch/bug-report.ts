@@ -3,6 +3,7 @@
 import { REDIS_VERSION, VEDETTE_VERSION } from '../config/version.js';
 import type { Logger } from '../log/logger.js';
 import type { HostProcess } from '../platform/host-process.js';
+import { isError } from '../platform/is-error.js';
 import type { Processes } from '../platform/platform.js';
 import type { Server } from '../server/server.js';
 
@@ -45,7 +46,7 @@ export function reportFatalSignals(
 
 /** The lines of the report. Tools search for the first one. */
 export function bugReport(error: unknown): string[] {
-  const details = error instanceof Error ? (error.stack ?? String(error)) : String(error);
+  const details = isError(error) ? (error.stack ?? String(error)) : String(error);
   return framed([
     `Vedette ${VEDETTE_VERSION} (Redis ${REDIS_VERSION} compatible) ended because of an unexpected error:`,
     ...details.split('\n'),

@@ -228,7 +228,7 @@ export class KeySender {
   }
 
   private timeToLiveMs({ expiresAtMs }: Entry): number {
-    return expiresAtMs === null ? 0 : Math.max(1, expiresAtMs - this.context.server.nowMs);
+    return expiresAtMs === null ? 0 : Math.max(1, expiresAtMs - this.context.server.keyspace.nowMs);
   }
 
   private noteSent(sent: KeyInTransit, sizeBytes: number): void {

@@ -3,6 +3,7 @@
 import { parseInteger } from '../commands/arguments.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { notify } from '../commands/lookups.js';
+import { isError } from '../platform/is-error.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
 import type { Client } from '../server/client.js';
 import { keyAt, type CommandHandler, type CommandSpec, type LongArgumentFinder } from '../server/command.js';
@@ -305,9 +306,7 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
     loadFileSync(server.platform, loader, saving.path);
   } catch (error) {
     reply.error('ERR Error trying to load the RDB dump, check server logs');
-    server.log.warning(
-      `Error trying to load the RDB dump: ${error instanceof Error ? error.message : error}`,
-    );
+    server.log.warning(`Error trying to load the RDB dump: ${isError(error) ? error.message : error}`);
     return;
   }
   const merges = words.includes('merge');

@@ -3,6 +3,7 @@
  * master's dataset is in this state, too.
  */
 
+import { datasetTimeMs } from '../server/wall-clock.js';
 import { DatasetProblem } from './errors.js';
 import { isSystemError } from '../platform/system-errors.js';
 import type { Gate } from '../server/gates.js';
@@ -60,7 +61,7 @@ export class Loading {
     const options: LoadOptions = {
       verifyChecksum: config.values.rdbchecksum,
       dropsExpired,
-      nowMs: platform.clock.nowMs(),
+      nowMs: datasetTimeMs(platform.clock),
       replacesExisting: false,
       evictionPolicy: config.values['maxmemory-policy'],
       keyDelayMicroseconds: config.values['key-load-delay'],

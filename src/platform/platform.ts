@@ -19,6 +19,8 @@ export interface Clock {
   monotonicMs(): number;
   /** Local time minus UTC at that moment, with daylight saving. Only for log lines. */
   utcOffsetMs(atMs: number): number;
+  /** The time of the dataset (expiry, idle times, stream ids, TIME), if it is not `nowMs`. A test may set it freely. */
+  datasetMs?(): number;
 }
 
 /** A pending timer. Its owner cancels it when the owner is closed. */

@@ -2,6 +2,7 @@
  * The C library's texts for system errors, which Redis's messages quote: "No such file or directory" where Node's text
  * is "ENOENT: no such file or directory, open 'x'".
  */
+import { isError } from './is-error.js';
 
 const TEXTS: Readonly<Record<string, string>> = {
   EACCES: 'Permission denied',
@@ -34,14 +35,14 @@ const TEXTS: Readonly<Record<string, string>> = {
 
 /** The C library's text for a system error, or the error's own message if it is another error. */
 export function systemErrorText(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = isError(error) && 'code' in error ? error.code : undefined;
   const text = typeof code === 'string' ? TEXTS[code] : undefined;
   if (text !== undefined) return text;
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 /** Whether the operating system reported this error. Other errors are faults in the code. */
 export function isSystemError(error: unknown): error is Error {
   // Node's own errors have codes with underscores: ERR_OUT_OF_RANGE.
-  return error instanceof Error && 'code' in error && /^E[A-Z0-9]+$/.test(String(error.code));
+  return isError(error) && 'code' in error && /^E[A-Z0-9]+$/.test(String(error.code));
 }

@@ -4,6 +4,7 @@
  *
  * This is the hot path. It creates no closure, promise or object per command.
  */
+import { isError } from '../platform/is-error.js';
 import { isWord, toLowerAscii, toUpperAscii } from '../resp/ascii.js';
 import { Request } from '../resp/request.js';
 import type { BlockedState } from './blocking.js';
@@ -310,7 +311,7 @@ export class Dispatcher {
   private reportUnexpectedError(client: Client, command: Command, error: unknown): void {
     if (client.isTrusted) throw error;
     const { log } = this.server;
-    const story = error instanceof Error ? (error.stack ?? String(error)) : String(error);
+    const story = isError(error) ? (error.stack ?? String(error)) : String(error);
     log.warning(
       `=== REDIS BUG REPORT START: '${command.fullName}' failed, its client is disconnected; please report it ===`,
     );

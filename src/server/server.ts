@@ -269,11 +269,12 @@ export class Server {
   beginTurn(): void {
     const { clock } = this.platform;
     this.nowMs = clock.nowMs();
+    const datasetMs = clock.datasetMs?.() ?? this.nowMs;
     // A suspended unit continues with the time at which it began.
-    if (!this.dispatcher.isExecuting) this.keyspace.nowMs = this.nowMs;
+    if (!this.dispatcher.isExecuting) this.keyspace.nowMs = datasetMs;
     const { frequency } = this.keyspace;
     this.keyspace.accessMark =
-      frequency === null ? Math.floor(this.nowMs / 1000) & 0xffffff : frequency.firstMark(this.nowMs);
+      frequency === null ? Math.floor(datasetMs / 1000) & 0xffffff : frequency.firstMark(datasetMs);
     const monotonicMs = clock.monotonicMs();
     this.steadyNowMs = this.steadyClock.at(monotonicMs);
     this.dispatcher.timing.beginTurn(monotonicMs);

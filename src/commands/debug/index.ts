@@ -54,7 +54,7 @@ function describeObject({ reply, server, database }: Client, args: string[]): vo
     reply.error(NO_SUCH_KEY);
     return;
   }
-  const idleSeconds = Math.max(0, (Math.floor(server.nowMs / 1000) & 0xffffff) - entry.access);
+  const idleSeconds = Math.max(0, (Math.floor(server.keyspace.nowMs / 1000) & 0xffffff) - entry.access);
   reply.simple(
     `Value at:${addressOfValue(entry)} refcount:1 encoding:${encodingOf(entry.value)} ` +
       `serializedlength:${memoryOf(entry.value)} lru:${entry.access} lru_seconds_idle:${idleSeconds}`,

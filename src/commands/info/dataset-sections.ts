@@ -172,7 +172,7 @@ export function keyspaceSection(server: Server): InfoSection {
       for (const database of server.keyspace.databases) {
         const keys = server.keyspace.visibleSize(database);
         if (keys === 0) continue;
-        const averageTtlMs = meanTtlMs(database, server.nowMs);
+        const averageTtlMs = meanTtlMs(database, server.keyspace.nowMs);
         info.field(
           `db${database.index}`,
           `keys=${keys},expires=${database.expiringSize},avg_ttl=${averageTtlMs}`,

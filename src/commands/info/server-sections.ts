@@ -45,7 +45,7 @@ function write(server: Server, info: InfoWriter): void {
   info.field('uptime_in_days', Math.floor(uptimeSeconds / SECONDS_PER_DAY));
   info.field('hz', config.values.hz);
   info.field('configured_hz', config.values.hz);
-  info.field('lru_clock', Math.floor(clock.nowMs() / 1000) & LRU_CLOCK_MASK);
+  info.field('lru_clock', Math.floor(server.keyspace.nowMs / 1000) & LRU_CLOCK_MASK);
   info.field('executable', bytesFromText(processes.executablePath));
   info.field('config_file', bytesFromText(config.filePath ?? ''));
   info.field('io_threads_active', 0);

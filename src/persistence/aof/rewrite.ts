@@ -12,6 +12,7 @@
  * At every moment the manifest on disk names files that hold the whole dataset. The rewrite can be aborted until its
  * base is in place.
  */
+import { isError } from '../../platform/is-error.js';
 import type { FileHandle } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { textFromBytes } from '../../resp/ascii.js';
@@ -221,7 +222,7 @@ export class Rewrite {
     this.state = 'over';
     if (this.handle !== null) this.discardIncrement(this.handle);
     this.server.log.warning(`${what}: ${systemErrorText(error)}`);
-    this.owner.onDone(error instanceof Error ? error : new Error(String(error)));
+    this.owner.onDone(isError(error) ? error : new Error(String(error)));
   }
 
   /** Closes an increment that holds no commands. If the manifest names it already, the log continues in it later. */

@@ -4,6 +4,7 @@
  */
 
 import { dirname } from 'node:path';
+import { isError } from '../../platform/is-error.js';
 import type { Disk, FileHandle } from '../../platform/platform.js';
 import type { SnapshotFrame } from './snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot-walk.js';
@@ -148,7 +149,7 @@ export class SnapshotFile implements SnapshotReceiver {
       this.state = 'published';
       return null;
     } catch (error) {
-      return error instanceof Error ? error : new Error(String(error));
+      return isError(error) ? error : new Error(String(error));
     }
   }
 
@@ -203,7 +204,7 @@ export class SynchronousSnapshotFile implements SnapshotReceiver {
     try {
       work();
     } catch (error) {
-      this.error = error instanceof Error ? error : new Error(String(error));
+      this.error = isError(error) ? error : new Error(String(error));
       this.removeTemporary();
     }
   }

@@ -262,8 +262,8 @@ export function silenceBeforeProbes(seconds: number): number {
  * `localhost`.
  */
 function withReason(error: Error): Error {
-  if (error instanceof AggregateError && error.message === '') {
-    error.message = error.errors.map((each: Error) => each.message).join(', ');
+  if (error.name === 'AggregateError' && error.message === '') {
+    error.message = (error as AggregateError).errors.map((each: Error) => each.message).join(', ');
   }
   return error;
 }

@@ -15,8 +15,10 @@ import type {
   Network,
 } from '../platform.js';
 import { acceptConnection, openConnection } from './connection.js';
+import { soon } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
 import { checkSocketPath } from './socket-path.js';
+import { NodeTimers } from './timers.js';
 import { acceptTlsConnection } from './tls/accept.js';
 import { HandshakeQueue } from './tls/handshake-queue.js';
 import { openTlsConnection } from './tls/open.js';
@@ -32,7 +34,7 @@ export class NodeNetwork implements Network {
    * and `onData` must not keep it. On Windows reads are pending, so each connection has its own buffer.
    */
   private readonly sharedReadBuffer = new ReadBuffer();
-  private readonly handshakes = new HandshakeQueue();
+  private readonly handshakes = new HandshakeQueue(new NodeTimers());
 
   listen(
     address: Address,
@@ -83,7 +85,7 @@ export class NodeNetwork implements Network {
       }
     } catch (error) {
       // Invalid arguments are thrown. The caller gets these errors through the callback, like all others.
-      process.nextTick(onReady, error as NodeJS.ErrnoException, null);
+      soon(onReady, error as NodeJS.ErrnoException, null);
     }
   }
 
@@ -94,7 +96,7 @@ export class NodeNetwork implements Network {
 
   resolve(host: string, callback: (error: Error | null, address: string) => void): void {
     if (isNumericAddress(host)) {
-      process.nextTick(callback, null, host);
+      soon(callback, null, host);
       return;
     }
     lookup(host, (error, address) => callback(error, error === null ? address : ''));

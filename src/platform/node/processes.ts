@@ -10,6 +10,7 @@ import { machine, release, type } from 'node:os';
 import type { Writable } from 'node:stream';
 import type { ChildExit, ChildOptions, ChildProcess, Processes } from '../platform.js';
 import { blockingSleep } from './blocking-sleep.js';
+import { soon } from './event-loop.js';
 import { startedProgram, type StartedProgram } from './script-program.js';
 import { watchScriptRunner } from './script-runner.js';
 
@@ -45,7 +46,7 @@ export class NodeProcesses implements Processes {
       child = spawn(program.path, program.args, spawnOptions(options));
     } catch (error) {
       // Some failures (too long arguments, a NUL in the path) are thrown instead of emitted.
-      process.nextTick(onExit, error as Error, NOT_STARTED);
+      soon(onExit, error as Error, NOT_STARTED);
       return null;
     }
     listenForExit(child, options, onExit);

@@ -19,6 +19,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { soon } from './event-loop.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
@@ -40,7 +41,7 @@ export function replaceFile(
   try {
     descriptor = openSync(temporaryPath, CREATE_NEW, mode);
   } catch (error) {
-    process.nextTick(callback, error as NodeJS.ErrnoException);
+    soon(callback, error as NodeJS.ErrnoException);
     return;
   }
   const discard = (error: NodeJS.ErrnoException): void => unlink(temporaryPath, () => callback(error));
@@ -106,7 +107,7 @@ export function syncDirectory(path: string, callback: Done): void {
   try {
     descriptor = openSync(path, 'r');
   } catch (error) {
-    process.nextTick(callback, unlessImpossible(error as NodeJS.ErrnoException));
+    soon(callback, unlessImpossible(error as NodeJS.ErrnoException));
     return;
   }
   fsync(descriptor, (error) => {

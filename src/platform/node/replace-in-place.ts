@@ -1,6 +1,7 @@
 /** Applies the steps of in-place-replacement.ts to a real file. Only fsync uses the thread pool. */
 import { closeSync, fsync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { stepsInPlace, type InPlaceChange, type InPlaceStep } from '../in-place-replacement.js';
+import { soon } from './event-loop.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
@@ -10,7 +11,7 @@ export function replaceInPlace(path: string, bytes: Buffer, callback: Done): voi
   try {
     file = openFile(path, bytes);
   } catch (error) {
-    process.nextTick(callback, error as NodeJS.ErrnoException);
+    soon(callback, error as NodeJS.ErrnoException);
     return;
   }
   const { descriptor, steps } = file;
@@ -31,7 +32,7 @@ export function replaceInPlace(path: string, bytes: Buffer, callback: Done): voi
     try {
       apply(descriptor, step.change);
     } catch (error) {
-      process.nextTick(fail, error as NodeJS.ErrnoException);
+      soon(fail, error as NodeJS.ErrnoException);
       return;
     }
     fsync(descriptor, (error) => (error === null ? runStep(index + 1) : fail(error)));

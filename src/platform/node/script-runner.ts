@@ -9,6 +9,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import { eventLoop } from './event-loop.js';
 
 const INTERVAL_MS = 250;
 const PACKAGE_MANAGER = /\b(npm|npx|yarn|pnpm|bun)\b/;
@@ -26,13 +27,13 @@ export function watchScriptRunner(callback: () => void): () => void {
   const parentId = process.ppid;
   const managerId = packageManagerOf(parentId);
   if (managerId === null) return () => undefined;
-  const timer = setInterval(() => {
+  const check = (): void => {
     if (process.ppid === parentId && isRunning(managerId)) return;
-    clearInterval(timer);
+    timer.cancel();
     callback();
-  }, INTERVAL_MS);
-  timer.unref();
-  return () => clearInterval(timer);
+  };
+  const timer = eventLoop.interval(INTERVAL_MS, check, true);
+  return () => timer.cancel();
 }
 
 /** The package manager's process id, or null if this process is not its script or runs in the background. */

@@ -4,59 +4,53 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Timer, Timers } from '../platform.js';
+import { eventLoop } from './event-loop.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 
 class OneShotTimer implements Timer {
   private readonly dueMs: number;
-  private timeout: NodeJS.Timeout;
+  private step: Timer;
 
   constructor(
     delayMs: number,
     private readonly callback: () => void,
+    private readonly isBackground: boolean,
   ) {
     this.dueMs = performance.now() + delayMs;
-    this.timeout = this.wait(delayMs);
+    this.step = this.wait(delayMs);
   }
 
   cancel(): void {
-    clearTimeout(this.timeout);
+    this.step.cancel();
   }
 
-  private wait(delayMs: number): NodeJS.Timeout {
-    return setTimeout(() => this.fire(), Math.min(Math.ceil(delayMs), LONGEST_DELAY_MS));
+  private wait(delayMs: number): Timer {
+    const stepMs = Math.min(Math.ceil(delayMs), LONGEST_DELAY_MS);
+    return eventLoop.timeout(stepMs, () => this.fire(), this.isBackground);
   }
 
   private fire(): void {
     const remainingMs = this.dueMs - performance.now();
-    if (remainingMs > 0) this.timeout = this.wait(remainingMs);
+    if (remainingMs > 0) this.step = this.wait(remainingMs);
     else this.callback();
   }
 }
 
-class RepeatingTimer implements Timer {
-  private readonly interval: NodeJS.Timeout;
-
-  constructor(intervalMs: number, callback: () => void) {
-    this.interval = setInterval(callback, Math.min(intervalMs, LONGEST_DELAY_MS));
-  }
-
-  cancel(): void {
-    clearInterval(this.interval);
-  }
-}
-
 export class NodeTimers implements Timers {
+  /** @param isBackground the timers do not keep the process alive */
+  constructor(private readonly isBackground = false) {}
+
   after(delayMs: number, callback: () => void): Timer {
-    return new OneShotTimer(delayMs, callback);
+    return new OneShotTimer(delayMs, callback, this.isBackground);
   }
 
   every(intervalMs: number, callback: () => void): Timer {
-    return new RepeatingTimer(intervalMs, callback);
+    return eventLoop.interval(Math.min(intervalMs, LONGEST_DELAY_MS), callback, this.isBackground);
   }
 
   endOfTurn(callback: () => void): void {
-    setImmediate(callback);
+    eventLoop.immediate(callback);
   }
 }

@@ -30,7 +30,7 @@ export function acceptTlsConnection(
 ): void {
   const peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
   queue.enter(peer.host, (leave) => {
-    shakeHands(takeHandle(socket), settings, readBuffer, queue.brake, (connection, error) => {
+    shakeHands(takeHandle(socket), settings, readBuffer, queue, (connection, error) => {
       leave();
       if (error === null) onConnection(connection);
       else onFailure(error, peer);
@@ -42,7 +42,7 @@ function shakeHands(
   handle: StreamHandle,
   settings: TlsServerSettings,
   readBuffer: ReadBuffer,
-  brake: HandshakeBrake,
+  { brake, timers }: HandshakeQueue,
   done: (connection: TlsConnection, error: TlsError | null) => void,
 ): void {
   let socket!: TLSSocket;
@@ -53,7 +53,7 @@ function shakeHands(
   const handshake = putUnderBrake(socket, brake);
   const fail = (error: Error | null): void => {
     brake.remove(handshake);
-    clearTimeout(timer);
+    timer.cancel();
     connection.handler = NO_OWNER_YET;
     connection.destroy();
     const isReset = error !== null && 'code' in error && error.code === 'ECONNRESET';
@@ -61,11 +61,11 @@ function shakeHands(
       error === null || isReset ? 'the client closed the connection during the TLS handshake' : error.message;
     done(connection, error instanceof TlsError ? error : new TlsError('other', text));
   };
-  const timer = setTimeout(() => {
+  const timer = timers.after(LONGEST_HANDSHAKE_MS, () => {
     fail(
       new TlsError('timeout', `the TLS handshake took longer than ${LONGEST_HANDSHAKE_MS / 1000} seconds`),
     );
-  }, LONGEST_HANDSHAKE_MS);
+  });
   connection.handler = { ...NO_OWNER_YET, onEnd: () => fail(null), onClose: fail };
   socket.once('secure', () => {
     brake.remove(handshake);
@@ -75,7 +75,7 @@ function shakeHands(
       fail(problem);
       return;
     }
-    clearTimeout(timer);
+    timer.cancel();
     connection.handler = NO_OWNER_YET;
     connection.isEstablished = true;
     done(connection, null);

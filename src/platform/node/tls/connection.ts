@@ -9,6 +9,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import { NodeConnection, type SocketInternals, type StreamHandle } from '../connection.js';
 import type { ConnectionHandler } from '../../platform.js';
+import { soon } from '../event-loop.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { connectionError } from './errors.js';
 
@@ -91,7 +92,7 @@ export class TlsConnection extends NodeConnection {
   override resume(): void {
     this.isPaused = false;
     if (this.held.length === 0 && !this.holdsEnd) super.resume();
-    else process.nextTick(() => this.deliverHeld());
+    else soon(() => this.deliverHeld());
   }
 
   override reset(): void {

@@ -2,6 +2,7 @@
  * Limits the steps of handshakes in one turn of the event loop. The queue lets handshakes begin one after the other, but
  * slow clients stay under way, and hundreds of them may then answer at the same moment.
  */
+import { eventLoop } from '../event-loop.js';
 
 /** A step is the answer to a client's first or second message. Each takes about a millisecond. */
 const STEPS_PER_TURN = 4;
@@ -26,7 +27,7 @@ export class HandshakeBrake {
   }
 
   noteStep(): void {
-    if (++this.steps === 1) setImmediate(() => this.endTurn());
+    if (++this.steps === 1) eventLoop.immediate(() => this.endTurn());
     if (this.steps !== STEPS_PER_TURN) return;
     this.stopped = new Set(this.underWay);
     for (const handshake of this.stopped) handshake.stopReading();

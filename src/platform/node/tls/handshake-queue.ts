@@ -9,6 +9,7 @@
  * that host itself, nothing tells it from a client before its handshake. So the oldest and the newest connection of a host
  * are served in turn, and one that comes after a thousand others waits for few of them.
  */
+import type { Timers } from '../../platform.js';
 import { HandshakeBrake } from './handshake-brake.js';
 
 /** More would only make a turn of the event loop longer, because each handshake needs this process's time. */
@@ -35,6 +36,8 @@ export class HandshakeQueue {
   /** By host. The host whose turn it is comes first. */
   private readonly waiting = new Map<string, Waiting>();
 
+  constructor(readonly timers: Timers) {}
+
   /** Calls `begin` when it is its turn. */
   enter(host: string, begin: Begin): void {
     if (this.underWay < MOST_AT_ONCE) {
@@ -52,11 +55,11 @@ export class HandshakeQueue {
     const leave = (): void => {
       if (isOver) return;
       isOver = true;
-      clearTimeout(timer);
+      timer.cancel();
       this.underWay--;
       this.startNext();
     };
-    const timer = setTimeout(leave, LONGEST_HOLD_MS);
+    const timer = this.timers.after(LONGEST_HOLD_MS, leave);
     begin(leave);
   }
 
