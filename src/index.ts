@@ -1,14 +1,5 @@
 /** The public interface of the package. */
-export { ClusterDiscovery } from './client/cluster-discovery.js';
-export type { ClusterDiscoveryOptions, ClusterMaster, SlotRange } from './client/cluster-discovery.js';
-export type { ClientConnection } from './client/connection.js';
-export { DiscoveryError } from './client/discovery.js';
-export type { DiscoveryEvents, Refusal, ResolvedMaster, DiscoveryOptions } from './client/discovery.js';
-export type { LivenessPing } from './client/master-watch.js';
-export { MasterDiscovery, type MasterDiscoveryOptions } from './client/master-discovery.js';
-export type { AddressMap, HostAndPort } from './client/address.js';
-export type { PemText, TlsOptions } from './client/tls-options.js';
-export { ReplyError, type Reply } from './client/reply.js';
+export * from './client/index.js';
 export { startCluster, startSentinelTopology, startServer } from './embedding/start.js';
 export type {
   ClusterOptions,

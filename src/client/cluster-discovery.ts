@@ -17,6 +17,7 @@ import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { NodeView, SlotRange } from './cluster-nodes.js';
 import { ClusterQuery } from './cluster-query.js';
 import { credentialsFromText, type ClientConnection, type ClientPlatform } from './connection.js';
+import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
   Discovery,
   DISCOVERY_OPTIONS,
@@ -90,7 +91,11 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   /** Nodes to ask first, because a MOVED reply named them or they reported a failover. */
   private preferredNodes: HostAndPort[] = [];
 
-  constructor(machine: ClientPlatform, given: ClusterDiscoveryOptions) {
+  constructor(options: ClusterDiscoveryOptions);
+  /** @param platform the network and the timers to use */
+  constructor(platform: ClientPlatform, options: ClusterDiscoveryOptions);
+  constructor(...args: DiscoveryArguments<ClusterDiscoveryOptions>) {
+    const [machine, given] = platformAndOptions(args);
     const options = readOptions('ClusterDiscovery', given, OPTIONS);
     const platform = withTls(machine, options.tls);
     const credentials = credentialsFromText(options.username, options.password);

@@ -97,6 +97,11 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.sendSetup(first);
   }
 
+  /** For `JSON.stringify`, which cannot write a socket. */
+  toJSON(): { readonly address: Address } {
+    return { address: this.address };
+  }
+
   /** Resolves when the connection is ready. Rejects with the error that prevented it. */
   static connect(platform: ClientPlatform, options: ConnectionOptions): Promise<ClientConnection> {
     return new Promise((resolve, reject) => {

@@ -175,6 +175,11 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     this.waiters.reject(stoppedError());
   }
 
+  /** For `JSON.stringify`, which cannot write connections and timers. */
+  toJSON(): { readonly state: 'idle' | 'watching' | 'stopped' } {
+    return { state: this.state };
+  }
+
   // The parts that differ between the two discoveries
 
   protected abstract newRound(): Round;

@@ -22,6 +22,7 @@ import {
   type ClientPlatform,
   type Credentials,
 } from './connection.js';
+import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
   Discovery,
   DISCOVERY_OPTIONS,
@@ -80,7 +81,11 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   private lastMaster: ResolvedMaster | null = null;
   private newestEpoch = -1;
 
-  constructor(machine: ClientPlatform, given: MasterDiscoveryOptions) {
+  constructor(options: MasterDiscoveryOptions);
+  /** @param platform the network and the timers to use */
+  constructor(platform: ClientPlatform, options: MasterDiscoveryOptions);
+  constructor(...args: DiscoveryArguments<MasterDiscoveryOptions>) {
+    const [machine, given] = platformAndOptions(args);
     const options = readOptions('MasterDiscovery', given, OPTIONS);
     super(
       withTls(machine, options.tls),
