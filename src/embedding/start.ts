@@ -84,7 +84,9 @@ export async function startSentinelTopology(
       ...(parallelSyncs === undefined ? {} : { parallelSyncs }),
       ...(sentinelDirectives === undefined ? {} : { sentinelDirectives }),
     });
-    if (options.processes === true) environment.listenTo(new FailoverWatch(environment.platform, topology));
+    if (options.processes === true && sentinels > 0) {
+      environment.listenTo(new FailoverWatch(environment.platform, topology));
+    }
     return new StartedSentinelTopology(environment, topology);
   });
 }

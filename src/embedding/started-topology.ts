@@ -135,6 +135,11 @@ export abstract class StartedTopology {
     await this.environment.close();
   }
 
+  /** For `JSON.stringify`. */
+  toJSON(): Pick<StartedTopology, 'members'> {
+    return { members: this.members };
+  }
+
   /** {@link stop}, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();

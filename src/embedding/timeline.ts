@@ -44,7 +44,7 @@ export class Timeline {
 
   failover(member: string, event: FailoverEvent): void {
     this.disturbed = true;
-    this.entries.push({ kind: 'failover', timeMs: event.timeMs, member, event });
+    this.entries.push({ kind: 'failover', timeMs: event.timeMs, member, event: withJsonForm(event) });
   }
 
   sighting(sighting: Sighting): void {
@@ -56,4 +56,20 @@ export class Timeline {
     this.entries.length = 0;
     this.disturbed = false;
   }
+}
+
+/**
+ * A copy of the event that `JSON.stringify` accepts, although epochs are BigInts. The method is not enumerable, so that
+ * the event can be compared and cloned as plain data.
+ */
+function withJsonForm(event: FailoverEvent): FailoverEvent {
+  return Object.defineProperty({ ...event }, 'toJSON', { value: () => withoutBigInts(event) });
+}
+
+/** As in replies, an integer is a number up to 2^53 and its decimal text above, so that it is never rounded. */
+function withoutBigInts(value: unknown): unknown {
+  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+  if (Array.isArray(value)) return value.map(withoutBigInts);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, withoutBigInts(part)]));
 }

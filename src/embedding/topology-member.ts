@@ -100,6 +100,12 @@ export class TopologyMember {
     return this.member.readLog();
   }
 
+  /** For `JSON.stringify`. It leaves out the password. */
+  toJSON(): Pick<TopologyMember, 'name' | 'role' | 'host' | 'port' | 'state'> {
+    const { name, role, host, port, state } = this;
+    return { name, role, host, port, state };
+  }
+
   /** For `new Redis(...)` of ioredis. */
   ioredis(): IoredisOptions {
     return ioredisOptions(this.member.announced, this.access);
