@@ -1,13 +1,14 @@
 /**
  * Writes the files of this version to test/compatibility/VERSION/, with a description of their contents: a snapshot, an
- * append-only log, an ACL file, redis.conf, sentinel.conf and nodes.conf. `npm run release:record` runs it for a
- * release. A test opens the files with every later version.
+ * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs.
+ * `npm run release:record` runs it for a release. A test opens the files with every later version.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startCluster, startSentinelTopology, startServer } from '../dist/index.js';
+import { recordDurableGroup, recordImport, recordReplication, until } from './released-groups.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** The year 2100, so that the keys have not expired when a later version reads the files. */
@@ -23,6 +24,9 @@ try {
     data: await writeData(),
     sentinel: await writeSentinel(),
     cluster: await writeCluster(),
+    replication: await recordReplication(...folders('replication')),
+    durable: await recordDurableGroup(...folders('durable')),
+    import: await recordImport(...folders('import')),
   };
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 1)}\n`);
 } finally {
@@ -159,6 +163,7 @@ async function writeCluster() {
     const [first, second] = cluster.members;
     const target = await second.call('CLUSTER', 'MYID');
     await first.call('CLUSTER', 'SETSLOT', 7, 'MIGRATING', target);
+    await first.call('CLUSTER', 'SAVECONFIG');
     const nodes = await first.call('CLUSTER', 'NODES');
     copyFound(directory, /node-1.nodes[^/]*\.conf$/, 'nodes.conf');
     return { id: await first.call('CLUSTER', 'MYID'), nodes };
@@ -179,6 +184,7 @@ function copyFound(directory, pattern, name) {
   writeFileSync(join(target, 'files', name), text);
 }
 
-async function until(condition) {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 20));
+/** The folder in which servers run, and the one for their recorded files. */
+function folders(name) {
+  return [join(work, name), join(target, 'files', name)];
 }

@@ -1,9 +1,10 @@
 /** The files that a released version wrote open whole: data, logs, users, and the memory of sentinels and cluster nodes. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { contentsOf, filesOf, moveToFreePorts, nodesWithSlots, RELEASES } from './releases.js';
 
 interface Contents {
   readonly data: {
@@ -15,10 +16,6 @@ interface Contents {
   readonly sentinel: { readonly id: string; readonly epoch: string; readonly address: readonly string[] };
   readonly cluster: { readonly id: string; readonly nodes: string };
 }
-
-const RELEASES = readdirSync(import.meta.dirname).filter((name) => /^\d/.test(name));
-/** Nothing listens here: the instances that the files name must not be found among those of other tests. */
-const UNUSED_HOST = '127.91.7.3';
 
 let directory = '';
 let server: RunningServer | undefined;
@@ -33,10 +30,8 @@ afterEach(async () => {
 });
 
 describe.each(RELEASES)('a file of release %s', (release) => {
-  const files = join(import.meta.dirname, release, 'files');
-  const { data, sentinel, cluster } = JSON.parse(
-    readFileSync(join(import.meta.dirname, release, 'contents.json'), 'utf8'),
-  ) as Contents;
+  const files = filesOf(release);
+  const { data, sentinel, cluster } = contentsOf<Contents>(release);
   const copy = (name: string): void => cpSync(join(files, name), join(directory, name), { recursive: true });
 
   async function expectDataset(): Promise<void> {
@@ -70,13 +65,14 @@ describe.each(RELEASES)('a file of release %s', (release) => {
     const lines = readFileSync(join(files, 'sentinel.conf'), 'utf8').split('\n');
     const places = /^(port|dir|logfile|bind|bind-source-addr) /;
     const text = lines.filter((line) => !places.test(line)).join('\n');
-    writeFileSync(join(directory, 'sentinel.conf'), text.replaceAll('127.0.0.1', UNUSED_HOST));
+    writeFileSync(join(directory, 'sentinel.conf'), text);
+    const ports = await moveToFreePorts(directory);
     server = await RunningServer.startSentinelIn(directory);
     const client = server.connectRedis();
     expect(await client.call('SENTINEL', 'MYID')).toBe(sentinel.id);
     expect(await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')).toEqual([
-      UNUSED_HOST,
-      sentinel.address[1],
+      '127.0.0.1',
+      String(ports.get(Number(sentinel.address[1]))),
     ]);
     const [master] = (await client.call('SENTINEL', 'MASTERS')) as string[][];
     const field = (name: string): string => master[master.indexOf(name) + 1];
@@ -85,20 +81,10 @@ describe.each(RELEASES)('a file of release %s', (release) => {
   });
 
   test('that is a nodes.conf gives the same view of the cluster', async () => {
-    const text = readFileSync(join(files, 'nodes.conf'), 'utf8');
-    writeFileSync(join(directory, 'nodes.conf'), text.replaceAll('127.0.0.1', UNUSED_HOST));
+    copy('nodes.conf');
+    await moveToFreePorts(directory);
     server = await RunningServer.startIn(directory, OUR_SERVER, '--cluster-enabled', 'yes');
     const nodes = (await server.connectRedis().call('CLUSTER', 'NODES')) as string;
     expect(nodesWithSlots(nodes)).toEqual(nodesWithSlots(cluster.nodes));
   });
 });
-
-/** Id, master, epoch and slots of each node: addresses and times change with the restart. */
-function nodesWithSlots(text: string): string[] {
-  return text
-    .trim()
-    .split('\n')
-    .map((line) => line.split(' '))
-    .map(([id, , , master, , , epoch, , ...slots]) => [id, master, epoch, ...slots].join(' '))
-    .sort();
-}

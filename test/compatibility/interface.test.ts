@@ -1,10 +1,9 @@
 /** Everything that a released version offered to programs and operators is still there. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { describeInterface, type InterfaceDescription } from '../../scripts/released-interface.mjs';
-
-const RELEASES = readdirSync(import.meta.dirname).filter((name) => /^\d/.test(name));
+import { RELEASES } from './releases.js';
 
 let present: InterfaceDescription;
 beforeAll(async () => {

@@ -1,0 +1,150 @@
+/**
+ * Records the directories of servers whose files say something about other servers: positions in the replication stream, the
+ * members of a durable group, and slots that are being imported. Each function writes one folder for each server into
+ * `target`, and returns a description of the contents. released-files.mjs calls them.
+ */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { startCluster, startSentinelTopology } from '../dist/index.js';
+
+const DIRECTIVES = ['appendonly yes', 'appendfsync always', 'enable-debug-command yes'];
+
+/** A master and a replica, with position marks in their logs and a position in their snapshots. */
+export async function recordReplication(work, target) {
+  const topology = await startServers({ dir: work, replicas: 1 });
+  try {
+    const [master, replica] = topology.servers;
+    await until(() => hasCompleteLog(replica));
+    await write(master, 'first');
+    await master.call('SELECT', 5);
+    await write(master, 'second');
+    await until(async () => (await offsetOf(replica)) === (await offsetOf(master)));
+    for (const server of topology.servers) await server.call('SAVE');
+    copyMembers(work, target, topology.servers);
+    return {
+      digest: await master.call('DEBUG', 'DIGEST'),
+      replicationId: await info(master, 'master_replid'),
+      offset: await offsetOf(master),
+    };
+  } finally {
+    await topology.stop();
+  }
+}
+
+/** The three servers of a durable group, after a change of its master. */
+export async function recordDurableGroup(work, target) {
+  const topology = await startServers({ dir: work, durable: true });
+  try {
+    const { servers } = topology;
+    const [first, master, third] = servers;
+    await write(first, 'first');
+    await first.call('FAILOVER', 'TO', master.host, master.port);
+    await until(async () => (await info(master, 'durable_state')) === 'leading');
+    await third.call('REPLICAOF', master.host, master.port);
+    await until(async () => (await info(master, 'durable_members_connected')) === '2');
+    for (const server of servers) await until(() => hasCompleteLog(server));
+    await write(master, 'second');
+    for (const server of servers)
+      await until(async () => (await offsetOf(server)) === (await offsetOf(master)));
+    for (const server of servers) await server.call('CONFIG', 'REWRITE');
+    copyMembers(work, target, servers);
+    return {
+      digest: await master.call('DEBUG', 'DIGEST'),
+      master: master.name,
+      group: await info(master, 'durable_group'),
+      term: Number(await info(master, 'durable_term')),
+      servers: servers.map(({ name }) => name),
+    };
+  } finally {
+    await topology.stop();
+  }
+}
+
+/**
+ * A cluster node with all kinds of import marks: it has taken one slot, has given one away, and is in the middle of the import of
+ * a third.
+ */
+export async function recordImport(work, target) {
+  const options = { processes: true, dir: work, replicas: 0, nodeTimeoutMs: 15_000 };
+  const cluster = await startCluster({ ...options, directives: DIRECTIVES });
+  try {
+    // The first two tags are in slots of the source, the others in slots of the node.
+    const [taken, open, given, kept] = ['{b}', '{f}', '{c}', '{g}'];
+    const source = await cluster.master(taken);
+    const node = await cluster.master(kept);
+    for (const tag of [taken, open, given, kept]) await write(await cluster.master(tag), tag);
+    await moveSlot(source, node, taken);
+    await moveSlot(node, source, given);
+    await until(async () => logOf(work, node).includes('dropped '));
+    const digest = await node.call('DEBUG', 'DIGEST');
+
+    // The delay leaves time to stop the source between its keys and the end of the move.
+    cluster.slow(node, 500);
+    const openSlot = await beginMove(source, node, open);
+    await until(async () => logOf(work, node).includes(`${open}:list`));
+    source.pause();
+    await node.call('SAVE');
+    copyMembers(work, target, [node]);
+    return { name: node.name, digest, openSlot, nodes: await node.call('CLUSTER', 'NODES') };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Neither PINGs nor messages of a sentinel go into the stream, so that the offsets stand still while the files are copied. */
+async function startServers(options) {
+  const directives = [...DIRECTIVES, 'repl-ping-replica-period 3600'];
+  const topology = await startSentinelTopology({ ...options, processes: true, sentinels: 1, directives });
+  await topology.sentinels[0].kill();
+  return topology;
+}
+
+async function beginMove(source, target, tag) {
+  const slot = await source.call('CLUSTER', 'KEYSLOT', tag);
+  const targetId = await target.call('CLUSTER', 'MYID');
+  await source.call('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', targetId);
+  return slot;
+}
+
+async function moveSlot(source, target, tag) {
+  await beginMove(source, target, tag);
+  await until(async () => {
+    const moves = await source.call('CLUSTER', 'GETSLOTMIGRATIONS');
+    return moves.every((fields) => fields[fields.indexOf('state') + 1] === 'success');
+  });
+}
+
+async function write(server, prefix) {
+  for (let count = 0; count < 3; count++) await server.call('INCR', `${prefix}:counter`);
+  await server.call('RPUSH', `${prefix}:list`, 'a', 'b', 'c');
+}
+
+function logOf(work, { name }) {
+  return readFileSync(join(work, name, 'appendonlydir', 'appendonly.aof.1.incr.aof'), 'latin1');
+}
+
+function copyMembers(work, target, members) {
+  for (const { name } of members) {
+    const filter = (path) => !/\.(log|lock)$/.test(path);
+    cpSync(join(work, name), join(target, name), { recursive: true, filter });
+    const configuration = join(target, name, 'member.conf');
+    writeFileSync(configuration, readFileSync(configuration, 'utf8').replaceAll(join(work, name), '.'));
+  }
+}
+
+async function hasCompleteLog(server) {
+  const fields = ['aof_rewrite_in_progress', 'aof_rewrite_scheduled'];
+  return (await Promise.all(fields.map((field) => info(server, field)))).every((value) => value === '0');
+}
+
+async function offsetOf(server) {
+  return Number(await info(server, 'master_repl_offset'));
+}
+
+async function info(server, field) {
+  return new RegExp(`^${field}:(.*)$`, 'm').exec(await server.call('INFO'))?.[1];
+}
+
+export async function until(condition) {
+  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 20));
+}
