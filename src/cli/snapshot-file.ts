@@ -1,5 +1,6 @@
 /** Writes a snapshot to a temporary file, which gets its final name when it is completely on disk. */
-import type { Disk, FileHandle } from '../platform/platform.js';
+import type { Disk, FileHandle, Platform } from '../platform/platform.js';
+import { removeLeftovers, temporaryPath, UNIQUE_DIGITS } from '../platform/temporary-paths.js';
 import type { SnapshotTarget } from './snapshot-transfer.js';
 
 type Operation<Result> = (done: (error: Error | null, result: Result) => void) => void;
@@ -13,10 +14,16 @@ export class SnapshotFile implements SnapshotTarget {
   ) {}
 
   /** @throws the system's error (as a rejection) */
-  static async create(disk: Disk, path: string): Promise<SnapshotFile> {
-    const temporaryPath = `${path}.part`;
-    const file = await promised<FileHandle | null>((done) => disk.open(temporaryPath, 'write', done));
-    return new SnapshotFile(disk, path, temporaryPath, file!);
+  static async create(
+    platform: Pick<Platform, 'disk' | 'processes' | 'random'>,
+    path: string,
+  ): Promise<SnapshotFile> {
+    const { disk, processes, random } = platform;
+    const prefix = `${path}.part`;
+    removeLeftovers(platform, prefix);
+    const partPath = temporaryPath(prefix, processes.pid, random.hex(UNIQUE_DIGITS));
+    const file = await promised<FileHandle | null>((done) => disk.open(partPath, 'create', done));
+    return new SnapshotFile(disk, path, partPath, file!);
   }
 
   write(bytes: Buffer, done: (error: Error | null) => void): void {

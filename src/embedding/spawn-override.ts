@@ -31,6 +31,10 @@ export class SpawnOverride implements Processes {
     this.base.changeDirectory(path);
   }
 
+  isRunning(pid: number): boolean {
+    return this.base.isRunning(pid);
+  }
+
   exit(code: number): void {
     this.base.exit(code);
   }

@@ -20,6 +20,7 @@ import { Persistence } from '../persistence/persistence.js';
 import { Replication } from '../replication/replication.js';
 import { Scripting } from '../scripting/scripting.js';
 import { Server } from '../server/server.js';
+import { removeLeftoversAtStart } from './leftovers.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
 export interface DataService extends Service {
@@ -65,8 +66,12 @@ export function composeDataServer(parts: ServiceParts): DataService {
     persistence,
     runningMode,
     status: () => statusOf(replication),
-    release: () => cluster?.close(),
+    release() {
+      cluster?.close();
+      persistence.temporaries.removeAll();
+    },
     start(done) {
+      removeLeftoversAtStart(server, persistence.temporaries.prefixes);
       server.start();
       persistence.loadAtStart((problem, facts) => {
         if (problem === null) replication.start(facts);

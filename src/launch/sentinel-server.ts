@@ -12,6 +12,7 @@ import { Server } from '../server/server.js';
 import { createSentinel } from '../sentinel/create-sentinel.js';
 import type { Sentinel } from '../sentinel/sentinel.js';
 import { renameCommands } from './data-server.js';
+import { removeLeftoversAtStart } from './leftovers.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
 const SUBSCRIBING = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
@@ -46,6 +47,7 @@ export function composeSentinelServer({ platform, config, log, lines }: ServiceP
     runningMode: 'sentinel',
     status: () => READY,
     start(done) {
+      removeLeftoversAtStart(server, []);
       server.start();
       sentinel.start();
       done(null);

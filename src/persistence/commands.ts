@@ -292,6 +292,7 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
   }
   if (!words.includes('nosave')) {
     saving.abort('DEBUG RELOAD');
+    persistence.aof.postponeRewrite();
     snapshots.abort('DEBUG RELOAD');
     if (saving.save() !== null) {
       reply.error('ERR');

@@ -14,12 +14,14 @@ import { ReplicaSnapshots } from './replica-snapshots.js';
 import { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { Snapshots } from './snapshots.js';
+import { TemporaryFiles } from './temporary-files.js';
 
 export class Persistence {
   readonly snapshots: Snapshots;
   readonly saving: Saving;
   readonly loading: Loading;
   readonly aof: Aof;
+  readonly temporaries: TemporaryFiles;
   /** Makes the snapshots that replication sends. */
   readonly replicaSnapshots: ReplicaSnapshots;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
@@ -28,9 +30,10 @@ export class Persistence {
   constructor(private readonly server: Server) {
     this.snapshots = new Snapshots(server);
     this.loading = new Loading(server);
+    this.temporaries = new TemporaryFiles(server);
     // The log is created before Saving, so that a shutdown makes the log durable before it takes a last snapshot.
-    this.aof = new Aof(server, this.snapshots, this.loading);
-    this.saving = new Saving(server, this.snapshots);
+    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries);
+    this.saving = new Saving(server, this.snapshots, this.temporaries);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     server.functionPayloads = {
       encode: encodeFunctionsPayload,

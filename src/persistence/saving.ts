@@ -10,8 +10,9 @@ import type { ShutdownOptions } from '../server/shutdown.js';
 import { dueSave, type DueSave } from './due-save.js';
 import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
-import { SnapshotFile, SynchronousSnapshotFile, type SnapshotPaths } from './snapshot/snapshot-file.js';
+import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
+import type { TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
   "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that " +
@@ -50,6 +51,7 @@ export class Saving {
   constructor(
     private readonly server: Server,
     private readonly snapshots: Snapshots,
+    private readonly temporaries: TemporaryFiles,
   ) {
     server.persistenceStatus.lastSaveAtMs = server.nowMs;
     this.lastSuccessAtMs = server.steadyClock.nowMs();
@@ -91,12 +93,8 @@ export class Saving {
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
   save(): Error | null {
     const { server, snapshots } = this;
-    const { processes, disk } = server.platform;
-    const file = new SynchronousSnapshotFile(
-      disk,
-      this.paths(),
-      snapshots.newFrame(snapshots.streamPosition()),
-    );
+    const { processes } = server.platform;
+    const file = new SynchronousSnapshotFile(this.target(), snapshots.newFrame(snapshots.streamPosition()));
     if (file.error === null) {
       const walk = snapshots.begin(file);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
@@ -124,14 +122,17 @@ export class Saving {
     this.isScheduled = false;
     const startedAtMs = server.steadyClock.nowMs();
     this.lastAttemptAtMs = startedAtMs;
-    const file = new SnapshotFile(
-      server.platform.disk,
-      this.paths(),
+    const file: SnapshotFile = new SnapshotFile(
+      server.platform,
+      this.target(),
       snapshots.newFrame(position),
       server.config.values['rdb-save-incremental-fsync'],
       {
         onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
-        onDone: (error) => this.fileDone(error),
+        onDone: (error) => {
+          // A save that was aborted after its rename still reports its end.
+          if (this.running?.file === file) this.fileDone(this.running, error);
+        },
       },
     );
     const walk = snapshots.begin(file);
@@ -161,9 +162,8 @@ export class Saving {
     for (const listener of this.idleListeners) listener();
   }
 
-  private fileDone(error: Error | null): void {
-    const { running, server } = this;
-    if (running === null) return;
+  private fileDone(running: RunningSave, error: Error | null): void {
+    const { server } = this;
     const { persistenceStatus: status, log } = server;
     if (error !== null) running.walk.abort(error.message);
     this.ended(running);
@@ -230,9 +230,10 @@ export class Saving {
 
   /**
    * After FLUSHALL a running save is aborted and an empty dataset is saved, so that a restart does not bring the old
-   * keys back.
+   * keys back. A FLUSHALL in a log that is being loaded is older than the snapshot file may be.
    */
   private dataFlushed(): void {
+    if (this.server.persistenceStatus.loading?.isAsync === false) return;
     this.abort('the dataset was flushed');
     if (this.server.config.values.save.length > 0 && !this.snapshots.isRunning) this.save();
   }
@@ -247,16 +248,14 @@ export class Saving {
     const wanted = save === 'save' || (save === 'default' && server.config.values.save.length > 0);
     if (!wanted) return true;
     server.log.notice('Saving the final RDB snapshot before exiting.');
-    if (this.snapshots.isRunning) this.snapshots.abort('the server is shutting down');
+    this.snapshots.abort('the server is shutting down');
     if (this.save() === null) return true;
     server.log.warning("Error trying to save the DB, can't exit.");
     return false;
   }
 
-  private paths(): SnapshotPaths {
-    const { server } = this;
-    const temporary = textFromBytes(`${server.config.values.dir}/temp-${server.platform.processes.pid}.rdb`);
-    return { temporary, final: this.path };
+  private target(): SnapshotTarget {
+    return { createTemporary: () => this.temporaries.create('snapshot'), path: this.path };
   }
 }
 

@@ -205,8 +205,11 @@ export interface FileHandle {
   close(callback: (error: NodeJS.ErrnoException | null) => void): void;
 }
 
-/** `write` creates or empties the file, `append` creates it or continues at its end. */
-export type OpenMode = 'read' | 'write' | 'append';
+/**
+ * `create` makes a new file and fails if the name exists. `write` creates or empties the file, `append` creates it or continues
+ * at its end. A file must be open for one writer at most.
+ */
+export type OpenMode = 'read' | 'create' | 'write' | 'append';
 
 /**
  * Files. A running server uses the callback forms, because it must not wait for a disk. The `Sync` forms are for the
@@ -326,6 +329,8 @@ export interface Processes {
     options: ChildOptions,
     onExit: (error: Error | null, exit: ChildExit) => void,
   ): ChildProcess | null;
+  /** Whether a process with this id runs on this machine. */
+  isRunning(pid: number): boolean;
   /** Ends this process. In the simulator that is the simulated one. */
   exit(code: number): void;
   /** Subscribes to a signal sent to this process. Returns a function that unsubscribes. */

@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { run } from '../../src/simulator/run/run.js';
 import { durableMutations } from './durable-mutations.js';
 import { electionMutations } from './election-mutations.js';
+import { fileMutations } from './file-mutations.js';
 import { guardMutations } from './guard-mutations.js';
 import type { Mutation } from './mutation.js';
 import { mutations } from './mutations.js';
@@ -22,9 +23,13 @@ function firstBroken({ plan, seeds }: Mutation): string | null {
   return null;
 }
 
-const chosen = [...mutations, ...durableMutations, ...electionMutations, ...guardMutations].filter(
-  ({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined,
-);
+const chosen = [
+  ...mutations,
+  ...durableMutations,
+  ...electionMutations,
+  ...guardMutations,
+  ...fileMutations,
+].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 
 describe('the simulator finds a violation if', () => {
   it.each(chosen)('$name', (mutation) => {

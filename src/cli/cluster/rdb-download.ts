@@ -10,7 +10,7 @@ import { SnapshotFile } from '../snapshot-file.js';
 import { SnapshotError, transferSnapshot } from '../snapshot-transfer.js';
 import { ClusterManagerError } from './errors.js';
 
-export type DownloadPlatform = Pick<Platform, 'network' | 'disk'>;
+export type DownloadPlatform = Pick<Platform, 'network' | 'disk' | 'processes' | 'random'>;
 
 export interface RdbSource {
   readonly host: string;
@@ -24,15 +24,15 @@ export interface RdbSource {
  * @throws ClusterManagerError when the master refuses, the connection is lost, or the file cannot be written
  */
 export async function downloadRdb(
-  { network, disk }: DownloadPlatform,
+  platform: DownloadPlatform,
   { host, port, credentials }: RdbSource,
   path: string,
   onStarted: (frame: PayloadFrame) => void,
 ): Promise<number> {
-  const file = await written(path, SnapshotFile.create(disk, path));
+  const file = await written(path, SnapshotFile.create(platform, path));
   let connection: CliConnection | null = null;
   try {
-    connection = await CliConnection.open(network, { host, port });
+    connection = await CliConnection.open(platform.network, { host, port });
     await introduce(connection, credentials);
     const snapshot = await transferSnapshot(connection, ['SYNC'], file, { onFrame: onStarted });
     await written(path, file.publish());

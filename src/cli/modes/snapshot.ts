@@ -54,7 +54,7 @@ export const saveSnapshot: Mode = async (context) => {
 
 async function openFile({ platform }: ModeContext, path: string): Promise<SnapshotFile> {
   try {
-    return await SnapshotFile.create(platform.disk, path);
+    return await SnapshotFile.create(platform, path);
   } catch (error) {
     throw new CliError(`Error opening '${path}': ${systemErrorText(error as Error)}`);
   }

@@ -14,11 +14,12 @@ import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Loading } from '../loading.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFiles } from '../temporary-files.js';
 import { AppendLog } from './append-log.js';
 import { LogDirectory } from './log-directory.js';
 import { LogLoad, type LogLoadResult } from './log-load.js';
-import { openLogAtStart, readLogAtStart, type OpenedLog } from './log-opening.js';
-import { EMPTY_MANIFEST, isEmptyManifest, ManifestError, type Manifest } from './manifest.js';
+import { openLogAtStart, readLogAtStart } from './log-opening.js';
+import { isEmptyManifest, ManifestError } from './manifest.js';
 import type { RewriteMode } from './rewrite.js';
 import { Rewrites, type RewrittenLog } from './rewrites.js';
 
@@ -36,7 +37,6 @@ export class Aof implements RewrittenLog {
   isNew = false;
   private state: State = 'off';
   private log: AppendLog | null = null;
-  private currentManifest: Manifest = EMPTY_MANIFEST;
   private readonly directory: LogDirectory;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
@@ -54,9 +54,10 @@ export class Aof implements RewrittenLog {
     private readonly server: Server,
     private readonly snapshots: Snapshots,
     private readonly loading: Loading,
+    temporaries: TemporaryFiles,
   ) {
     const { config, platform } = server;
-    this.directory = new LogDirectory(config, platform.disk);
+    this.directory = new LogDirectory(config, platform.disk, temporaries);
     this.rewrites = new Rewrites(server, snapshots, this.directory, this);
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
@@ -67,9 +68,13 @@ export class Aof implements RewrittenLog {
       if (config.values.appendonly) done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
       else done(this.turnOff());
     });
-    config.applyWith(['aof-disable-auto-gc'], (_names, done) => this.deleteHistory(() => done(null)), {
-      takesTime: true,
-    });
+    config.applyWith(
+      ['aof-disable-auto-gc'],
+      (_names, done) => this.directory.deleteHistory(() => done(null)),
+      {
+        takesTime: true,
+      },
+    );
   }
 
   get isEnabled(): boolean {
@@ -118,8 +123,8 @@ export class Aof implements RewrittenLog {
   loadAtStart(done: (problem: string | null, position: StreamPosition | null) => void): void {
     const startedAtMs = this.server.platform.clock.monotonicMs();
     try {
-      this.currentManifest = readLogAtStart(this.server, this.directory);
-      this.isNew = isEmptyManifest(this.currentManifest);
+      readLogAtStart(this.server, this.directory);
+      this.isNew = isEmptyManifest(this.directory.manifest);
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
     }
@@ -147,7 +152,7 @@ export class Aof implements RewrittenLog {
     const { log, server } = this;
     const load = (): void => {
       try {
-        if (!this.rewrites.isRunning) this.currentManifest = this.directory.load();
+        if (!this.rewrites.isRunning) this.directory.load();
       } catch (error) {
         return done(String(error));
       }
@@ -189,15 +194,6 @@ export class Aof implements RewrittenLog {
     return this.otherBytes + (this.log?.sizeBytes ?? 0);
   }
 
-  get manifest(): Manifest {
-    return this.currentManifest;
-  }
-
-  set manifest(manifest: Manifest) {
-    this.currentManifest = manifest;
-    this.measure();
-  }
-
   switchTo(handle: FileHandle, mode: RewriteMode): boolean {
     if (mode === 'begin') this.attach(handle, 0, this.snapshots.streamPosition() !== null);
     else if (this.log?.switchTo(handle) !== true) return false;
@@ -206,9 +202,9 @@ export class Aof implements RewrittenLog {
   }
 
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void {
+    this.measure();
     if (succeeded) {
       if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
-      this.measure();
       this.baseBytes = this.sizeBytes;
     }
     if (this.state === 'starting') {
@@ -302,21 +298,19 @@ export class Aof implements RewrittenLog {
     server.propagation.removeSink(log);
     this.log = null;
     for (const listener of this.openListeners) listener();
-    // A log without a base cannot be loaded, so its file is deleted.
-    if (this.state === 'starting' && !this.rewrites.isRunning) this.directory.removeTemporaryIncrement();
     log.close((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
     });
   }
 
   private load(done: (result: LogLoadResult) => void): void {
-    const { server, loading, directory, manifest, snapshots } = this;
+    const { server, loading, directory, snapshots } = this;
     new LogLoad(
       {
         server,
         loading,
         directory,
-        manifest,
+        manifest: directory.manifest,
         takeFunctions: (sources) => snapshots.takeFunctions(sources),
       },
       (result) => {
@@ -328,35 +322,25 @@ export class Aof implements RewrittenLog {
 
   /** Clients are not served meanwhile. */
   private openAtStart(isMarked: boolean, done: (problem: string | null) => void): void {
-    const { server, directory, snapshots, manifest } = this;
-    openLogAtStart(server, directory, snapshots, manifest, (problem, opened) => {
-      if (opened === null) return done(problem);
-      this.opened(opened, isMarked);
+    const { server, directory, snapshots } = this;
+    openLogAtStart(server, directory, snapshots, (problem, handle) => {
+      if (handle === null) return done(problem);
+      this.opened(handle, isMarked);
       // The directory itself may be new.
       server.platform.disk.syncDirectory(directory.inDataDirectory(''), () => done(null));
     });
   }
 
-  /** Deletes the files that rewrites have replaced, unless the configuration keeps them. */
-  private deleteHistory(done: () => void): void {
-    // A running rewrite deletes them when it ends.
-    if (this.rewrites.isRunning) return done();
-    this.directory.deleteHistory(this.manifest, (shorter) => {
-      if (!this.rewrites.isRunning) this.currentManifest = shorter;
-      done();
-    });
-  }
-
-  private opened({ manifest, handle }: OpenedLog, isMarked: boolean): void {
+  private opened(handle: FileHandle, isMarked: boolean): void {
     const { directory } = this;
+    const { manifest } = directory;
     const current = manifest.increments.at(-1);
-    this.currentManifest = manifest;
     this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), isMarked);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);
     this.report();
-    this.deleteHistory(() => undefined);
+    directory.deleteHistory(() => undefined);
   }
 
   private cron(): void {
@@ -375,7 +359,8 @@ export class Aof implements RewrittenLog {
 
   /** Measures the files that are no longer appended to. */
   private measure(): void {
-    const { manifest, directory, log } = this;
+    const { directory, log } = this;
+    const { manifest } = directory;
     const all = directory.sizeBytes(manifest);
     const last = manifest.increments.at(-1);
     const lastBytes = log === null || last === undefined ? 0 : (directory.sizeOf(last.name) ?? 0);
@@ -402,6 +387,8 @@ export class Aof implements RewrittenLog {
     if (this.rewrites.abort()) server.log.warning('There is a child rewriting the AOF. Killing it!');
     if (log === null) return done(true);
     server.log.notice('Calling fsync() on the AOF file.');
+    // Writes that are executed during the fsync would get their replies and miss the log.
+    server.pause.begin('shutdown', Infinity, true);
     log.flushAndSync((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}.`);
       done(true);

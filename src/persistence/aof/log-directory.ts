@@ -1,16 +1,20 @@
 /**
- * The directory of an append-only log: the paths of its files, and the manifest on disk. A new manifest replaces the
- * old one in these steps: temporary file, fsync, rename, fsync of the directory. Until the rename the old manifest is
- * valid.
+ * The directory of an append-only log: the paths of its files, and the manifest. A new manifest replaces the old one in
+ * these steps: temporary file, fsync, rename, fsync of the directory. Until the rename the old manifest is valid.
+ *
+ * Changes of the manifest are made one after the other, each from the result of the one before. So a change that is still
+ * under way for an aborted rewrite cannot undo a later one.
  */
 import type { ServerConfig } from '../../config/server-config.js';
-import type { Disk } from '../../platform/platform.js';
+import type { Disk, FileHandle } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
+import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
 import {
   EMPTY_MANIFEST,
   filesToLoad,
   formatManifest,
   isEmptyManifest,
+  ManifestError,
   parseManifest,
   withoutHistory,
   type LogFile,
@@ -19,15 +23,25 @@ import {
 
 type Done = (error: Error | null) => void;
 
+/** Makes the next manifest from the present one. Null leaves it as it is. @throws the system's error */
+export type ManifestChange = (manifest: Manifest) => Manifest | null;
+
 export class LogDirectory {
-  /** Saves that wait for the running one, because only one manifest is written at a time. */
-  private readonly waitingSaves: (() => void)[] = [];
-  private isSaving = false;
+  private current: Manifest = EMPTY_MANIFEST;
+  private isLoaded = false;
+  /** The first change is under way, and the others wait. */
+  private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
 
   constructor(
     private readonly config: ServerConfig,
     private readonly disk: Disk,
+    readonly temporaries: TemporaryFiles,
   ) {}
+
+  /** The manifest that the directory has. */
+  get manifest(): Manifest {
+    return this.current;
+  }
 
   /** `appendfilename` */
   get baseName(): string {
@@ -44,24 +58,9 @@ export class LogDirectory {
     return `${this.path}/${textFromBytes(name)}`;
   }
 
-  /** A path in the server's data directory, where a rewrite has its temporary file. */
+  /** A path in the server's data directory. */
   inDataDirectory(name: string): string {
     return textFromBytes(`${this.config.values.dir}/${name}`);
-  }
-
-  /** The file that collects commands while the first base of a log that was just switched on is written. */
-  get temporaryIncrementPath(): string {
-    return this.pathOf(`temp-${this.baseName}.incr`);
-  }
-
-  /**
-   * Deletes the file synchronously, so that the next attempt can create it anew. A process that has the file open can
-   * still use it.
-   */
-  removeTemporaryIncrement(): void {
-    if (this.disk.statusSync(this.temporaryIncrementPath) !== null) {
-      this.disk.unlinkSync(this.temporaryIncrementPath);
-    }
   }
 
   get manifestPath(): string {
@@ -84,53 +83,94 @@ export class LogDirectory {
   }
 
   /**
-   * Reads the manifest, while starting. Without one the log is empty.
-   * @throws ManifestError
+   * Creates a file of the log that the manifest does not name yet. A file that a failed rewrite has left under this name is
+   * removed first, because its writer may not have closed it yet.
+   * @throws the system's error
    */
-  load(): Manifest {
-    if (this.disk.statusSync(this.manifestPath) === null) return EMPTY_MANIFEST;
-    return parseManifest(this.disk.readFileSync(this.manifestPath).latin1Slice());
-  }
-
-  /** Replaces the manifest while the server has no clients yet. @throws the system's error */
-  saveSync(manifest: Manifest): void {
-    this.disk.writeFileSync(this.temporaryManifestPath, Buffer.from(formatManifest(manifest), 'latin1'));
-    this.disk.publishFileSync(this.temporaryManifestPath, this.manifestPath);
+  create(name: string): FileHandle {
+    const path = this.pathOf(name);
+    if (this.sizeOf(name) !== null) this.disk.unlinkSync(path);
+    return this.disk.openSync(path, 'create');
   }
 
   /**
-   * Replaces the manifest. @param done called when the new manifest is durable, or with an error when the old one stays
+   * Reads the manifest. Without one the log is empty.
+   * @throws ManifestError, or the system's error
    */
-  save(manifest: Manifest, done: Done): void {
-    if (this.isSaving) {
-      this.waitingSaves.push(() => this.save(manifest, done));
-      return;
-    }
-    this.isSaving = true;
-    this.replaceManifest(manifest, (error) => {
-      this.isSaving = false;
-      done(error);
-      if (!this.isSaving) this.waitingSaves.shift()?.();
-    });
+  load(): void {
+    const { disk, manifestPath } = this;
+    const exists = disk.statusSync(manifestPath) !== null;
+    this.current = exists ? parseManifest(disk.readFileSync(manifestPath).latin1Slice()) : EMPTY_MANIFEST;
+    this.isLoaded = true;
   }
 
-  private replaceManifest(manifest: Manifest, done: Done): void {
-    const { disk } = this;
-    const temporary = this.temporaryManifestPath;
-    disk.open(temporary, 'write', (error, file) => {
-      if (file === null) return done(error);
-      let problem: Error | null = null;
-      file.write(Buffer.from(formatManifest(manifest), 'latin1'), (error) => (problem = error));
-      file.sync((error) => {
-        problem ??= error;
-        file.close(() => {
-          if (problem !== null) return done(problem);
-          disk.rename(temporary, this.manifestPath, (renameError) => {
-            if (renameError !== null) return done(renameError);
-            disk.syncDirectory(this.path, done);
-          });
-        });
-      });
+  /**
+   * Reads the manifest of an earlier log, if the server has started without one. A rewrite must not take the names of its
+   * files, because a crash could then leave a mixture of both logs.
+   * @throws the system's error
+   */
+  loadEarlier(): void {
+    try {
+      if (!this.isLoaded) this.load();
+    } catch (error) {
+      // No start can load the files of a damaged manifest, so they may be replaced.
+      if (!(error instanceof ManifestError)) throw error;
+      this.isLoaded = true;
+    }
+  }
+
+  /**
+   * Changes the manifest when the earlier changes have ended.
+   * @param done called when the new manifest is durable. After an error {@link manifest} says which one the directory has.
+   */
+  update(change: ManifestChange, done: Done): void {
+    this.changes.push({ change, done });
+    if (this.changes.length === 1) this.beginChange();
+  }
+
+  private beginChange(): void {
+    const { change, done } = this.changes[0];
+    const end: Done = (error) => {
+      this.changes.shift();
+      if (this.changes.length > 0) this.beginChange();
+      done(error);
+    };
+    let manifest: Manifest | null;
+    let file: TemporaryFile | null = null;
+    try {
+      manifest = change(this.current);
+      if (manifest !== null) file = this.write(manifest);
+    } catch (error) {
+      return end(error as Error);
+    }
+    if (manifest === null || file === null) end(null);
+    else this.publish(file, manifest, end);
+  }
+
+  /** @throws the system's error */
+  private write(manifest: Manifest): TemporaryFile {
+    const file = this.temporaries.create('manifest');
+    try {
+      file.handle.writeSync(Buffer.from(formatManifest(manifest), 'latin1'));
+    } catch (error) {
+      file.discard();
+      throw error;
+    }
+    return file;
+  }
+
+  private publish(file: TemporaryFile, manifest: Manifest, done: Done): void {
+    file.handle.sync((syncError) => {
+      let problem: Error | null = syncError;
+      try {
+        if (problem === null) file.replace(this.manifestPath);
+      } catch (error) {
+        problem = error as Error;
+      }
+      file.discard();
+      if (problem !== null) return done(problem);
+      this.current = manifest;
+      this.disk.syncDirectory(this.path, done);
     });
   }
 
@@ -157,45 +197,51 @@ export class LogDirectory {
   /**
    * Deletes the files that rewrites have replaced and removes them from the manifest. A failure does no harm, because
    * the next rewrite or start tries again.
-   * @param done called with the manifest that is then on disk
    */
-  deleteHistory(manifest: Manifest, done: (manifest: Manifest) => void): void {
-    if (manifest.history.length === 0 || this.config.values['aof-disable-auto-gc']) return done(manifest);
-    const shorter = withoutHistory(manifest);
-    let remaining = manifest.history.length;
-    for (const { name } of manifest.history) {
-      this.disk.unlink(this.pathOf(name), () => {
-        if (--remaining === 0) this.save(shorter, (error) => done(error === null ? shorter : manifest));
-      });
-    }
+  deleteHistory(done: () => void): void {
+    const { history } = this.current;
+    if (history.length === 0 || this.config.values['aof-disable-auto-gc']) return done();
+    // The manifest that declares them history may not be durable yet, if its last step has failed.
+    this.disk.syncDirectory(this.path, (error) => {
+      if (error !== null) return done();
+      let remaining = history.length;
+      for (const { name } of history) {
+        this.disk.unlink(this.pathOf(name), () => {
+          if (--remaining === 0) this.update((manifest) => withoutHistory(manifest, history), done);
+        });
+      }
+    });
   }
 
   /**
    * Moves the single log file of a Redis before 7.0 into the directory. After a crash it can be repeated.
-   * @returns the new manifest, or null when there is no such file
+   * @returns false when there is no such file
    * @throws the system's error
    */
-  upgrade(manifest: Manifest): Manifest | null {
+  upgrade(): boolean {
+    const { manifest } = this;
     const oldPath = this.inDataDirectory(this.baseName);
-    if (this.disk.statusSync(oldPath)?.isFile !== true) return null;
+    if (this.disk.statusSync(oldPath)?.isFile !== true) return false;
     const isHalfDone =
       manifest.increments.length === 0 &&
       manifest.base?.name === this.baseName &&
       this.sizeOf(this.baseName) === null;
     const isUnused = this.disk.statusSync(this.path) === null || isEmptyManifest(manifest);
-    if (!isHalfDone && !isUnused) return null;
+    if (!isHalfDone && !isUnused) return false;
     const upgraded: Manifest = {
       ...EMPTY_MANIFEST,
       base: { name: this.baseName, sequence: 1 },
       baseSequence: 1,
     };
     this.make();
-    this.saveSync(upgraded);
+    const file = this.write(upgraded);
+    try {
+      file.publishSync(this.manifestPath);
+    } finally {
+      file.discard();
+    }
+    this.current = upgraded;
     this.disk.renameSync(oldPath, this.pathOf(this.baseName));
-    return upgraded;
-  }
-
-  private get temporaryManifestPath(): string {
-    return this.pathOf(`temp-${this.baseName}.manifest`);
+    return true;
   }
 }

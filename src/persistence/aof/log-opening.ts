@@ -15,43 +15,32 @@ import {
   type Manifest,
 } from './manifest.js';
 
-const FILE_MODE = 0o644;
-
 /**
  * Reads the manifest of a log. If there is only the single file of an older Redis, it becomes the log's base.
  * @throws ManifestError, or the system's error
  */
-export function readLogAtStart({ config, log }: Server, directory: LogDirectory): Manifest {
-  const manifest = directory.load();
-  const upgraded = directory.upgrade(manifest);
-  if (upgraded === null) return manifest;
+export function readLogAtStart({ config, log }: Server, directory: LogDirectory): void {
+  directory.load();
+  if (!directory.upgrade()) return;
   const { appendfilename, appenddirname } = config.values;
   log.notice(
     `Successfully migrated an old-style AOF configuration (${appendfilename}) into the AOF directory (${appenddirname}).`,
   );
-  return upgraded;
-}
-
-/** The manifest on disk, and its last increment, which is open to append to it. */
-export interface OpenedLog {
-  readonly manifest: Manifest;
-  readonly handle: FileHandle;
 }
 
 /**
  * Opens the last file of a log to append to it, or makes the first files. Clients are not served meanwhile.
- * @param done called with the text of the problem, or with the opened log
+ * @param done called with the text of the problem, or with the last increment, which is open to append to it
  */
 export function openLogAtStart(
   server: Server,
   directory: LogDirectory,
   snapshots: Snapshots,
-  loaded: Manifest,
-  done: (problem: string | null, opened: OpenedLog | null) => void,
+  done: (problem: string | null, handle: FileHandle | null) => void,
 ): void {
   const { log, platform } = server;
   const fail = (what: string, error: unknown): void => done(`${what}: ${systemErrorText(error)}`, null);
-  let manifest = loaded;
+  let { manifest } = directory;
   try {
     directory.make();
     if (isEmptyManifest(manifest)) {
@@ -67,13 +56,17 @@ export function openLogAtStart(
   platform.disk.open(directory.pathOf(increment.name), 'append', (error, handle) => {
     if (handle === null) return fail("Can't open the append-only file", error);
     log.notice(`${verb} AOF incr file ${increment.name} on server start`);
-    directory.syncFiles(manifest.increments, (syncError) => {
+    const save = (syncError: Error | null): void => {
       if (syncError !== null) return fail("Can't fsync the AOF files", syncError);
-      directory.save(manifest, (saveError) => {
-        if (saveError !== null) return fail("Can't write the AOF manifest", saveError);
-        done(null, { manifest, handle });
-      });
-    });
+      directory.update(
+        () => manifest,
+        (saveError) =>
+          saveError === null ? done(null, handle) : fail("Can't write the AOF manifest", saveError),
+      );
+    };
+    directory.syncFiles(manifest.increments.slice(0, -1), (syncError) =>
+      syncError === null ? handle.sync(save) : save(syncError),
+    );
   });
 }
 
@@ -91,7 +84,13 @@ function makeEmptyBase(
   const bytes = usesSnapshot
     ? Buffer.concat([frame.header(), frame.trailer()])
     : Buffer.from(timestamp, 'latin1');
-  server.platform.disk.replaceFileSync(directory.pathOf(base.name), bytes, FILE_MODE);
+  const file = directory.temporaries.create('base');
+  try {
+    file.handle.writeSync(bytes);
+    file.publishSync(directory.pathOf(base.name));
+  } finally {
+    file.discard();
+  }
   server.log.notice(`Creating AOF base file ${base.name} on server start`);
   return base;
 }

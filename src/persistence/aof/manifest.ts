@@ -167,6 +167,6 @@ export function withBase(manifest: Manifest, base: LogFile, kept: number): Manif
   };
 }
 
-export function withoutHistory(manifest: Manifest): Manifest {
-  return { ...manifest, history: [] };
+export function withoutHistory(manifest: Manifest, deleted = manifest.history): Manifest {
+  return { ...manifest, history: manifest.history.filter((file) => !deleted.includes(file)) };
 }

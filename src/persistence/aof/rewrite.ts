@@ -20,9 +20,10 @@ import type { Server } from '../../server/server.js';
 import { SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFile } from '../temporary-files.js';
 import { CommandBase, CommandFrame } from './base-file.js';
 import type { LogDirectory } from './log-directory.js';
-import { nextBase, nextIncrement, withBase, withIncrement, type Manifest } from './manifest.js';
+import { nextBase, nextIncrement, withBase, withIncrement, type LogFile } from './manifest.js';
 
 /**
  * The effect of a rewrite on the log. `continue`: the log continues in another file. `begin`: the log was just switched
@@ -32,8 +33,6 @@ import { nextBase, nextIncrement, withBase, withIncrement, type Manifest } from 
 export type RewriteMode = 'continue' | 'begin' | 'base only';
 
 export interface RewriteOwner {
-  /** The manifest on disk. */
-  manifest: Manifest;
   /**
    * Called at the moment of the snapshot: commands go to this file from now on. Returns false when that is impossible.
    */
@@ -49,7 +48,10 @@ type State = 'preparing' | 'waiting' | 'writing' | 'committing' | 'over';
 
 export class Rewrite {
   private state: State = 'preparing';
+  /** The new increment, until the log continues in it. */
   private handle: FileHandle | null = null;
+  /** The increment of a log that was just switched on. It gets its name together with the base. */
+  private firstIncrement: TemporaryFile | null = null;
   private walk: SnapshotWalk | null = null;
   private file: SnapshotFile | null = null;
   private isBehind = false;
@@ -67,6 +69,7 @@ export class Rewrite {
   begin(): void {
     try {
       this.directory.make();
+      this.directory.loadEarlier();
     } catch (error) {
       const { appenddirname } = this.server.config.values;
       return this.fail(error, `Can't open or create append-only dir ${appenddirname}`);
@@ -91,40 +94,42 @@ export class Rewrite {
     this.state = 'over';
     this.walk?.abort('the rewrite of the append-only log was aborted');
     this.file?.onAborted();
-    if (this.handle !== null) this.discardIncrement(this.handle);
+    this.discardIncrement();
     return true;
   }
 
   private openFirstIncrement(): void {
-    const { server, directory, owner } = this;
-    const path = directory.temporaryIncrementPath;
+    const { server, directory } = this;
+    const { name } = nextIncrement(directory.manifest, directory.baseName);
     try {
-      this.handle = server.platform.disk.openSync(path, 'write');
+      this.firstIncrement = directory.temporaries.create('increment');
     } catch (error) {
-      return this.fail(error, `Can't open the append-only file ${path}`);
+      return this.fail(error, `Can't open the append-only file ${name}`);
     }
-    const { name } = nextIncrement(owner.manifest, directory.baseName);
+    this.handle = this.firstIncrement.handle;
     server.log.notice(`Creating AOF incr file ${name} on background rewrite`);
     this.beginWhenIdle();
   }
 
   private openIncrement(): void {
-    const { server, directory, owner } = this;
-    const file = nextIncrement(owner.manifest, directory.baseName);
-    const path = directory.pathOf(file.name);
-    server.platform.disk.open(path, 'write', (error, handle) => {
-      if (handle === null) return this.fail(error, `Can't open the append-only file ${path}`);
-      if (this.state === 'over') return this.discardIncrement(handle);
-      this.handle = handle;
-      server.log.notice(`Creating AOF incr file ${file.name} on background rewrite`);
-      const manifest = withIncrement(owner.manifest, file);
-      directory.save(manifest, (saveError) => {
-        if (saveError !== null) return this.fail(saveError, "Can't write the manifest");
-        owner.manifest = manifest;
-        if (this.state === 'over') return;
-        this.beginWhenIdle();
-      });
-    });
+    const { server, directory } = this;
+    directory.update(
+      (manifest) => {
+        if (this.state === 'over') return null;
+        const file = nextIncrement(manifest, directory.baseName);
+        this.handle = directory.create(file.name);
+        server.log.notice(`Creating AOF incr file ${file.name} on background rewrite`);
+        return withIncrement(manifest, file);
+      },
+      (error) => {
+        if (error === null) this.beginWhenIdle();
+        else
+          this.fail(
+            error,
+            this.handle === null ? "Can't open the append-only file" : "Can't write the manifest",
+          );
+      },
+    );
   }
 
   private beginWhenIdle(): void {
@@ -144,18 +149,21 @@ export class Rewrite {
   }
 
   private write(): void {
-    const { server, snapshots, directory, owner } = this;
+    const { server, snapshots, directory } = this;
     const { values } = server.config;
-    const base = nextBase(owner.manifest, directory.baseName, values['aof-use-rdb-preamble'] ? 'rdb' : 'aof');
-    const temporary = directory.inDataDirectory(`temp-rewriteaof-bg-${server.platform.processes.pid}.aof`);
+    const base = nextBase(
+      directory.manifest,
+      directory.baseName,
+      values['aof-use-rdb-preamble'] ? 'rdb' : 'aof',
+    );
     const timestamp = values['aof-timestamp-enabled'] ? Math.floor(server.nowMs / 1000) : null;
     const position = snapshots.streamPosition();
     const frame = values['aof-use-rdb-preamble']
       ? snapshots.newBaseFrame(position)
       : new CommandFrame(snapshots.functions, timestamp, position);
     const file = new SnapshotFile(
-      server.platform.disk,
-      { temporary, final: directory.pathOf(base.name) },
+      server.platform,
+      { createTemporary: () => directory.temporaries.create('base'), path: directory.pathOf(base.name) },
       frame,
       values['aof-rewrite-incremental-fsync'],
       {
@@ -165,14 +173,11 @@ export class Rewrite {
         },
         onDone: (error) => {
           if (this.state === 'over') return;
-          if (error !== null) {
-            this.walk?.abort(error.message);
-            return this.fail(error, 'Write error writing append only file on disk');
-          }
-          server.log.notice(`Successfully created the temporary AOF base file ${temporary}`);
+          if (error !== null) return this.fail(error, 'Write error writing append only file on disk');
+          server.log.notice('Successfully created the temporary AOF base file');
           server.log.notice('Background AOF rewrite terminated with success');
           server.log.notice(
-            `Successfully renamed the temporary AOF base file ${temporary} into ${textFromBytes(base.name)}`,
+            `Successfully renamed the temporary AOF base file into ${textFromBytes(base.name)}`,
           );
           this.commit(base);
         },
@@ -185,7 +190,14 @@ export class Rewrite {
           this.isConverting = isHeld;
           this.updatePace();
         });
-    this.walk = snapshots.begin(receiver);
+    this.walk = snapshots.begin({
+      onBytes: (bytes, walk) => receiver.onBytes(bytes, walk),
+      onComplete: () => receiver.onComplete(),
+      onAborted: (reason) => {
+        receiver.onAborted();
+        this.fail(new Error(reason), 'The snapshot for the rewrite was aborted');
+      },
+    });
   }
 
   private updatePace(): void {
@@ -193,41 +205,43 @@ export class Rewrite {
     else this.walk?.resume();
   }
 
-  private commit(base: { readonly name: string; readonly sequence: number }): void {
-    const { server, directory, owner, mode } = this;
-    const { disk } = server.platform;
+  private commit(base: LogFile): void {
+    const { server, directory, owner, mode, firstIncrement } = this;
     this.state = 'committing';
-    const save = (manifest: Manifest): void => {
-      directory.save(manifest, (error) => {
+    directory.update(
+      (manifest) => {
+        if (firstIncrement === null) return withBase(manifest, base, mode === 'continue' ? 1 : 0);
+        const increment = nextIncrement(manifest, directory.baseName);
+        firstIncrement.replace(directory.pathOf(increment.name));
+        server.log.notice(`Successfully renamed the temporary AOF incr file into ${increment.name}`);
+        return withBase(withIncrement(manifest, increment), base, 1);
+      },
+      (error) => {
         if (error !== null) return this.fail(error, "Can't write the manifest");
-        owner.manifest = manifest;
-        directory.deleteHistory(manifest, (shorter) => {
-          owner.manifest = shorter;
+        directory.deleteHistory(() => {
           this.state = 'over';
           owner.onDone(null);
         });
-      });
-    };
-    if (mode !== 'begin') return save(withBase(owner.manifest, base, mode === 'continue' ? 1 : 0));
-    const increment = nextIncrement(owner.manifest, directory.baseName);
-    disk.rename(directory.temporaryIncrementPath, directory.pathOf(increment.name), (error) => {
-      if (error !== null) return this.fail(error, 'Error trying to rename the temporary AOF incr file');
-      server.log.notice(`Successfully renamed the temporary AOF incr file into ${increment.name}`);
-      save(withBase(withIncrement(owner.manifest, increment), base, 1));
-    });
+      },
+    );
   }
 
   private fail(error: unknown, what: string): void {
     if (this.state === 'over') return;
     this.state = 'over';
-    if (this.handle !== null) this.discardIncrement(this.handle);
+    this.walk?.abort(what);
+    this.discardIncrement();
     this.server.log.warning(`${what}: ${systemErrorText(error)}`);
     this.owner.onDone(isError(error) ? error : new Error(String(error)));
   }
 
-  /** Closes an increment that holds no commands. If the manifest names it already, the log continues in it later. */
-  private discardIncrement(handle: FileHandle): void {
-    if (this.mode === 'begin') this.directory.removeTemporaryIncrement();
-    handle.close(() => undefined);
+  /**
+   * A first increment is removed, because it cannot be loaded without its base. Another one that holds no commands is closed.
+   * If the manifest names it already, the log continues in it after a restart.
+   */
+  private discardIncrement(): void {
+    this.firstIncrement?.remove();
+    this.handle?.close(() => undefined);
+    this.handle = null;
   }
 }

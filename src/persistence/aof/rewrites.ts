@@ -6,7 +6,6 @@ import type { FileHandle } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { Snapshots } from '../snapshots.js';
 import type { LogDirectory } from './log-directory.js';
-import type { Manifest } from './manifest.js';
 import { Rewrite, type RewriteMode, type RewriteOwner } from './rewrite.js';
 import { RewriteLimit } from './rewrite-limit.js';
 
@@ -17,8 +16,6 @@ export interface RewrittenLog {
   readonly sizeBytes: number;
   /** The size of the log when its base was new. */
   readonly baseBytes: number;
-  /** The manifest on disk. */
-  manifest: Manifest;
   /** See {@link RewriteOwner.switchLogTo}. */
   switchTo(handle: FileHandle, mode: RewriteMode): boolean;
   /** Called when a rewrite has succeeded or failed. Not called after {@link Rewrites.abort}. */
@@ -119,12 +116,6 @@ export class Rewrites {
   private ownerOf(mode: RewriteMode): RewriteOwner {
     const { log } = this;
     return {
-      get manifest() {
-        return log.manifest;
-      },
-      set manifest(manifest) {
-        log.manifest = manifest;
-      },
       switchLogTo: (handle) => log.switchTo(handle, mode),
       onDone: (error) => this.done(mode, error === null),
     };

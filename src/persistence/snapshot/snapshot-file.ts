@@ -5,7 +5,8 @@
 
 import { dirname } from 'node:path';
 import { isError } from '../../platform/is-error.js';
-import type { Disk, FileHandle } from '../../platform/platform.js';
+import type { Platform } from '../../platform/platform.js';
+import type { TemporaryFile } from '../temporary-files.js';
 import type { SnapshotFrame } from './snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot-walk.js';
 
@@ -23,10 +24,10 @@ export interface BytesOwner {
   recycle(bytes: Buffer): void;
 }
 
-export interface SnapshotPaths {
-  /** In the same file system as `final`. */
-  readonly temporary: string;
-  readonly final: string;
+export interface SnapshotTarget {
+  /** Creates a file in the same file system as `path`. @throws the system's error */
+  readonly createTemporary: () => TemporaryFile;
+  readonly path: string;
 }
 
 export interface SnapshotFileOwner {
@@ -43,20 +44,24 @@ const LOW_WATER_BYTES = 4 * 1024 * 1024;
 export class SnapshotFile implements SnapshotReceiver {
   private pendingBytes = 0;
   private isBehind = false;
-  private handle: FileHandle | null = null;
-  private readonly beforeOpen: { readonly bytes: Buffer; readonly from: BytesOwner | null }[] = [];
+  /** Null if it could not be created. */
+  private readonly temporary: TemporaryFile | null = null;
   private unsyncedBytes = 0;
   private state: 'writing' | 'finished' | 'published' | 'failed' | 'aborted' = 'writing';
 
   constructor(
-    private readonly disk: Disk,
-    private readonly paths: SnapshotPaths,
+    private readonly platform: Pick<Platform, 'disk' | 'timers'>,
+    private readonly target: SnapshotTarget,
     private readonly frame: FileFrame,
     private readonly incrementalSync: boolean,
     private readonly owner: SnapshotFileOwner,
   ) {
+    try {
+      this.temporary = target.createTemporary();
+    } catch (error) {
+      platform.timers.endOfTurn(() => this.fail(asError(error)));
+    }
     this.write(frame.header(), null);
-    disk.open(paths.temporary, 'write', (error, handle) => this.opened(error, handle));
   }
 
   onBytes(bytes: Buffer, from: BytesOwner): void {
@@ -65,9 +70,10 @@ export class SnapshotFile implements SnapshotReceiver {
   }
 
   onComplete(): void {
+    if (this.state !== 'writing' || this.temporary === null) return;
     this.write(this.frame.trailer(), null);
     this.state = 'finished';
-    if (this.handle !== null) this.publish(this.handle);
+    this.publish(this.temporary);
   }
 
   /** Removes the temporary file. Possible until the new file is in its place, also after the last bytes. */
@@ -75,31 +81,12 @@ export class SnapshotFile implements SnapshotReceiver {
     if (this.state === 'writing' || this.state === 'finished') this.discard('aborted');
   }
 
-  private opened(error: Error | null, handle: FileHandle | null): void {
-    if (handle === null) {
-      this.fail(error ?? new Error('the file could not be opened'));
-      return;
-    }
-    this.handle = handle;
-    if (this.state !== 'writing' && this.state !== 'finished') {
-      this.removeTemporary(handle);
-      return;
-    }
-    for (const { bytes, from } of this.beforeOpen) this.writeTo(handle, bytes, from);
-    this.beforeOpen.length = 0;
-    if (this.state === 'finished') this.publish(handle);
-  }
-
   /** @param from gets the bytes back when they are written */
   private write(bytes: Buffer, from: BytesOwner | null): void {
-    if (this.state !== 'writing') return;
+    if (this.state !== 'writing' || this.temporary === null) return;
+    const { handle } = this.temporary;
     this.pendingBytes += bytes.length;
     if (!this.isBehind && this.pendingBytes > HIGH_WATER_BYTES) this.setBehind(true);
-    if (this.handle === null) this.beforeOpen.push({ bytes, from });
-    else this.writeTo(this.handle, bytes, from);
-  }
-
-  private writeTo(handle: FileHandle, bytes: Buffer, from: BytesOwner | null): void {
     handle.write(bytes, (error) => {
       if (error !== null) {
         this.fail(error);
@@ -123,34 +110,21 @@ export class SnapshotFile implements SnapshotReceiver {
   }
 
   /** Syncs the file, renames it, and syncs the directory. Up to the rename the save can still be aborted. */
-  private publish(handle: FileHandle): void {
-    const { disk, paths } = this;
-    handle.sync((error) => {
+  private publish(temporary: TemporaryFile): void {
+    const { path } = this.target;
+    temporary.handle.sync((syncError) => {
       if (this.state !== 'finished') return;
-      if (error !== null) return this.fail(error);
-      // The old file is held open during the rename. The system frees its content when it is closed, which can take
-      // long and happens in the background.
-      disk.open(paths.final, 'read', (_error, replaced) => {
-        const failure = this.state === 'finished' ? this.rename() : null;
-        replaced?.close(() => undefined);
-        if (failure !== null) return this.fail(failure);
-        if (this.state !== 'published') return;
-        disk.syncDirectory(dirname(paths.final), (error) => {
-          handle.close(() => this.owner.onDone(error));
-        });
+      if (syncError !== null) return this.fail(syncError);
+      try {
+        temporary.replace(path);
+      } catch (error) {
+        return this.fail(asError(error));
+      }
+      this.state = 'published';
+      this.platform.disk.syncDirectory(dirname(path), (error) => {
+        temporary.handle.close(() => this.owner.onDone(error));
       });
     });
-  }
-
-  /** Renames synchronously, so that it is always known whether the old or the new file is in place. */
-  private rename(): Error | null {
-    try {
-      this.disk.renameSync(this.paths.temporary, this.paths.final);
-      this.state = 'published';
-      return null;
-    } catch (error) {
-      return isError(error) ? error : new Error(String(error));
-    }
   }
 
   private fail(error: Error): void {
@@ -161,59 +135,59 @@ export class SnapshotFile implements SnapshotReceiver {
 
   private discard(state: 'failed' | 'aborted'): void {
     this.state = state;
-    this.beforeOpen.length = 0;
-    if (this.handle !== null) this.removeTemporary(this.handle);
-  }
-
-  private removeTemporary(handle: FileHandle): void {
-    handle.close(() => this.disk.unlink(this.paths.temporary, () => undefined));
+    this.temporary?.discard();
   }
 }
 
 /** The synchronous form for SAVE, which blocks the server. The caller checks {@link error} after each slice. */
 export class SynchronousSnapshotFile implements SnapshotReceiver {
   error: Error | null = null;
+  /** Null when the save has ended. */
+  private temporary: TemporaryFile | null = null;
 
   constructor(
-    private readonly disk: Disk,
-    private readonly paths: SnapshotPaths,
+    private readonly target: SnapshotTarget,
     private readonly frame: SnapshotFrame,
   ) {
-    this.attempt(() => disk.writeFileSync(paths.temporary, frame.header()));
+    this.attempt(() => {
+      this.temporary = target.createTemporary();
+      this.temporary.handle.writeSync(frame.header());
+    });
   }
 
   onBytes(bytes: Buffer, walk: SnapshotWalk): void {
     this.frame.body(bytes);
-    this.attempt(() => this.disk.appendFileSync(this.paths.temporary, bytes));
+    this.attempt(() => this.temporary?.handle.writeSync(bytes));
     walk.recycle(bytes);
   }
 
   onComplete(): void {
     this.attempt(() => {
-      this.disk.appendFileSync(this.paths.temporary, this.frame.trailer());
-      this.disk.publishFileSync(this.paths.temporary, this.paths.final);
+      this.temporary?.handle.writeSync(this.frame.trailer());
+      this.temporary?.publishSync(this.target.path);
     });
+    this.end();
   }
 
   onAborted(): void {
-    this.removeTemporary();
+    this.end();
   }
 
   private attempt(work: () => void): void {
-    if (this.error !== null) return;
     try {
       work();
     } catch (error) {
-      this.error = isError(error) ? error : new Error(String(error));
-      this.removeTemporary();
+      this.error = asError(error);
+      this.end();
     }
   }
 
-  private removeTemporary(): void {
-    try {
-      this.disk.unlinkSync(this.paths.temporary);
-    } catch {
-      // The file may not exist. The earlier error is the one to report.
-    }
+  private end(): void {
+    this.temporary?.discard();
+    this.temporary = null;
   }
+}
+
+function asError(thrown: unknown): Error {
+  return isError(thrown) ? thrown : new Error(String(thrown));
 }

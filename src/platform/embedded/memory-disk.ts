@@ -18,7 +18,7 @@ export function createMemoryDisk({ random, timers }: Pick<Platform, 'random' | '
     name: 'the owner of the disk',
     isAlive: true,
     random,
-    processes: { workingDirectory: '/' },
+    processes: { workingDirectory: '/', pid: 1 },
     afterDelay: (_delayMs: number, effect: () => void) => timers.endOfTurn(effect),
     post: (run: () => void) => timers.endOfTurn(run),
     stall: () => undefined,

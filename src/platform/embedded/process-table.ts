@@ -59,6 +59,10 @@ export class EmbeddedProcessTable implements Processes {
     return child;
   }
 
+  isRunning(pid: number): boolean {
+    return this.machine.isRunning(pid);
+  }
+
   exit(code: number): void {
     this.owner.exit(code);
   }

@@ -13,7 +13,7 @@ import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConn
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-to-the-end-socket.js';
-import { checkSocketPath } from './socket-path.js';
+import { socketName } from './socket-path.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 const HAS_SYSTEM_DESCRIPTORS = process.versions.bun === undefined && process.versions.deno === undefined;
@@ -131,8 +131,7 @@ export class NodeConnection implements Connection {
       if (!this.finished) this.handler.onConnect();
     });
     try {
-      if ('path' in target) checkSocketPath(target.path);
-      this.socket.connect(target);
+      this.socket.connect('path' in target ? { path: socketName(target.path) } : target);
     } catch (error) {
       // An invalid port or source address is thrown. The owner gets the error in onClose.
       this.socket.destroy(error as Error);

@@ -2,6 +2,7 @@
 import {
   accessSync,
   appendFileSync,
+  close,
   constants,
   existsSync,
   mkdirSync,
@@ -21,15 +22,15 @@ import {
 import { resolve } from 'node:path';
 import type { Disk, FileHandle, FileStatus, OpenMode, Randomness } from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
+import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
 import { publishFileSync, replaceFile, replaceFileSync, syncDirectory } from './replace-file.js';
 import { replaceInPlace, replaceInPlaceSync } from './replace-in-place.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
-const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'w', append: 'a' };
+const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = { read: 'r', create: 'wx', write: 'w', append: 'a' };
 const NEW_FILE_MODE = 0o644;
-const TEMPORARY_SUFFIX_LENGTH = 12;
 const NOTHING = Buffer.alloc(0);
 
 export class NodeDisk implements Disk {
@@ -46,9 +47,10 @@ export class NodeDisk implements Disk {
     mode: OpenMode,
     callback: (error: NodeJS.ErrnoException | null, file: FileHandle | null) => void,
   ): void {
-    open(path, OPEN_FLAGS[mode], NEW_FILE_MODE, (error, descriptor) => {
+    const where = resolve(path);
+    open(where, OPEN_FLAGS[mode], NEW_FILE_MODE, (error, descriptor) => {
       if (error !== null) callback(error, null);
-      else callback(null, new NodeFileHandle(descriptor, mode));
+      else callback(null, new NodeFileHandle(descriptor, mode, where));
     });
   }
 
@@ -81,7 +83,7 @@ export class NodeDisk implements Disk {
   }
 
   openSync(path: string, mode: OpenMode): FileHandle {
-    return new NodeFileHandle(openSync(path, OPEN_FLAGS[mode], NEW_FILE_MODE), mode);
+    return new NodeFileHandle(openSync(path, OPEN_FLAGS[mode], NEW_FILE_MODE), mode, resolve(path));
   }
 
   readFileSync(path: string): Buffer {
@@ -117,7 +119,12 @@ export class NodeDisk implements Disk {
   }
 
   renameSync(from: string, to: string): void {
-    renameSync(from, to);
+    const replaced = holdOpen(to);
+    try {
+      renameSync(from, to);
+    } finally {
+      if (replaced !== null) close(replaced, () => undefined);
+    }
   }
 
   makeDirectorySync(path: string): void {
@@ -178,7 +185,21 @@ export class NodeDisk implements Disk {
 
   /** Unique, so that two replacements at the same time do not share a temporary file. */
   private temporaryPath(path: string): string {
-    return `${path}.tmp-${this.random.hex(TEMPORARY_SUFFIX_LENGTH)}`;
+    return temporaryPath(replacementPrefix(path), process.pid, this.random.hex(UNIQUE_DIGITS));
+  }
+}
+
+/**
+ * Opens a file that a rename is about to replace. The system then frees its space when it is closed, which can take long and
+ * happens in the background. Windows refuses to replace an open file.
+ */
+function holdOpen(path: string): number | null {
+  if (process.platform === 'win32') return null;
+  try {
+    return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch {
+    // There is no such file, or it cannot be read. The rename works without the descriptor.
+    return null;
   }
 }
 

@@ -2,7 +2,7 @@
  * An open file. Node runs file operations on a thread pool in any order. This class starts each operation when the
  * previous one has finished, so that appends, syncs and truncations of a file stay in order.
  */
-import { close, fsync, ftruncate, read, write, writeSync } from 'node:fs';
+import { close, fsync, ftruncate, read, truncate, write, writeSync } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
@@ -10,6 +10,8 @@ type Done = (error: NodeJS.ErrnoException | null) => void;
 const NOTHING = Buffer.alloc(0);
 /** Node.js refuses to write 2 GiB or more in one call. */
 const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
+/** The errors for a descriptor that lacks the right to change existing bytes. */
+const NO_WRITE_ACCESS = ['EPERM', 'EACCES', 'EBADF'];
 
 export class NodeFileHandle implements FileHandle {
   private readonly waiting: (() => void)[] = [];
@@ -21,6 +23,7 @@ export class NodeFileHandle implements FileHandle {
   constructor(
     private readonly descriptor: number,
     mode: OpenMode,
+    private readonly path: string,
   ) {
     this.appends = mode === 'append';
   }
@@ -55,7 +58,7 @@ export class NodeFileHandle implements FileHandle {
 
   truncate(sizeBytes: number, callback: Done): void {
     this.enqueue(() =>
-      ftruncate(this.descriptor, sizeBytes, (error) => {
+      this.truncateNow(sizeBytes, (error) => {
         if (error === null) this.position = Math.min(this.position, sizeBytes);
         this.finish(() => callback(error));
       }),
@@ -64,6 +67,14 @@ export class NodeFileHandle implements FileHandle {
 
   close(callback: Done): void {
     this.enqueue(() => close(this.descriptor, (error) => this.finish(() => callback(error ?? null))));
+  }
+
+  /** Windows refuses to truncate through a descriptor for appending. The file is then opened once more, by its path. */
+  private truncateNow(sizeBytes: number, done: Done): void {
+    ftruncate(this.descriptor, sizeBytes, (error) => {
+      if (this.appends && NO_WRITE_ACCESS.includes(error?.code ?? '')) truncate(this.path, sizeBytes, done);
+      else done(error);
+    });
   }
 
   /** Writes the rest again if the kernel accepts only a part, for example near the end of the disk. */

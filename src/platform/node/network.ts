@@ -17,7 +17,7 @@ import type {
 import { acceptConnection, openConnection } from './connection.js';
 import { soon } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
-import { checkSocketPath } from './socket-path.js';
+import { areSocketsFiles, socketName } from './socket-path.js';
 import { NodeTimers } from './timers.js';
 import { acceptTlsConnection } from './tls/accept.js';
 import { HandshakeQueue } from './tls/handshake-queue.js';
@@ -64,7 +64,8 @@ export class NodeNetwork implements Network {
     });
     server.once('listening', () => {
       try {
-        if (localPath !== null && options.mode !== undefined) chmodSync(localPath, options.mode);
+        if (localPath !== null && options.mode !== undefined && areSocketsFiles())
+          chmodSync(localPath, options.mode);
       } catch (error) {
         server.close();
         onReady(error as NodeJS.ErrnoException, null);
@@ -75,9 +76,9 @@ export class NodeNetwork implements Network {
     try {
       const backlog = options.backlog ?? DEFAULT_BACKLOG;
       if (localPath !== null) {
-        checkSocketPath(localPath);
-        removeOldFile(localPath);
-        server.listen({ path: localPath, backlog });
+        const path = socketName(localPath);
+        if (areSocketsFiles()) removeOldFile(path);
+        server.listen({ path, backlog });
       } else if ('host' in address) {
         // Each address family gets a socket of its own, as in Redis, so that both can have the same port.
         const ipv6Only = addressFamily(address.host) === 6;

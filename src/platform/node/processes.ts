@@ -12,7 +12,7 @@ import type { ChildExit, ChildOptions, ChildProcess, Processes } from '../platfo
 import { blockingSleep } from './blocking-sleep.js';
 import { soon } from './event-loop.js';
 import { startedProgram, type StartedProgram } from './script-program.js';
-import { watchScriptRunner } from './script-runner.js';
+import { isRunning, watchScriptRunner } from './script-runner.js';
 
 type ExitCallback = (error: Error | null, exit: ChildExit) => void;
 
@@ -51,6 +51,10 @@ export class NodeProcesses implements Processes {
     }
     listenForExit(child, options, onExit);
     return child.pid === undefined ? null : new StartedProcess(child, child.pid);
+  }
+
+  isRunning(pid: number): boolean {
+    return isRunning(pid);
   }
 
   exit(code: number): void {

@@ -64,7 +64,7 @@ function lookUp(id: number): RunningProcess | null {
   }
 }
 
-function isRunning(id: number): boolean {
+export function isRunning(id: number): boolean {
   try {
     // A zombie has ended, but its parent has not read its exit status yet.
     if (existsSync('/proc/self/stat')) return statusFields(id)[0] !== 'Z';

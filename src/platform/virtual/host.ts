@@ -22,6 +22,7 @@ export class VirtualHost {
   ) {
     this.address = `10.0.${number >> 8}.${number & 255}`;
     this.disk = new FileSystem(world.randomFor(`disk of ${name}`), world.options);
+    this.disk.writers.onSecondWriter = (text) => world.onSecondWriter(text);
   }
 
   get hasPower(): boolean {

@@ -48,6 +48,10 @@ export class ProcessTable implements Processes {
     return request;
   }
 
+  isRunning(pid: number): boolean {
+    return [...this.owner.host.processes].some((running) => running.pid === pid);
+  }
+
   exit(code: number): void {
     this.owner.exit(code);
   }

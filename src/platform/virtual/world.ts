@@ -55,6 +55,12 @@ export class VirtualWorld {
   onEvent: ((event: ProcessEvent) => void) | null = null;
   /** Called when a process is about to end itself, while its connections are still open. */
   onExit: ((process: VirtualProcess) => void) | null = null;
+  /** Called when a file gets a second writer. The error is thrown in an event of its own, where no process can catch it. */
+  onSecondWriter = (text: string): void => {
+    this.scheduleAt(this.nowMs, null, () => {
+      throw new Error(text);
+    });
+  };
   /** Called with each log line, without its newline, for all destinations. */
   onLogLine: ((process: VirtualProcess, line: string) => void) | null = null;
 

@@ -92,21 +92,18 @@ export class SnapshotFileSender implements SnapshotSender {
     path: string,
     private readonly done: (error: Error | null) => void,
   ) {
-    platform.disk.open(path, 'read', (error, file) => {
-      if (this.over || file === null) {
-        file?.close(() => undefined);
-        if (!this.over) this.finish(error ?? new Error('cannot open the snapshot'));
-        return;
-      }
-      this.file = file;
-      try {
-        this.remaining = platform.disk.statusSync(path)?.sizeBytes ?? 0;
-      } catch (problem) {
-        this.finish(problem as Error);
-        return;
-      }
+    let problem: Error | null = null;
+    try {
+      // The file is opened at once, because the next command may replace it by a later snapshot.
+      this.remaining = platform.disk.statusSync(path)?.sizeBytes ?? 0;
+      this.file = platform.disk.openSync(path, 'read');
       session.send(Buffer.from(`$${this.remaining}\r\n`, 'latin1'));
-      this.pump();
+    } catch (error) {
+      problem = error as Error;
+    }
+    platform.timers.endOfTurn(() => {
+      if (problem === null) this.pump();
+      else if (!this.over) this.finish(problem);
     });
   }
 

@@ -16,6 +16,7 @@ import { checkImportedSlots } from './imported-slots.js';
 import { checkMigratedKeys } from './migrated-keys.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
 import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
+import { checkOneWriter } from './one-writer.js';
 import { checkRecovery } from './recovery.js';
 import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
@@ -47,6 +48,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkImportedSlots(scene);
   checkWholeSlots(scene);
   checkStandstill(scene);
+  checkOneWriter(scene);
   checkRecovery(scene);
   checkRecoveryFromLog(scene);
   checkRecoveryFromSnapshot(scene);

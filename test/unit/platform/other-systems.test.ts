@@ -1,5 +1,5 @@
 /**
- * Differences of other systems, simulated here: directories that cannot be synced, first lines of scripts, no /proc,
+ * Differences of other systems, simulated here: directories that cannot be synced, files and sockets of Windows, first lines of scripts, no /proc,
  * and the home directory.
  */
 import type * as FileSystem from 'node:fs';
@@ -8,9 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { dotFilePath } from '../../../src/cli/dot-file.js';
+import { truncateFile } from '../../../src/check/file-blocks.js';
 import { openFilesLimit } from '../../../src/launch/open-files.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import { startedProgram } from '../../../src/platform/node/script-program.js';
+import { socketName } from '../../../src/platform/node/socket-path.js';
 
 /** The result of syncing a directory. */
 const directories = vi.hoisted(() => ({ code: 'EPERM' }));
@@ -19,8 +21,23 @@ vi.mock('node:fs', async (importOriginal) => {
   const fs = await importOriginal<typeof FileSystem>();
   const failure = () => Object.assign(new Error(directories.code), { code: directories.code });
   const isDirectory = (descriptor: number): boolean => fs.fstatSync(descriptor).isDirectory();
+  // As on Windows, a descriptor for appending cannot truncate.
+  const appending = new Set<number>();
+  const note = (descriptor: number, flags: unknown): number => {
+    if (flags === 'a') appending.add(descriptor);
+    else appending.delete(descriptor);
+    return descriptor;
+  };
+  type Opened = (error: Error | null, descriptor: number) => void;
   return {
     ...fs,
+    openSync: (path: string, flags: string, mode?: number) => note(fs.openSync(path, flags, mode), flags),
+    open: (path: string, flags: string, mode: number, callback: Opened) =>
+      fs.open(path, flags, mode, (error, descriptor) => callback(error, note(descriptor, flags))),
+    ftruncate: (descriptor: number, sizeBytes: number, callback: (error: Error | null) => void) => {
+      if (!appending.has(descriptor)) fs.ftruncate(descriptor, sizeBytes, callback);
+      else process.nextTick(callback, Object.assign(new Error('EPERM'), { code: 'EPERM' }));
+    },
     fsyncSync: (descriptor: number) => {
       if (isDirectory(descriptor)) throw failure();
       fs.fsyncSync(descriptor);
@@ -61,6 +78,49 @@ describe('a file that is replaced', () => {
     const path = join(directory, 'file');
     expect(await replaceFile(path, 'one')).toMatchObject({ code: 'EIO' });
     expect(() => disk.replaceFileSync(path, Buffer.from('two'), 0o600)).toThrow('EIO');
+  });
+});
+
+describe('a file that is open for appending, where that forbids truncating', () => {
+  it('is truncated, and continues at its new end', async () => {
+    const path = join(directory, 'log');
+    writeFileSync(path, 'whole, torn');
+    const file = disk.openSync(path, 'append');
+    expect(await new Promise((resolve) => file.truncate(5, resolve))).toBeNull();
+    file.writeSync(Buffer.from(' and more'));
+    await new Promise((resolve) => file.close(resolve));
+    expect(readFileSync(path, 'utf8')).toBe('whole and more');
+  });
+
+  it('is truncated by the tool that repairs logs', async () => {
+    const path = join(directory, 'log');
+    writeFileSync(path, 'whole, torn');
+    await truncateFile(disk, path, 5);
+    expect(readFileSync(path, 'utf8')).toBe('whole');
+  });
+});
+
+describe('the lock of nodes.conf on Windows', () => {
+  function nameOnWindows(path: string): string {
+    const real = Object.getOwnPropertyDescriptor(process, 'platform')!;
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+    try {
+      return socketName(path);
+    } finally {
+      Object.defineProperty(process, 'platform', real);
+    }
+  }
+
+  it('is a pipe, with one name for all spellings of a path of any length', () => {
+    const name = nameOnWindows('C:\\Data\\7000\\nodes.conf.lock');
+    expect(name).toMatch(/^\\\\\.\\pipe\\[a-z0-9-]+$/);
+    expect(nameOnWindows('c:/data/7001/../7000/nodes.conf.lock')).toBe(name);
+    expect(nameOnWindows('C:\\Data\\7001\\nodes.conf.lock')).not.toBe(name);
+    expect(nameOnWindows(`C:\\${'long\\'.repeat(100)}nodes.conf.lock`)).toHaveLength(name.length);
+  });
+
+  it('leaves the name of a pipe as it is', () => {
+    expect(nameOnWindows('\\\\.\\pipe\\mine')).toBe('\\\\.\\pipe\\mine');
   });
 });
 

@@ -463,3 +463,35 @@ test('blocking operations keep their process busy for their duration', () => {
   expect(firedMs).toBe(61);
   expect(process.host.disk.durableText(PATH)).toBe('x');
 });
+
+describe('a second writer of a file', () => {
+  const bytes = Buffer.from('text');
+
+  test.each([
+    ['opens it', ({ disk }: VirtualProcess) => void disk.openSync(PATH, 'append')],
+    ['writes it as a whole', ({ disk }: VirtualProcess) => disk.writeFileSync(PATH, bytes)],
+  ])('fails the run when it %s', (_, second) => {
+    const { world, process } = fixture();
+    open(process, PATH, 'write');
+    second(process);
+    expect(() => world.advance(1)).toThrow('a writes /a/file while a is still writing it');
+  });
+
+  test('fails the run when it replaces the file during another replacement', () => {
+    const { world, process } = fixture({ syncLatency: 5 });
+    process.disk.replaceFile(PATH, bytes, 0o644, () => undefined);
+    process.disk.replaceFileSync(PATH, bytes, 0o644);
+    expect(() => world.advance(100)).toThrow('still writing');
+  });
+
+  test('is allowed when the first one has closed the file or has ended', () => {
+    const { world, process } = fixture();
+    const file = open(process, PATH, 'create');
+    expect(() => process.disk.openSync(PATH, 'create')).toThrow('EEXIST');
+    run(process, (callback) => file.close(callback));
+    open(process, PATH, 'append');
+    process.kill();
+    const next = world.createProcess('a');
+    expect(write(next, open(next, PATH, 'append'), 'text')).toBeNull();
+  });
+});

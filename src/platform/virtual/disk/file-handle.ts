@@ -21,6 +21,7 @@ export class VirtualFileHandle implements FileHandle {
     private readonly path: string,
     private readonly file: VirtualFile,
     private readonly mode: OpenMode,
+    private readonly onClosed: () => void,
   ) {}
 
   write(bytes: Buffer, callback: Done): void {
@@ -48,7 +49,12 @@ export class VirtualFileHandle implements FileHandle {
   }
 
   close(callback: Done): void {
-    this.enqueue('open', () => void (this.closed = true), callback);
+    this.enqueue('open', () => this.closeNow(), callback);
+  }
+
+  private closeNow(): void {
+    this.closed = true;
+    this.onClosed();
   }
 
   private writeNow(bytes: Buffer): void {

@@ -13,6 +13,7 @@ import { systemError } from '../system-error.js';
 import { DiskFaults, type DiskOperation } from './disk-faults.js';
 import { FileContent } from './file-content.js';
 import { nameOf, parentOf } from './paths.js';
+import { Writers } from './writers.js';
 
 export interface VirtualFile {
   readonly content: FileContent;
@@ -48,6 +49,7 @@ const EXECUTE_BITS = 0o111;
 export class FileSystem {
   /** Makes operations fail. */
   readonly faults: DiskFaults;
+  readonly writers = new Writers();
   /** The duration of an fsync, and of other operations. May be changed at any time. */
   syncLatency: Duration;
   latency: Duration;
@@ -107,6 +109,7 @@ export class FileSystem {
   open(path: string, mode: OpenMode): VirtualFile {
     this.faults.check('open', path);
     if (mode === 'read') return this.existing(path, 'open');
+    if (mode === 'create' && this.find(path) !== null) throw systemError('EEXIST', 'open', path);
     const file = this.create(path, NEW_FILE_MODE);
     if ((file.mode & WRITE_BITS) === 0) throw systemError('EACCES', 'open', path);
     if (mode === 'write') file.content.truncate(0);

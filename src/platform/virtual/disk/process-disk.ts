@@ -5,6 +5,7 @@
  */
 import type { Disk, FileHandle, FileStatus, OpenMode, Processes, Randomness } from '../../platform.js';
 import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
+import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
 import { VirtualFileHandle } from './file-handle.js';
 import type { FileSystem } from './file-system.js';
@@ -13,7 +14,6 @@ import { parentOf, resolvePath } from './paths.js';
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
 const NOTHING = Buffer.alloc(0);
-const TEMPORARY_SUFFIX_LENGTH = 12;
 
 interface DiskStep {
   readonly operation: DiskOperation;
@@ -25,7 +25,7 @@ export interface DiskOwner {
   readonly name: string;
   readonly isAlive: boolean;
   readonly random: Randomness;
-  readonly processes: Pick<Processes, 'workingDirectory'>;
+  readonly processes: Pick<Processes, 'workingDirectory' | 'pid'>;
   /** Runs an effect outside of the process's code, so that a pause does not delay it. */
   afterDelay(delayMs: number, effect: () => void): void;
   /** Runs code of the process as soon as possible. */
@@ -72,8 +72,13 @@ export class ProcessDisk implements Disk {
     this.perform('sync', () => this.system.syncDirectory(this.absolutePath(path)), callback);
   }
 
-  replaceFile(path: string, bytes: Buffer, mode: number, callback: Done): void {
+  replaceFile(path: string, bytes: Buffer, mode: number, done: Done): void {
     const where = this.absolutePath(path);
+    const endWriting = this.system.writers.begin(where, where, this.owner);
+    const callback: Done = (error) => {
+      endWriting();
+      done(error);
+    };
     const content = Buffer.from(bytes);
     this.performAll(this.replacementSteps(where, content, mode), (refusal) => {
       if (refusal === null || !this.mayReplaceInPlace(where, content, refusal)) {
@@ -95,17 +100,21 @@ export class ProcessDisk implements Disk {
   }
 
   replaceFileSync(path: string, bytes: Buffer, mode: number): void {
+    const where = this.absolutePath(path);
+    const endWriting = this.system.writers.begin(where, where, this.owner);
     try {
       this.blockForAll(this.replacementSteps(path, bytes, mode));
     } catch (error) {
       if (!this.mayReplaceInPlace(path, bytes, error as NodeJS.ErrnoException)) throw error;
       this.blockForAll(this.stepsInPlace(path, bytes));
+    } finally {
+      endWriting();
     }
   }
 
-  publishFileSync(temporaryPath: string, path: string): void {
+  publishFileSync(from: string, path: string): void {
     const { system } = this;
-    const [temporary, target] = [this.absolutePath(temporaryPath), this.absolutePath(path)];
+    const [temporary, target] = [this.absolutePath(from), this.absolutePath(path)];
     this.block('sync', () => system.sync(temporary, system.open(temporary, 'read')));
     this.block('rename', () => system.rename(temporary, target));
     this.block('sync', () => system.syncDirectory(parentOf(target)));
@@ -200,7 +209,9 @@ export class ProcessDisk implements Disk {
 
   private openNow(path: string, mode: OpenMode): FileHandle {
     const where = this.absolutePath(path);
-    return new VirtualFileHandle(this, this.system, where, this.system.open(where, mode), mode);
+    const file = this.system.open(where, mode);
+    const onClosed = mode === 'read' ? () => undefined : this.system.writers.begin(file, where, this.owner);
+    return new VirtualFileHandle(this, this.system, where, file, mode, onClosed);
   }
 
   private read(path: string): Buffer {
@@ -210,14 +221,21 @@ export class ProcessDisk implements Disk {
 
   private writeWhole(path: string, mode: 'write' | 'append', bytes: Buffer): void {
     const where = this.absolutePath(path);
-    this.system.write(where, this.system.open(where, mode), 'end', bytes);
+    const file = this.system.open(where, mode);
+    const endWriting = this.system.writers.begin(file, where, this.owner);
+    try {
+      this.system.write(where, file, 'end', bytes);
+    } finally {
+      endWriting();
+    }
   }
 
   /** The steps of Disk.replaceFile. A crash may happen after each of them. */
   private replacementSteps(path: string, bytes: Buffer, mode: number): DiskStep[] {
     const { system } = this;
+    const { processes, random } = this.owner;
     const target = this.absolutePath(path);
-    const temporary = `${target}.tmp-${this.owner.random.hex(TEMPORARY_SUFFIX_LENGTH)}`;
+    const temporary = temporaryPath(replacementPrefix(target), processes.pid, random.hex(UNIQUE_DIGITS));
     const discardOnError = (run: () => void) => (): void => {
       const { error } = attempt(run);
       if (error === null) return;

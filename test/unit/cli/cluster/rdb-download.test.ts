@@ -9,7 +9,7 @@ import { createNodePlatform } from '../../../../src/platform/node/index.js';
 import type { PayloadFrame } from '../../../../src/replication/payload-framing.js';
 import { ScriptedNetwork, type ScriptedConnection } from '../../client/scripted-network.js';
 
-const { disk } = createNodePlatform();
+const { disk, processes, random } = createNodePlatform();
 const MARK = 'm'.repeat(40);
 let directory: string;
 let path: string;
@@ -28,7 +28,9 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 /** Starts a download. The connection follows after the file is created. */
 async function begin(credentials: Credentials = {}): Promise<[Promise<number>, ScriptedConnection]> {
   const source = { host: '127.0.0.1', port: 7000, credentials };
-  const outcome = downloadRdb({ network, disk }, source, path, (frame) => frames.push(frame));
+  const outcome = downloadRdb({ network, disk, processes, random }, source, path, (frame) =>
+    frames.push(frame),
+  );
   outcome.catch(() => undefined);
   while (network.connections.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
   network.last.establish();
@@ -134,9 +136,9 @@ describe('no file is left when', () => {
   test('a missing directory is reported before any connection is opened', async () => {
     const source = { host: '127.0.0.1', port: 7000, credentials: {} };
     const nowhere = join(directory, 'nosuch', 'node.rdb');
-    await expect(downloadRdb({ network, disk }, source, nowhere, () => undefined)).rejects.toThrow(
-      /No such file or directory/,
-    );
+    await expect(
+      downloadRdb({ network, disk, processes, random }, source, nowhere, () => undefined),
+    ).rejects.toThrow(/No such file or directory/);
     expect(network.connections).toEqual([]);
   });
 });
