@@ -1,25 +1,77 @@
-import { defineConfig } from 'vitest/config';
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, relative, resolve, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Begins with the file that takes longest. If it began last, one worker would wait for the other. */
+const ROOT = fileURLToPath(new URL('.', import.meta.url));
+
+/** Tests that replace modules or timers. Each one needs a new process, and modules that Vitest has loaded itself. */
+const WITH_MOCKS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
+  .map((name) => ['test', ...name.split(sep)].join('/'))
+  .filter((path) => path.endsWith('.test.ts'))
+  .filter((path) =>
+    /\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(readFileSync(join(ROOT, path), 'utf8')),
+  );
+
+/**
+ * Gives tests the modules of dist/ for those of src/. Node loads them once for all files of a worker. Vitest would
+ * compile and run several hundred modules again for each file.
+ */
+const builtModules: Plugin = {
+  name: 'built-modules',
+  enforce: 'pre',
+  resolveId(specifier, importer) {
+    if (importer === undefined || !specifier.startsWith('.')) return null;
+    const [top, ...below] = relative(ROOT, resolve(dirname(importer), specifier)).split(sep);
+    // In dist/, the entries of the package load a bundle, whose classes are other ones.
+    return top === 'src' && below.length > 1 ? join(ROOT, 'dist', ...below) : null;
+  },
+};
+
+/** Begins with the files that start processes. They take longest, and the short ones then fill the gaps at the end. */
 class LongestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    const isLongest = ({ moduleId }: TestSpecification): boolean => moduleId.endsWith('fresh-seeds.test.ts');
-    return [...sorted.filter(isLongest), ...sorted.filter((file) => !isLongest(file))];
+  override sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const order = ['integration', 'simulation', 'differential'];
+    const rank = ({ moduleId }: TestSpecification): number => {
+      const index = order.findIndex((folder) => moduleId.includes(`/test/${folder}/`));
+      return index === -1 ? order.length : index;
+    };
+    const byName = (a: TestSpecification, b: TestSpecification): number =>
+      a.project.name.localeCompare(b.project.name, 'en') ||
+      rank(a) - rank(b) ||
+      a.moduleId.localeCompare(b.moduleId, 'en');
+    return Promise.resolve(files.toSorted(byName));
   }
 }
 
+const common = {
+  setupFiles: ['test/support/before-each-file.ts'],
+  // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
+  testTimeout: 180_000,
+  hookTimeout: 180_000,
+};
+
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
-    setupFiles: ['test/support/fixed-seeds.ts'],
-    // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
-    testTimeout: 180_000,
-    hookTimeout: 180_000,
-    // Runs two files at a time, because many files start several servers each.
-    maxWorkers: 2,
+    globalSetup: ['test/support/fresh-build.ts'],
+    // Tests with real processes wait for about half of their time, so three files at once fill two cores.
+    maxWorkers: 3,
     sequence: { sequencer: LongestFirst },
     reporters: ['default', './scripts/summary-reporter.mjs'],
+    projects: [
+      {
+        plugins: [builtModules],
+        test: {
+          ...common,
+          name: 'built',
+          include: ['test/**/*.test.ts'],
+          exclude: WITH_MOCKS,
+          isolate: false,
+          server: { deps: { external: [/\/dist\//] } },
+        },
+      },
+      { test: { ...common, name: 'mocked', include: WITH_MOCKS } },
+    ],
   },
 });
