@@ -18,7 +18,7 @@ test('the page shows commands', () => expect(LINES.length).toBeGreaterThan(4));
 test.each(LINES)('%s', (line) => {
   const flags = /^npm run simulate -- ([^#]*)/.exec(line)![1]!.trim();
   const shorter = flags
-    .replace(/--seeds \d+(?: --kind \S+)?(?: --from \d+)?/, '--seeds 1 --kind sentinel --from 25')
+    .replace(/--(?:seeds|minutes) \d+(?: --kind \S+)?(?: --from \d+)?/, '--seeds 1 --kind sentinel --from 25')
     .replace('progress.json', join(directory, 'progress.json'));
   const terminal = new ScriptedTerminal(false);
   expect(runSimulator(createNodePlatform(), terminal, shorter.split(' '))).toBe(0);

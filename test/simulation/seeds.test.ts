@@ -1,13 +1,40 @@
-/** Runs some seeds of each kind, and seeds that once found a fault. A failure prints the command that repeats it. */
+/** Runs fixed seeds of each kind, and seeds that once found a fault. A failure prints the command that repeats it. */
 import { describe, it, vi } from 'vitest';
 import { drawFastMovesPlan, drawPlainPlan, drawPlan } from '../../src/simulator/plan/draw-plan.js';
-import { RUN_KINDS, type RunKind } from '../../src/simulator/plan/plan.js';
+import { RUN_KINDS, type Plan, type RunKind } from '../../src/simulator/plan/plan.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
-const SEEDS = ['201', '202'];
+const SEEDS_CONSIDERED = 300;
+
+/** The situations of a plan: each kind of fault alone, and together with each other kind. */
+function situationsOf({ faults }: Plan): string[] {
+  const kinds = [...new Set(faults.map(({ kind }) => kind))].sort();
+  return kinds.flatMap((kind, index) => kinds.slice(index).map((other) => `${kind} ${other}`));
+}
+
+/**
+ * A few seeds whose plans have all situations of the first {@link SEEDS_CONSIDERED} plans. They depend only on how plans
+ * are drawn. `npm run explore` runs other seeds.
+ */
+function coveringSeeds(kind: RunKind): string[] {
+  let candidates = Array.from({ length: SEEDS_CONSIDERED }, (_, index) => String(index + 1)).map((seed) => ({
+    seed,
+    uncovered: situationsOf(drawPlan(kind, seed)),
+  }));
+  const seeds: string[] = [];
+  while (candidates.length > 0) {
+    const best = candidates.reduce((a, b) => (b.uncovered.length > a.uncovered.length ? b : a));
+    seeds.push(best.seed);
+    const covered = new Set(best.uncovered);
+    candidates = candidates
+      .map(({ seed, uncovered }) => ({ seed, uncovered: uncovered.filter((each) => !covered.has(each)) }))
+      .filter(({ uncovered }) => uncovered.length > 0);
+  }
+  return seeds;
+}
 
 /**
  * Seeds whose runs break a rule again when the named fault is put back into the code. Their plans have no commands on
@@ -27,7 +54,9 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 ];
 
 describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
-  it.each(SEEDS)('%s', (seed) => expectNothingBroken(drawPlan(kind, seed), `--kind ${kind} --seed ${seed}`));
+  it.each(coveringSeeds(kind))('%s', (seed) =>
+    expectNothingBroken(drawPlan(kind, seed), `--kind ${kind} --seed ${seed}`),
+  );
 });
 
 describe('no rule is broken by the seed that found a fault:', () => {

@@ -199,6 +199,9 @@ describe('scripts', () => {
   it('a script with a temporary failure is retried ten times, with growing waits', () => {
     endAll(0);
     const { scripts } = group.sentinel('sentinel-1');
+    // The waits add up to four hours, which are quickly simulated when no member pings another one.
+    for (const name of group.sentinelNames()) group.call(name, 'SENTINEL', 'REMOVE', MASTER_NAME);
+    endAll(0);
     const from = started.length;
     scripts.schedule('/notify', ['x']);
     const triesMs: number[] = [];
