@@ -10,10 +10,12 @@ import { ClusterWatch } from '../topologies/cluster/cluster-watch.js';
 import { startClusterTopology } from '../topologies/cluster/cluster-topology.js';
 import { LabError } from '../topologies/errors.js';
 import { FailoverWatch } from '../topologies/failover-watch.js';
+import { executablePath } from '../topologies/programs.js';
 import { repeatEngine, startTopology } from '../topologies/topology.js';
 import { startSentinelTopology as startSentinelMembers } from '../topologies/sentinel-topology.js';
 import { createNodePlatform } from '../platform/node/index.js';
 import { whyNoServers } from '../platform/node/runtime.js';
+import type { Platform } from '../platform/platform.js';
 import { TopologyEnvironment } from './topology-environment.js';
 import {
   CLUSTER_OPTIONS,
@@ -41,8 +43,12 @@ const DEFAULT_CLUSTER_REPLICAS = { plain: 1, durable: 2 };
  * @throws {LabError} PORT_IN_USE, or NOT_STARTED with the server's output
  */
 export async function startServer(given: ServerOptions = {}): Promise<StartedServer> {
-  const options = readOptions('startServer', given, SERVER_OPTIONS);
-  return inEnvironment(options, async (environment) => {
+  return startServerOn(testPlatform(), readOptions('startServer', given, SERVER_OPTIONS));
+}
+
+/** {@link startServer} on a given platform. */
+export function startServerOn(platform: Platform, options: ServerOptions = {}): Promise<StartedServer> {
+  return inEnvironment(platform, options, async (environment) => {
     const single = {
       ...environment.topologyOptions,
       ...(options.port === undefined ? {} : { port: options.port }),
@@ -71,7 +77,7 @@ export async function startSentinelTopology(
   const options = readOptions('startSentinelTopology', given, SENTINEL_TOPOLOGY_OPTIONS);
   const { replicas = DEFAULT_REPLICAS, sentinels = DEFAULT_SENTINELS, ...others } = options;
   const { masterName, quorum, downAfterMs, failoverTimeoutMs, parallelSyncs, sentinelDirectives } = others;
-  return inEnvironment(options, async (environment) => {
+  return inEnvironment(testPlatform(), options, async (environment) => {
     const topology = await startSentinelMembers(environment.platform, {
       ...environment.topologyOptions,
       servers: repeatEngine('vedette', replicas + 1),
@@ -102,7 +108,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
   const options = readOptions('startCluster', given, CLUSTER_OPTIONS);
   const { masters = DEFAULT_MASTERS, nodeTimeoutMs, durable: isDurable = false } = options;
   const { replicas = DEFAULT_CLUSTER_REPLICAS[isDurable ? 'durable' : 'plain'] } = options;
-  return inEnvironment(options, async (environment) => {
+  return inEnvironment(testPlatform(), options, async (environment) => {
     const topology = await startClusterTopology(environment.platform, {
       ...environment.topologyOptions,
       masters: repeatEngine('vedette', masters),
@@ -115,14 +121,25 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
   });
 }
 
+function testPlatform(): Platform {
+  return { ...createNodePlatform(), clock: new TestClock() };
+}
+
 /** Creates the environment of a topology, and closes it if the start fails. */
 async function inEnvironment<Started>(
+  platform: Platform,
   options: CommonOptions,
   start: (environment: TopologyEnvironment) => Promise<Started>,
 ): Promise<Started> {
   const refusal = whyNoServers(options.processes !== true);
   if (refusal !== null) throw new LabError('NOT_SUPPORTED', refusal);
-  const environment = new TopologyEnvironment({ ...createNodePlatform(), clock: new TestClock() }, options);
+  if (options.processes === true && platform.disk.statusSync(executablePath('vedette-server')) === null) {
+    throw new LabError(
+      'NOT_SUPPORTED',
+      "processes: true needs the executables of the package, which a bundle does not have. Mark 'vedette' as external",
+    );
+  }
+  const environment = new TopologyEnvironment(platform, options);
   try {
     return await start(environment);
   } catch (error) {

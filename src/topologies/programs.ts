@@ -1,4 +1,5 @@
 /** The programs of a topology: this package's, the stock ones, or any compatible others. */
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
@@ -23,8 +24,10 @@ export function nameOfEngine(engine: Engine): string {
 
 /**
  * The path of an executable of this package. The sources and the build have the same depth, so the relative path is
- * the same.
+ * the same. A user's bundle may have no URL. It can run embedded members, which need only the name.
  */
 export function executablePath(name: string): string {
-  return fileURLToPath(new URL(`../../bin/${name}`, import.meta.url));
+  const url = import.meta.url as string | undefined;
+  // Bundlers would take `new URL(path, import.meta.url)` for a file to copy.
+  return url === undefined ? name : join(dirname(fileURLToPath(url)), '..', '..', 'bin', name);
 }

@@ -77,7 +77,7 @@ export function openConnection(
   options: ConnectOptions,
   handler: ConnectionHandler,
   readBuffer: ReadBuffer,
-): Connection {
+): NodeConnection {
   const path = 'path' in address ? address.path : null;
   // A peer may refuse a connection that this process opened: it sends the reason and closes while this side writes.
   const connection = new NodeConnection(handler, readBuffer, path, (onread) =>
@@ -196,6 +196,11 @@ export class NodeConnection implements Connection {
 
   resume(): void {
     this.socket.resume();
+  }
+
+  /** Lets the process end although the connection is open. */
+  unref(): void {
+    this.socket.unref();
   }
 
   setNoDelay(enabled: boolean): void {

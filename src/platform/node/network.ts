@@ -35,6 +35,12 @@ export class NodeNetwork implements Network {
    */
   private readonly sharedReadBuffer = new ReadBuffer();
   private readonly handshakes = new HandshakeQueue(new NodeTimers());
+  /** Listeners and plain connections in the background do not keep the process alive. */
+  private readonly isBackground: boolean;
+
+  constructor({ isBackground = false } = {}) {
+    this.isBackground = isBackground;
+  }
 
   listen(
     address: Address,
@@ -44,6 +50,7 @@ export class NodeNetwork implements Network {
   ): void {
     const localPath = 'path' in address ? address.path : null;
     const server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, (socket) => {
+      if (this.isBackground) socket.unref();
       const settings = options.tls?.settings() ?? null;
       if (options.tls === undefined || settings === null) {
         onConnection(acceptConnection(socket, this.readBuffer(), localPath));
@@ -58,6 +65,7 @@ export class NodeNetwork implements Network {
         );
       }
     });
+    if (this.isBackground) server.unref();
     server.on('error', (error) => {
       if (server.listening) options.onAcceptError?.(error);
       else onReady(error, null);
@@ -91,8 +99,12 @@ export class NodeNetwork implements Network {
   }
 
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
-    if (options.tls === undefined) return openConnection(address, options, handler, this.readBuffer());
-    return openTlsConnection(address, options, options.tls, handler, this.readBuffer());
+    if (options.tls !== undefined) {
+      return openTlsConnection(address, options, options.tls, handler, this.readBuffer());
+    }
+    const connection = openConnection(address, options, handler, this.readBuffer());
+    if (this.isBackground) connection.unref();
+    return connection;
   }
 
   resolve(host: string, callback: (error: Error | null, address: string) => void): void {

@@ -13,7 +13,7 @@ export class TestClock extends NodeClock {
   private readonly machineDate = (machineDate ??= runInNewContext('Date') as DateConstructor);
 
   /** @param testNowMs reads the test's `Date` */
-  constructor(private readonly testNowMs: () => number = () => Date.now()) {
+  constructor(private readonly testNowMs: () => number | undefined = () => Date.now()) {
     super();
   }
 
@@ -22,7 +22,7 @@ export class TestClock extends NodeClock {
   }
 
   datasetMs(): number {
-    const nowMs = this.testNowMs();
+    const nowMs = this.testNowMs() ?? NaN;
     // A mock of `Date.now` may return anything, for example undefined after it was reset.
     return Number.isFinite(nowMs) ? Math.max(0, Math.floor(nowMs)) : this.nowMs();
   }

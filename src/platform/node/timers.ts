@@ -39,8 +39,12 @@ class OneShotTimer implements Timer {
 }
 
 export class NodeTimers implements Timers {
-  /** @param isBackground the timers do not keep the process alive */
-  constructor(private readonly isBackground = false) {}
+  /** Timers in the background do not keep the process alive. */
+  private readonly isBackground: boolean;
+
+  constructor({ isBackground = false } = {}) {
+    this.isBackground = isBackground;
+  }
 
   after(delayMs: number, callback: () => void): Timer {
     return new OneShotTimer(delayMs, callback, this.isBackground);

@@ -1,0 +1,22 @@
+/** Makes one file of a module and everything that it imports. */
+import { createHash } from 'node:crypto';
+import { write } from './dist.mjs';
+
+/** Returns rolldown's chunk. rolldown is imported here, because some machines cannot run it. */
+export async function bundle(input, output) {
+  const { rolldown } = await import('rolldown');
+  const build = await rolldown({ platform: 'node', logLevel: 'warn', ...input });
+  // `import` does not work in code from a cache, so CommonJS bundles load each other by `require`.
+  const generated = await build.generate({ codeSplitting: false, dynamicImportInCjs: false, ...output });
+  return generated.output[0];
+}
+
+/** Writes the code of a CommonJS bundle in the form that bin/compiled-bundle.js needs: ASCII text after its hash. */
+export function writeCommonJs(path, bundled) {
+  const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  let code = bundled.replace(/[^\0-\x7f]/g, escape);
+  // The bundler declares classes as variables, which V8 has to read and check at every use.
+  code = code.replace(/^var (?=[\w$]+ = class\b)/gm, 'const ');
+  const hash = createHash('sha256').update(code).digest('hex').slice(0, 16);
+  write(path, `// ${hash}\n${code}`);
+}

@@ -1,0 +1,43 @@
+/** The bundles of the servers and of vedette-cli. */
+import { basename, dirname, join, resolve } from 'node:path';
+import { bundle, writeCommonJs } from './bundle.mjs';
+import { dist, write } from './dist.mjs';
+
+/** The bundles by their paths in dist/, with their entry modules. */
+const CLI = 'bundles/cli.cjs';
+const EXECUTABLES = { 'bundles/server.cjs': 'launch/main.js', [CLI]: 'cli/main.js' };
+/** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
+const OWN_COMMANDS = { entry: 'cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
+
+export async function bundleExecutables() {
+  for (const [path, entry] of Object.entries(EXECUTABLES)) await writeBundle(entry, path);
+  await writeBundle(OWN_COMMANDS.entry, OWN_COMMANDS.path);
+}
+
+/** Writes files that load the modules, in place of the bundles. */
+export function writeUnbundledExecutables() {
+  for (const [path, entry] of Object.entries(EXECUTABLES)) {
+    write(path, `exports.main = async (args) => (await import('../${entry}')).main(args);\n`);
+  }
+}
+
+async function writeBundle(entry, path) {
+  const isAside = (module) => entry !== OWN_COMMANDS.entry && module === join(dist, OWN_COMMANDS.entry);
+  const { code } = await bundle(
+    {
+      input: join(dist, entry),
+      external: (name, importer) => isAside(importer === undefined ? name : resolve(dirname(importer), name)),
+    },
+    { format: 'cjs', paths: (module) => (isAside(module) ? `./${basename(OWN_COMMANDS.path)}` : module) },
+  );
+  writeCommonJs(path, path === CLI ? loadingWhenUsed(code) : code);
+}
+
+/**
+ * Loads Node's own modules on their first use, because a client command needs few of them and loading each one takes
+ * time. In servers this would cost more than it saves.
+ */
+function loadingWhenUsed(code) {
+  const whenUsed = 'const whenUsed = (name) => new Proxy({}, { get: (_, key) => require(name)[key] });\n';
+  return whenUsed + code.replace(/^let (\w+) = require\(("node:[\w/]+")\);$/gm, 'const $1 = whenUsed($2);');
+}
