@@ -1,37 +1,54 @@
-/** The package from `npm pack` works after its installation: every executable, and the library. */
+/**
+ * The package from `npm pack` works after its installation: every executable, the library, its bundles, and the examples of
+ * docs/testing.md in their runners. Packing and starting a runner take seconds, so this file packs once, and each start of a
+ * runner has many files. The programs and tests of the project are in package/.
+ */
 import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startSentinelTopology } from '../../src/index.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { shellBlocks } from '../support/documentation.js';
+import { BUNDLERS } from '../support/bundlers.js';
+import { exampleOf, shellBlocks } from '../support/documentation.js';
 import { InstalledPackage } from '../support/installed-package.js';
 import { needs, pathOf } from '../support/programs.js';
 import { freePort } from '../support/ports.js';
 
 const run = promisify(execFile);
 const MODULES = resolve(import.meta.dirname, '../../node_modules');
-const LIMIT_MS = 120_000;
+const PAGE = 'docs/testing.md';
 const platform = createNodePlatform();
 let installed: InstalledPackage;
+/** The files of the package before any program has run. */
+let packed: string[];
 
 beforeAll(() => {
   installed = new InstalledPackage();
+  packed = readdirSync(installed.directory, { recursive: true, encoding: 'utf8' });
+  installed.copy(join(import.meta.dirname, 'package'));
+  installed.link('ioredis', 'redis', 'vitest', 'jest', 'jest-environment-jsdom', '@jest/globals');
+  installed.link('ts-jest', 'typescript', '@types/node');
 });
 afterAll(() => installed.remove());
 
-test('the package contains the samples and guides, but no code that V8 compiled', async () => {
-  for (const path of ['conf/redis.conf', 'conf/sentinel.conf', 'docs/sentinel.md', 'README.md', 'LICENSE']) {
-    expect(existsSync(join(installed.directory, path)), path).toBe(true);
-  }
-  const { stdout } = await run('npm', ['pack', '--ignore-scripts', '--dry-run', '--json'], {
-    cwd: resolve(MODULES, '..'),
-    maxBuffer: 2 ** 26,
-  });
-  expect(stdout).toContain('dist/bundles/server.cjs');
-  expect(stdout).not.toContain('.cache"');
+test('the package contains the samples and guides, but no code that V8 compiled', () => {
+  const expected = ['conf/redis.conf', 'conf/sentinel.conf', 'docs/sentinel.md', 'README.md', 'LICENSE'];
+  expect(packed).toEqual(expect.arrayContaining([...expected, 'dist/bundles/server.cjs']));
+  expect(packed.filter((name) => name.endsWith('.cache'))).toEqual([]);
 });
 
 test('README.md installs the file that `npm pack` makes', () => {
@@ -91,68 +108,229 @@ describe('the executables', () => {
 });
 
 describe('the library', () => {
-  test('has the same exports for import and require', async () => {
-    const path = installed.write(
+  test('has the same exports for import and require, and shares its classes with vedette/client', async () => {
+    installed.write(
       'both.mjs',
       `import { createRequire } from 'node:module';
-       import * as imported from 'vedette';
-       const required = createRequire(import.meta.url)('vedette');
-       const names = Object.keys(required);
-       console.log(names.length > 5 && names.every((name) => imported[name] === required[name]));`,
+       const require = createRequire(import.meta.url);
+       const whole = require('vedette');
+       for (const entry of ['vedette', 'vedette/client']) {
+         const [imported, required] = [await import(entry), require(entry)];
+         const names = Object.keys(required);
+         console.log(names.filter((name) => imported[name] === whole[name] && required[name] === whole[name]).join(' '));
+       }`,
     );
-    expect((await run(process.execPath, [path])).stdout).toBe('true\n');
+    expect((await installed.node('.', ['both.mjs'])).output.split('\n')).toEqual([
+      'ClusterDiscovery DiscoveryError LabError MasterDiscovery ReplyError createNodePlatform startCluster startSentinelTopology startServer',
+      'ClusterDiscovery DiscoveryError MasterDiscovery ReplyError',
+      '',
+    ]);
+    expect(readdirSync(join(installed.directory, 'dist', 'bundles')).join()).toMatch(
+      /package\.cjs\.[^,]+\.cache/,
+    );
   });
 
-  test('works in plain Jest, and with ts-jest', { timeout: LIMIT_MS }, async () => {
-    const body = `test('a server', async () => {
-      const server = await startServer();
-      expect(await server.call('PING')).toBe('PONG');
-      await server.stop();
-    });`;
-    installed.link('jest', 'ts-jest', 'typescript', '@types/node', '@jest/globals');
-    installed.write('plain.test.js', `const { startServer } = require('vedette');\n${body}`);
-    installed.write(
-      'typed.test.ts',
-      `import { expect, test } from '@jest/globals';\nimport { startServer } from 'vedette';\n${body}`,
-    );
-    installed.write('tsconfig.json', JSON.stringify({ compilerOptions: { ...STRICT, module: 'node16' } }));
-    installed.write('jest.config.json', JSON.stringify({ transform: { '\\.ts$': 'ts-jest' } }));
-    const jest = join(MODULES, 'jest', 'bin', 'jest.js');
-    const { stderr } = await run(process.execPath, [jest], {
-      cwd: installed.project,
-      env: installed.environment(),
+  test('leaves no resource after stop(), and the program ends by itself', async () => {
+    const temporary = join(installed.project, 'temporary');
+    mkdirSync(temporary);
+    const before = readdirSync(installed.project);
+    expect(await installed.node('.', ['ends-by-itself.mjs'], { TMPDIR: temporary })).toEqual({
+      status: 0,
+      output: `${JSON.stringify({ title: true, signals: [], resources: [] })}\n`,
     });
-    expect(stderr).toMatch(/Tests: +2 passed/);
+    expect(readdirSync(temporary)).toEqual([]);
+    expect(readdirSync(installed.project)).toEqual(before);
   });
 
+  // TypeScript 7 is much faster, but has no resolution `node10`.
   test.each([
-    ['node', ['program.ts'], { module: 'commonjs', moduleResolution: 'node10', ignoreDeprecations: '6.0' }],
-    ['node16', ['required.cts', 'imported.mts'], { module: 'node16' }],
-    ['bundler', ['program.ts'], { module: 'esnext', moduleResolution: 'bundler' }],
-  ])('has its types with moduleResolution %s', { timeout: LIMIT_MS }, async (_name, files, options) => {
+    [
+      'node10',
+      'typescript',
+      ['program.ts'],
+      { module: 'commonjs', ignoreDeprecations: '6.0', skipLibCheck: true },
+    ],
+    ['node16', 'typescript-native', ['required.cts', 'imported.mts'], { module: 'node16' }],
+    ['bundler', 'typescript-native', ['program.ts'], { module: 'esnext' }],
+  ])('has its types with moduleResolution %s', async (moduleResolution, compiler, files, options) => {
     for (const file of files) installed.write(file, TYPED_PROGRAM);
-    const compilerOptions = { ...STRICT, ...options, noEmit: true, typeRoots: [join(MODULES, '@types')] };
+    const compilerOptions = { ...STRICT, ...options, moduleResolution, noEmit: true };
     const project = installed.write('types.json', JSON.stringify({ compilerOptions, files }));
-    const compiler = join(MODULES, 'typescript', 'bin', 'tsc');
-    const { stdout } = await run(process.execPath, [compiler, '-p', project]).catch(
-      (error: { stdout: string }) => error,
-    );
-    expect(stdout).toBe('');
+    const outcome = await installed.node('.', [join(MODULES, compiler, 'bin', 'tsc'), '-p', project]);
+    expect(outcome).toEqual({ status: 0, output: '' });
   });
 });
 
 const STRICT = { strict: true, target: 'es2022', lib: ['es2022'], types: ['node'], skipLibCheck: false };
 
 const TYPED_PROGRAM = `
-import { MasterDiscovery, startServer, type StartedServer } from 'vedette';
-import { needs, pathOf } from '../support/programs.js';
+import { createNodePlatform, MasterDiscovery, startServer, type StartedServer } from 'vedette';
+import * as client from 'vedette/client';
 
 export async function start(): Promise<StartedServer> {
   const server = await startServer({ port: 7000 });
   const port: number = server.port;
   // @ts-expect-error: a port is no text
   const text: string = server.port;
-  console.log(port, text, MasterDiscovery.name);
+  const options = { name: text, sentinels: [{ host: 'localhost', port }] };
+  const discoveries: MasterDiscovery[] = [new client.MasterDiscovery(options), new MasterDiscovery(createNodePlatform(), options)];
+  // @ts-expect-error: the sentinels are missing
+  discoveries.push(new client.MasterDiscovery({ name: text }));
   return server;
 }
 `;
+
+// Minifying the servers takes webpack many seconds, so one of its bundles is minified and has the client alone.
+test.each([
+  { bundler: 'esbuild', extension: 'cjs', isMinified: true, hasServers: true },
+  { bundler: 'esbuild', extension: 'mjs', isMinified: false, hasServers: true },
+  { bundler: 'webpack', extension: 'cjs', isMinified: false, hasServers: true },
+  { bundler: 'webpack', extension: 'mjs', isMinified: false, hasServers: true },
+  { bundler: 'webpack', extension: 'mjs', isMinified: true, hasServers: false },
+] as const)(
+  'a bundle of $bundler works without other files: $extension, minified $isMinified',
+  async ({ bundler, hasServers, ...form }) => {
+    const directory = mkdtempSync(join(tmpdir(), 'vedette-bundle-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const sources = join(installed.project, 'bundles');
+    const entries = {
+      client: join(sources, 'client.cjs'),
+      ...(hasServers ? { topology: join(sources, 'topology.mjs') } : {}),
+    };
+    expect(await BUNDLERS[bundler]({ entries, directory, ...form })).toEqual([]);
+    expect(readdirSync(directory)).toEqual(Object.keys(entries).map((name) => `${name}.${form.extension}`));
+    renameSync(installed.directory, `${installed.directory}-aside`);
+    onTestFinished(() => renameSync(`${installed.directory}-aside`, installed.directory));
+    const outputOf = async (name: string, ...args: string[]): Promise<string> =>
+      (await run(process.execPath, [`${name}.${form.extension}`, ...args], { cwd: directory })).stdout;
+
+    const client = readFileSync(join(directory, `client.${form.extension}`), 'latin1');
+    expect(client.length).toBeLessThan(200_000);
+    expect(client).not.toMatch(/WRONGTYPE|appendonly|child_process/);
+    await using topology = await startSentinelTopology({ replicas: 0, sentinels: 1, downAfterMs: 60_000 });
+    expect(await outputOf('client', String(topology.sentinels[0]!.port))).toBe(
+      `${topology.servers[0]!.port}\n`,
+    );
+    if (hasServers) expect(await outputOf('topology')).toBe('works\n');
+  },
+);
+
+const JEST = [join(MODULES, 'jest', 'bin', 'jest.js'), '--testTimeout=100000', '--no-cache'];
+const VITEST = [join(MODULES, 'vitest', 'vitest.mjs'), 'run', '--testTimeout=100000', '--maxWorkers=1'];
+const NO_CLEAN_END = /did not exit|failed to exit|open handle|torn down|close timed out/;
+
+/**
+ * Each runner has the scenarios of package/scenarios.cjs twice, and the page's example twice. One copy of the example has a
+ * failing assertion. It stops its topology in spite of that, so the runner ends.
+ */
+describe('the examples of docs/testing.md pass, and so do the scenarios with fake timers', () => {
+  test('in node:test', async () => {
+    const example = exampleOf(PAGE, 'node:test');
+    installed.write('node/example.test.mjs', example);
+    installed.write('node/failing.test.mjs', example.replace("['1', '2']", "['other']"));
+    const { status, output } = await installed.node('node', ['--test', '--test-reporter=tap']);
+    expect(output).toMatch(/# pass 10\n# fail 1\n# cancelled 0/);
+    expect(output).toMatch(/not ok.*\n(.*\n){1,5}.*failing\.test/);
+    expect(status).toBe(1);
+  });
+
+  test('in Vitest', async () => {
+    const example = exampleOf(PAGE, 'vitest');
+    installed.write('vitest/example.test.mjs', example);
+    // Vitest ends its workers in any case, so the test prints the server's state.
+    const failing = example
+      .replace("toBe('OK')", "toBe('other')")
+      .replace('onTestFinished(', "onTestFinished(() => console.log('the server is', server.state));\n  $&");
+    installed.write('vitest/failing.test.mjs', failing);
+    const { status, output } = await installed.node('vitest', VITEST);
+    expect(output).toMatch(/Tests +1 failed \| 10 passed/);
+    expect(output).toMatch(/FAIL +failing\.test/);
+    expect(output).toContain('the server is down');
+    expect(status).toBe(1);
+  });
+
+  test('in Jest, also with jsdom and with ts-jest', async () => {
+    const example = exampleOf(PAGE, 'jest');
+    installed.write('jest/example.test.js', example);
+    installed.write('jest/failing.test.js', example.replace('.not.toBe(', '.toBe('));
+    installed.write(
+      'jest/typed.test.ts',
+      `import { test } from '@jest/globals';
+       import { startServer } from 'vedette';
+       test('a server', async () => (await startServer()).stop());`,
+    );
+    const compilerOptions = { ...STRICT, module: 'node16', skipLibCheck: true };
+    installed.write('jest/tsconfig.json', JSON.stringify({ compilerOptions }));
+    installed.write('jest/jest.config.json', JSON.stringify({ transform: { '\\.ts$': 'ts-jest' } }));
+    const { status, output } = await installed.node('jest', [...JEST, '--runInBand']);
+    expect(output).toMatch(/Tests: +1 failed, 11 passed/);
+    expect(output).toMatch(/FAIL \.\/failing\.test/);
+    expect(output).not.toMatch(NO_CLEAN_END);
+    expect(status).toBe(1);
+  });
+});
+
+describe('vedette/setup', () => {
+  const application = exampleOf(PAGE, 'application');
+  const applicationTest = exampleOf(PAGE, 'application test');
+
+  /** Runs the files of a folder, which must all pass. Resolves to the ids of the servers that they have printed. */
+  async function serversOf(folder: string, args: readonly string[], passed: number): Promise<string[]> {
+    const { status, output } = await installed.node(folder, args, { REDIS_URL: 'redis://127.0.0.1:1' });
+    expect(output).toMatch(new RegExp(`Tests:? +${passed} passed`));
+    expect(output).not.toMatch(NO_CLEAN_END);
+    expect(status).toBe(0);
+    return output.match(/(?<=server )[0-9a-f]{40}/g) ?? [];
+  }
+
+  function writeFilesThatShareTheServer(folder: string): void {
+    for (const name of ['one', 'two']) {
+      // The query makes it another module, also for a runner that keeps modules from file to file.
+      const text = `import { useServer } from '../shared-server.mjs?${name}';\ntest('an empty server', useServer);\n`;
+      installed.write(`${folder}/${name}.test.mjs`, text);
+    }
+  }
+
+  test("runs the page's application in the workers of Jest, with jsdom too", async () => {
+    installed.write('workers/jest.config.js', exampleOf(PAGE, 'jest configuration'));
+    installed.write('workers/sessions.js', application);
+    installed.write('workers/sessions.test.js', applicationTest);
+    // In one piece, Vitest would apply the comment to this file.
+    installed.write('workers/jsdom.test.js', `/** @jest-${'environment'} jsdom */\n${applicationTest}`);
+    await serversOf('workers', [...JEST, '--maxWorkers=2'], 2);
+  });
+
+  test('empties one server between the files of Jest, which are ES modules', async () => {
+    const configuration = exampleOf(PAGE, 'jest configuration');
+    installed.write(
+      'modules/jest.config.js',
+      configuration.replace('{', "{ testRegex: 'test.mjs', transform: {},"),
+    );
+    writeFilesThatShareTheServer('modules');
+    installed.write(
+      'modules/import.test.mjs',
+      "import { startServer } from 'vedette';\ntest('a server', async () => (await startServer()).stop());\n",
+    );
+    const [one, two] = await serversOf('modules', ['--experimental-vm-modules', ...JEST, '--runInBand'], 3);
+    expect([one, two]).toEqual([expect.any(String), one]);
+  });
+
+  test("runs the page's application in Vitest, and empties one server between files", async () => {
+    installed.write('shared/vitest.config.mjs', exampleOf(PAGE, 'vitest configuration'));
+    installed.write('shared/sessions.js', application);
+    installed.write(
+      'shared/sessions.test.js',
+      `${applicationTest.replaceAll('jest.', 'vi.')}afterAll(() => vi.useRealTimers());`,
+    );
+    writeFilesThatShareTheServer('shared');
+    const [one, two] = await serversOf('shared', [...VITEST, '--globals', '--no-isolate'], 3);
+    expect([one, two]).toEqual([expect.any(String), one]);
+  });
+
+  test('is refused where Jest would not wait for it', async () => {
+    const program = "globalThis.beforeAll = () => {}; require('vedette/setup');";
+    expect((await installed.node('.', ['--eval', program])).output).toContain(
+      "Put 'vedette/setup' into setupFiles",
+    );
+  });
+});

@@ -1,6 +1,6 @@
 /** The package as `npm install` installs it into an empty project: unpacked from its tarball, with its dependencies. */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
@@ -10,6 +10,15 @@ interface PackageDescription {
   readonly dependencies: Readonly<Record<string, string>>;
   readonly bin: Readonly<Record<string, string>>;
 }
+
+export interface Outcome {
+  /** Null if the program did not end by itself. */
+  readonly status: number | null;
+  /** Standard output, then standard error. */
+  readonly output: string;
+}
+
+const RUN_LIMIT_MS = 150_000;
 
 export class InstalledPackage {
   /** The project that uses the package. */
@@ -54,14 +63,38 @@ export class InstalledPackage {
   /** @returns the path */
   write(name: string, text: string): string {
     const path = join(this.project, name);
+    mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text);
     return path;
+  }
+
+  /** Copies the content of a folder into the project. */
+  copy(folder: string): void {
+    cpSync(folder, this.project, { recursive: true });
+  }
+
+  /** Runs Node in a folder of the project. */
+  node(
+    folder: string,
+    args: readonly string[],
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<Outcome> {
+    const options = {
+      cwd: join(this.project, folder),
+      env: this.environment(environment),
+      timeout: RUN_LIMIT_MS,
+    };
+    return new Promise((resolve) => {
+      const child = execFile(process.execPath, args, options, (_error, stdout, stderr) =>
+        resolve({ status: child.killed ? null : child.exitCode, output: stdout + stderr }),
+      );
+    });
   }
 
   /** The environment of a user's shell, without the variables that the test runner sets for its children. */
   environment(further: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
     const { NODE_OPTIONS: _, VITEST: __, NODE_ENV: ___, ...inherited } = process.env;
-    return { ...inherited, ...further };
+    return { ...inherited, NO_COLOR: '1', FORCE_COLOR: undefined, ...further };
   }
 
   remove(): void {
