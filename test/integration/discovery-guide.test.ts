@@ -1,7 +1,7 @@
 /** Runs the commands and programs of docs/discovery.md, with ioredis and node-redis, while a master hangs. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { afterAll, afterEach, describe, expect, test } from 'vitest';
-import { startCluster, startSentinelTopology } from '../../src/index.js';
+import { afterAll, describe, expect, test } from 'vitest';
+import { built } from '../support/built-package.js';
 import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.js';
 
 const PAGE = 'docs/discovery.md';
@@ -10,8 +10,10 @@ const TEST_LIMIT_MS = 240_000;
 const project = new GuideProject();
 const running: RunningProgram[] = [];
 
-afterEach(() => running.splice(0).forEach((program) => program.end()));
-afterAll(() => project.remove());
+afterAll(() => {
+  for (const program of running) program.end();
+  project.remove();
+});
 
 /** A program or command of the page that runs until the test ends it. */
 class RunningProgram {
@@ -110,9 +112,10 @@ function commandsOf(block: number, ports: Readonly<Record<number, number>>): str
     );
 }
 
-describe('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
+// Both tests mostly wait for timeouts, so they run at the same time.
+describe.concurrent('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
   test('the programs follow the failover from a hanging master, and the commands print the new one', async () => {
-    await using topology = await startSentinelTopology({ downAfterMs: 2000 });
+    await using topology = await built.startSentinelTopology({ downAfterMs: 2000 });
     const ports = topology.sentinels.map(({ port }) => port);
     const discovery = reachable(exampleOf(PAGE, 'sentinel'), ports, 'sentinelTimeoutMs');
     const programs = (['sentinel ioredis', 'sentinel node-redis'] as const).map((name) =>
@@ -133,9 +136,9 @@ describe('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
   });
 });
 
-describe('in a cluster', { timeout: TEST_LIMIT_MS }, () => {
+describe.concurrent('in a cluster', { timeout: TEST_LIMIT_MS }, () => {
   test('the programs follow the failover in a cluster, and the commands print the masters', async () => {
-    await using cluster = await startCluster({ nodeTimeoutMs: 2000 });
+    await using cluster = await built.startCluster({ nodeTimeoutMs: 2000 });
     const ports = cluster.nodes.map(({ port }) => port);
     const program = exampleOf(PAGE, 'cluster') + exampleOf(PAGE, 'moved');
     const discovery = reachable(program, ports, 'nodeTimeoutMs');

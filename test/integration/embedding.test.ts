@@ -5,16 +5,10 @@ import { join } from 'node:path';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { createCluster, createSentinel } from 'redis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import {
-  type LabError,
-  startCluster,
-  startSentinelTopology,
-  startServer,
-  type StartedSentinelTopology,
-  type TimelineEntry,
-  type TopologyMember,
-} from '../../src/index.js';
+import type { LabError, StartedSentinelTopology, TimelineEntry, TopologyMember } from '../../src/index.js';
+import { built } from '../support/built-package.js';
 
+const { MasterDiscovery, startCluster, startSentinelTopology, startServer } = built;
 const LIMIT_MS = 30_000;
 const closers: (() => unknown)[] = [];
 
@@ -72,6 +66,39 @@ describe('a sentinel topology', () => {
       'promoted',
       'switched',
     ]);
+
+    const elected = topology
+      .timeline()
+      .find((entry) => entry.kind === 'failover' && entry.event.kind === 'elected');
+    expect(elected).toMatchObject({ event: { electedEpoch: expect.any(BigInt) as unknown } });
+    expect(JSON.stringify(topology.timeline())).toMatch(/"electedEpoch":\d/);
+  });
+
+  test('the topology, its members, a discovery and its results can be written as JSON', async () => {
+    const { masterName: name, sentinels, servers } = topology;
+    const timeouts = { sentinelTimeoutMs: LIMIT_MS, masterTimeoutMs: LIMIT_MS };
+    const discovery = new MasterDiscovery({ name, sentinels, masterPassword: 'sécret', ...timeouts });
+    closers.push(() => discovery.stop());
+    discovery.start();
+    const values = {
+      topology,
+      discovery,
+      master: await discovery.resolve(),
+      connection: await discovery.connect(),
+    };
+    const address = { host: '127.0.0.1', port: servers[0]!.port };
+    const text = JSON.stringify(values);
+    expect(text).not.toContain('cret');
+    expect(JSON.parse(text)).toMatchObject({
+      topology: {
+        members: expect.arrayContaining([
+          { name: 'server-1', role: 'server', state: 'running', ...address },
+        ]) as unknown,
+      },
+      discovery: { state: 'watching' },
+      master: { address },
+      connection: { address },
+    });
   });
 
   test('node-redis continues to write after the master was paused', async () => {
@@ -294,6 +321,11 @@ test.each(Object.entries({ startServer, startSentinelTopology, startCluster }))(
     expect(Number(/^Not ready in (\d+) ms: ./.exec(error.message)?.[1])).toBeLessThanOrEqual(200);
   },
 );
+
+test('a topology of processes starts without sentinels', async () => {
+  await using topology = await startSentinelTopology({ processes: true, replicas: 0, sentinels: 0 });
+  expect(await topology.servers[0]!.call('PING')).toBe('PONG');
+});
 
 test('faults and reset() work with separate processes', async () => {
   await using topology = await startSentinelTopology({ processes: true, replicas: 1, sentinels: 1 });

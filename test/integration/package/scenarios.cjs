@@ -50,7 +50,7 @@ exports['keys expire by the clock of the test'] = ({ startServer }, clock) =>
   });
 
 exports['a durable group with TLS fails over after a kill, and not after a jump'] = (vedette, clock) => {
-  const options = { durable: true, tls: true, downAfterMs: PATIENCE_MS };
+  const options = { durable: true, tls: true, downAfterMs: PATIENCE_MS, failoverTimeoutMs: 2000 };
   return using(vedette.startSentinelTopology(options), async (topology) => {
     const { sentinels, masterName } = topology;
     const tellSentinels = (...args) => Promise.all(sentinels.map((each) => each.call('SENTINEL', ...args)));
@@ -77,7 +77,7 @@ exports['a durable group with TLS fails over after a kill, and not after a jump'
 
       const found = nextMaster();
       await master.kill();
-      await tellSentinels('SET', masterName, 'down-after-milliseconds', 200);
+      await tellSentinels('SET', masterName, 'down-after-milliseconds', 500);
       const { address } = await found;
       const successor = topology.servers.find(({ port }) => port === address.port);
       assert.notStrictEqual(successor, master);

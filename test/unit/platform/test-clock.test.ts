@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { TestClock } from '../../../src/platform/node/test-clock.js';
+
+test.each([
+  [1234, 1234],
+  [1234.5, 1234],
+  [-1, 0],
+])(
+  "the test's time %d is %d for the dataset, and does not change the machine's time",
+  (testMs, datasetMs) => {
+    const beforeMs = Date.now();
+    const clock = new TestClock(() => testMs);
+    expect(clock.datasetMs()).toBe(datasetMs);
+    expect(clock.nowMs()).toBeGreaterThanOrEqual(beforeMs);
+  },
+);
+
+test.each([undefined, NaN])(
+  "the dataset has the machine's time if a mock of Date.now returns %s",
+  (testMs) => {
+    const beforeMs = Date.now();
+    expect(new TestClock(() => testMs).datasetMs()).toBeGreaterThanOrEqual(beforeMs);
+  },
+);
