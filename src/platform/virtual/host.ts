@@ -19,9 +19,11 @@ export class VirtualHost {
     private readonly world: VirtualWorld,
     readonly name: string,
     number: number,
+    /** The disk of a former machine; absent: an empty one. */
+    disk?: FileSystem,
   ) {
     this.address = `10.0.${number >> 8}.${number & 255}`;
-    this.disk = new FileSystem(world.randomFor(`disk of ${name}`), world.options);
+    this.disk = disk ?? new FileSystem(world.randomFor(`disk of ${name}`), world.options);
     this.disk.writers.onSecondWriter = (text) => world.onSecondWriter(text);
   }
 

@@ -7,6 +7,7 @@
  * the world from outside with {@link VirtualWorld.advance}, {@link VirtualWorld.runUntil}, and the faults of processes,
  * hosts, `network` and disks.
  */
+import type { FileSystem } from './disk/file-system.js';
 import type { Duration } from './duration.js';
 import { EventQueue, Phase, type ScheduledEvent } from './event-queue.js';
 import { VirtualHost } from './host.js';
@@ -72,6 +73,7 @@ export class VirtualWorld {
   private nextSequence = 0;
   private nextPid = FIRST_PID;
   private incarnations = 0;
+  private hostCount = 0;
   private eventsAtThisMoment = 0;
 
   constructor(options: WorldOptions = {}) {
@@ -101,9 +103,21 @@ export class VirtualWorld {
 
   /** The host with that name. The first call creates it, with an address and an empty disk. */
   host(name: string): VirtualHost {
-    const existing = this.hosts.get(name);
-    if (existing !== undefined) return existing;
-    const host = new VirtualHost(this, name, this.hosts.size + 1);
+    return this.hosts.get(name) ?? this.addHost(name);
+  }
+
+  /**
+   * Moves the name and the disk of a host that has no power to a new host with a new address. Nothing answers at the
+   * former address any more.
+   */
+  changeAddress(name: string): void {
+    const { hasPower, disk } = this.host(name);
+    if (hasPower) throw new Error(`host ${name} still has power`);
+    this.addHost(name, disk);
+  }
+
+  private addHost(name: string, disk?: FileSystem): VirtualHost {
+    const host = new VirtualHost(this, name, ++this.hostCount, disk);
     this.hosts.set(name, host);
     this.network.addHost(host);
     return host;

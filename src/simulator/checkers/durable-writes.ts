@@ -21,7 +21,8 @@ export function checkDurableWrites(scene: Scene): void {
   /** The terms of leading processes that were checked. */
   const checked = new Set<string>();
   const check = (member: SimulatedMember, service: DataService): void => {
-    const missing = missingAt(scene, service);
+    if (scene.mode.isPromiseSuspended) return;
+    const missing = missingAt(scene, service).filter((write) => !scene.mode.unpromised.has(write));
     if (missing.length === 0) return;
     const kept = losses.isPromiseExceeded ? missing.filter((write) => isAnywhere(scene, write)) : missing;
     if (kept.length === 0) return;

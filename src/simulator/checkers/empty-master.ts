@@ -36,7 +36,8 @@ export function checkEmptyMaster(scene: Scene): void {
     const process = processName(member);
     empty.delete(process);
     const masterName = scene.world.nameOf(link.host);
-    const masterMember = scene.world.member(masterName);
+    const masterMember = scene.world.members.find(({ name }) => name === masterName);
+    if (masterMember === undefined) return;
     // A replica notices late that its master has lost power. Its link seems to be up until then.
     const history = masterMember.dataService?.replication.history;
     if (history?.identity.replid !== replication.history.identity.replid) return;

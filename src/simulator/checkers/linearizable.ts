@@ -21,7 +21,7 @@ const JUDGES: Readonly<Record<KeyKind, (operations: readonly Operation[]) => str
 export function checkLinearizable(scene: Scene): void {
   scene.on('settled', () => {
     // Nothing is promised for data that no server has any more.
-    if (scene.losses === null || scene.losses.isPromiseExceeded) return;
+    if (scene.losses === null || scene.losses.isPromiseExceeded || scene.mode.isPromiseSuspended) return;
     for (const log of scene.operations.keys) {
       const problem = JUDGES[log.kind]([...log.operations, finalRead(scene, log)]);
       if (problem !== null) scene.violate('linearizable', `${log.key}: ${problem}`);

@@ -22,7 +22,8 @@ export function checkRecoveryFromLog(scene: Scene): void {
   });
   scene.on('started', ({ name, dataService }) => {
     const digest = expected.get(name);
-    if (!expected.delete(name) || dataService === null) return;
+    // The log may have been switched on without CONFIG REWRITE.
+    if (!expected.delete(name) || dataService?.server.config.values.appendonly !== true) return;
     if (digestOfLasting(dataService.server.keyspace.databases) === digest) return;
     scene.violate('recovery', `${name} restored another dataset from its log than it had`);
   });

@@ -27,10 +27,17 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
   const moments = new Set<string>();
   const records = new Map<string, SaveRecord>();
   const loaded = new Map<string, string>();
+  const isLogSwitched = scene.plan.faults.some((fault) =>
+    fault.kind === 'setting'
+      ? fault.name === 'appendonly'
+      : 'args' in fault && fault.args.includes('appendonly'),
+  );
 
   scene.on('composed', (member) => {
     const service = member.dataService;
-    if (service === null || service.server.config.values.appendonly) return;
+    if (service === null) return;
+    const isLogged = service.server.config.values.appendonly;
+    if (isLogged && !isLogSwitched) return;
     const { saving } = service.persistence;
     const status = service.server.persistenceStatus;
     const known = records.get(member.name);
@@ -40,6 +47,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     saving.idleListeners.push(() => noteSave(member, service));
     const file = member.fileText(saving.path);
     loaded.delete(member.name);
+    if (isLogged) return;
     if (file !== null) loaded.set(member.name, file);
     if (record.saved === null || (file !== null && !record.replaced.has(file))) return;
     scene.violate('recovery', `${member.name} restores a snapshot older than the last reported save`);

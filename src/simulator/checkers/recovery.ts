@@ -18,8 +18,10 @@ export function checkRecovery(scene: Scene): void {
   scene.on('started', (member) => {
     const writes = expected.get(member.name) ?? [];
     expected.delete(member.name);
-    const keyspace = member.dataService?.server.keyspace;
-    if (keyspace === undefined) return;
+    const server = member.dataService?.server;
+    // The log may have been switched on without CONFIG REWRITE.
+    if (server?.config.values.appendonly !== true) return;
+    const { keyspace } = server;
     const missing = writes.filter(({ key }) => !keyspace.databases[0].exists(key));
     if (missing.length === 0) return;
     const text = `${member.name} restarted without ${missing.length} of ${writes.length} acknowledged writes, first ${missing[0].key}`;

@@ -2,13 +2,27 @@
 import type { DiskOperation } from '../../platform/virtual/index.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
+import type { SettingChange } from './settings.js';
+import type { AddressSharer } from './shared-address.js';
 
 /** Stands for the server that is the master when the fault begins. */
 export const MASTER = '@master';
+/** Stands for the server that has acknowledged the latest write. */
+export const ACTIVE_MASTER = '@active-master';
+/** These stand for the replicas of the active master: all of them, the first one, and all but the last one. */
+export const REPLICAS = '@replicas';
+export const ONE_REPLICA = '@one-replica';
+export const MOST_REPLICAS = '@most-replicas';
+/** These stand for all who decide on the active master's failover, and for one: sentinels, other masters or an operator's program. */
+export const DECIDERS = '@deciders';
+export const ONE_DECIDER = '@one-decider';
 /** Stands for the server that has begun the latest snapshot. */
 export const SNAPSHOTTING = '@snapshotting';
 /** Stands for a replica whose link to its master is not up. */
 export const SYNCHRONISING = '@synchronising';
+
+/** A part of the path of the file in which a server keeps the state of its durable group. */
+export const GROUP_FILE = 'durable-group';
 
 /** Ends a fault. */
 export type Undo = () => void;
@@ -26,6 +40,12 @@ export type FaultDetail =
   | { readonly kind: 'blackout'; readonly targets: readonly string[]; readonly torn: boolean }
   /** The machine is lost, and an empty one with the same address and configuration takes its place. */
   | { readonly kind: 'replacement'; readonly target: string }
+  /** The machine is lost, and one at a new address takes its place: an empty one, or one with the same disk. */
+  | { readonly kind: 'relocation'; readonly target: string; readonly keepsDisk: boolean }
+  /** The data servers see each other at one address. Their connections break at the begin and at the end. */
+  | { readonly kind: 'shared-address'; readonly by: AddressSharer }
+  /** An operator changes a setting of running servers, and of their files. */
+  | ({ readonly kind: 'setting' } & SettingChange)
   /** Another server joins the group as a replica, and leaves it for ever at the end if the group can do without it. */
   | { readonly kind: 'guest'; readonly target: string }
   /** SIGSTOP, then SIGCONT. */
@@ -77,6 +97,8 @@ export type Fault = FaultDetail & {
   readonly forMs: number;
   /** If present, the fault waits from `atMs` on until any server begins a snapshot, and then for this time. */
   readonly afterSnapshotMs?: number;
+  /** If present, `atMs` counts from the start of the first process, so the fault hits a topology that is being built. */
+  readonly isFromStart?: true;
 };
 
 /** The targets that may lose data, or that end because they cannot write them. */
@@ -86,10 +108,12 @@ export function losersOf(fault: FaultDetail): readonly string[] {
     case 'shutdown':
     case 'power-loss':
     case 'replacement':
-    case 'disk':
+    case 'relocation':
     // Empty servers that only know each other would begin a group of their own.
     case 'guest':
       return [fault.target];
+    case 'disk':
+      return fault.path === GROUP_FILE ? [] : [fault.target];
     case 'blackout':
       return fault.targets;
     default:

@@ -7,6 +7,9 @@ import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { describeFault, losersOf, type Fault, type Undo } from './fault.js';
+import { Relocations } from './relocations.js';
+import { Settings } from './settings.js';
+import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
 import { TargetNames } from './target-names.js';
 
@@ -29,13 +32,19 @@ export class Injection {
   private readonly active = new Set<Undo>();
   private readonly targets: TargetNames;
   private readonly shutdowns: Shutdowns;
+  private readonly relocations: Relocations;
+  private readonly settings: Settings;
 
   constructor(
     private readonly scene: Scene,
     private readonly operators: Operators,
   ) {
-    this.targets = new TargetNames(scene, () => operators.master());
-    this.shutdowns = new Shutdowns(scene, (member) => this.start(member));
+    const master = (): string | null => operators.master();
+    const start = (member: SimulatedMember): void => this.start(member);
+    this.targets = new TargetNames(scene, master);
+    this.shutdowns = new Shutdowns(scene, start);
+    this.relocations = new Relocations(scene, master, start);
+    this.settings = new Settings(scene);
   }
 
   /** Schedules all faults, relative to the present time. */
@@ -58,10 +67,26 @@ export class Injection {
     this.scene.emit('noted', 'all faults have ended');
   }
 
+  /** Does what only an operator can do after the faults have ended. */
+  repair(): void {
+    this.startAll();
+    this.relocations.repair();
+  }
+
+  /** The work of an operator that is not complete yet; null: there is none. */
+  findProblem(): string | null {
+    return this.settings.findProblem();
+  }
+
+  /** Begins a fault that lasts until {@link healAll}. */
+  hold(fault: Fault): void {
+    this.activate(fault);
+  }
+
   /**
    * Starts every member that does not run: killed ones, and replicas that ended themselves because their disk failed.
    */
-  startAll(): void {
+  private startAll(): void {
     for (const member of this.scene.world.members) this.start(member);
   }
 
@@ -72,20 +97,15 @@ export class Injection {
   }
 
   private begin(fault: Fault): void {
-    if (this.scene.losses?.allows(this.targets.namesOf(losersOf(fault))) === false) {
+    const { losses } = this.scene;
+    if (fault.isFromStart !== true && losses?.allows(this.targets.namesOf(losersOf(fault))) === false) {
       // The group has to recover from earlier losses first.
       this.postpone(fault, POSTPONE_MS);
       return;
     }
-    const undo = this.inject(fault);
-    if (undo === null) return;
-    this.scene.emit('noted', describeFault(fault));
+    const end = this.activate(fault);
+    if (end === null) return;
     const { virtualWorld } = this.scene.world;
-    const end = (): void => {
-      if (!this.active.delete(end)) return;
-      undo();
-    };
-    this.active.add(end);
     if (fault.forMs <= 0) {
       end();
       return;
@@ -94,6 +114,18 @@ export class Injection {
       if (this.active.has(end)) this.scene.emit('noted', `end of ${describeFault(fault)}`);
       end();
     });
+  }
+
+  /** Returns a function that ends the fault, once; null when the fault is not possible now. */
+  private activate(fault: Fault): Undo | null {
+    const undo = this.inject(fault);
+    if (undo === null) return null;
+    this.scene.emit('fault', fault);
+    const end = (): void => {
+      if (this.active.delete(end)) undo();
+    };
+    this.active.add(end);
+    return end;
   }
 
   private postpone(fault: Fault, byMs: number): void {
@@ -126,6 +158,13 @@ export class Injection {
         return this.onMember(fault.target, (member) =>
           this.end(member, () => member.replaceMachine(), 'replacement'),
         );
+      case 'relocation':
+        return this.onMember(fault.target, (member) => this.relocations.begin(member, fault.keepsDisk));
+      case 'shared-address':
+        return shareAddress(this.scene, fault.by);
+      case 'setting':
+        this.settings.change(fault);
+        return nothing;
       case 'guest':
         this.operators.addReplica(fault.target);
         this.scene.losses?.add(world.member(fault.target));
@@ -158,11 +197,7 @@ export class Injection {
         return () => network.setLatency(left, right, null);
       }
       case 'disk':
-        return this.onMember(fault.target, ({ name }) =>
-          world.virtualWorld
-            .host(name)
-            .disk.faults.add({ operation: fault.operation, code: fault.code, path: fault.path }),
-        );
+        return this.onMember(fault.target, (member) => this.failDisk(member, fault));
       case 'mount':
         return this.onMember(fault.target, ({ name }) =>
           world.virtualWorld
@@ -202,6 +237,18 @@ export class Injection {
     this.scene.emit('ending', member, how);
     endIt();
     return () => this.start(member);
+  }
+
+  private failDisk(member: SimulatedMember, fault: Extract<Fault, { kind: 'disk' }>): Undo {
+    const { operation, code, path } = fault;
+    const { losses, world } = this.scene;
+    const remove = world.virtualWorld.host(member.name).disk.faults.add({ operation, code, path });
+    let isActive = true;
+    if (losersOf(fault).length > 0) losses?.expectEnd(member, () => isActive);
+    return () => {
+      isActive = false;
+      remove();
+    };
   }
 
   /** A guest stays if the group cannot do without it now. */

@@ -6,6 +6,9 @@ import type { Undo } from './fault.js';
 /** The time between the end of a process and the next start, if the shutdown has outlasted its fault. */
 const RESTART_MS = 50;
 
+/** A shutdown waits up to ten seconds for replicas. */
+const LONGEST_SHUTDOWN_MS = 11_000;
+
 export class Shutdowns {
   /** Members whose fault has ended before their process did. */
   private readonly overdue = new Set<SimulatedMember>();
@@ -24,7 +27,9 @@ export class Shutdowns {
   /** @param how `SIGTERM`, or a SHUTDOWN command with its options */
   begin(member: SimulatedMember, how: string): Undo {
     const { process } = member;
-    this.scene.losses?.expectEnd(member);
+    const { virtualWorld } = this.scene.world;
+    const deadlineMs = virtualWorld.nowMs + LONGEST_SHUTDOWN_MS;
+    this.scene.losses?.expectEnd(member, () => process.isAlive && virtualWorld.nowMs < deadlineMs);
     if (how === 'SIGTERM') process.signal(how);
     else this.scene.world.send(member.name, how.split(' '), () => undefined);
     return () => {

@@ -1,7 +1,18 @@
 /** Turns the targets of a fault into names of members. A target is a name, or a role such as {@link MASTER}. */
 import type { SeededRandom } from '../../platform/virtual/index.js';
+import { OPERATOR_PROGRAM } from '../run/failover-operator.js';
 import type { Scene } from '../run/scene.js';
-import { MASTER, SNAPSHOTTING, SYNCHRONISING } from './fault.js';
+import {
+  ACTIVE_MASTER,
+  DECIDERS,
+  MASTER,
+  MOST_REPLICAS,
+  ONE_DECIDER,
+  ONE_REPLICA,
+  REPLICAS,
+  SNAPSHOTTING,
+  SYNCHRONISING,
+} from './fault.js';
 
 export class TargetNames {
   private readonly random: SeededRandom;
@@ -21,6 +32,12 @@ export class TargetNames {
     switch (target) {
       case MASTER:
         return this.master() ?? this.anyServer();
+      case ACTIVE_MASTER:
+        return this.scene.latestWrite?.server ?? this.nameOf(MASTER);
+      case ONE_REPLICA:
+        return this.replicas().at(0) ?? this.anyServer();
+      case ONE_DECIDER:
+        return this.deciders().at(0) ?? this.anyServer();
       case SNAPSHOTTING:
         return this.snapshotting ?? this.anyServer();
       case SYNCHRONISING:
@@ -31,7 +48,29 @@ export class TargetNames {
   }
 
   namesOf(targets: readonly string[]): string[] {
-    return targets.map((target) => this.nameOf(target));
+    return targets.flatMap((target) => {
+      if (target === REPLICAS) return this.replicas();
+      if (target === MOST_REPLICAS) return this.replicas().slice(0, -1);
+      return target === DECIDERS ? this.deciders() : [this.nameOf(target)];
+    });
+  }
+
+  private replicas(): string[] {
+    const { world, dataServers } = this.scene;
+    const master = this.nameOf(ACTIVE_MASTER);
+    return dataServers
+      .filter(({ service }) => world.nameOf(service.replication.role?.link.host ?? '') === master)
+      .map(({ member }) => member.name);
+  }
+
+  private deciders(): string[] {
+    const { world, plan } = this.scene;
+    if (plan.kind === 'replication') return [OPERATOR_PROGRAM];
+    const master = this.nameOf(ACTIVE_MASTER);
+    return world.members
+      .filter(({ kind, dataService }) => kind === 'sentinel' || dataService?.cluster?.view.myself.isMaster)
+      .map(({ name }) => name)
+      .filter((name) => name !== master);
   }
 
   private synchronising(): string | undefined {

@@ -27,3 +27,9 @@ export function faultDurationMs(random: SeededRandom): number {
   ] as const);
   return between(random, least, most);
 }
+
+/** All choices, in a random order. */
+export function shuffled<T>(random: Randomness, choices: readonly T[]): T[] {
+  const left = [...choices];
+  return choices.map(() => left.splice(random.integer(left.length), 1)[0]);
+}

@@ -73,6 +73,8 @@ export interface Durability {
   readonly acknowledgements: number;
   /** Whether more data nodes than that may lose their data at once. */
   readonly exceedsPromise: boolean;
+  /** The servers start without the setting. */
+  readonly isOffAtFirst?: true;
 }
 
 interface Conditions {
@@ -92,6 +94,11 @@ interface Conditions {
   /** How long faults happen. */
   readonly chaosMs: number;
   readonly faults: readonly Fault[];
+  /**
+   * Faults that come one at a time when all others have ended and the topology is in order. Each lasts for `forMs`, and then
+   * until a client has written.
+   */
+  readonly trials?: readonly Fault[];
 }
 
 export type SentinelPlan = Conditions & {
@@ -125,7 +132,8 @@ export function guardLines({ hasGuards }: Plan, name: string): string[] {
 
 /** The configuration lines of a data server that acknowledges late. */
 export function durabilityLines({ durability }: Plan): string[] {
-  return durability === undefined ? [] : [`min-replicas-to-acknowledge ${durability.acknowledgements}`];
+  if (durability === undefined || durability.isOffAtFirst === true) return [];
+  return [`min-replicas-to-acknowledge ${durability.acknowledgements}`];
 }
 
 function linesOf(persistence: Persistence): string[] {

@@ -1,5 +1,6 @@
 /** Counts by name of the events in a run. They show runs that test nothing. */
 import { ReplyError } from '../../client/reply.js';
+import { GROUP_FILE } from '../faults/fault.js';
 import type { Ending, Scene } from '../run/scene.js';
 
 export type Coverage = Map<string, number>;
@@ -57,16 +58,6 @@ export function countCoverage(scene: Scene): Coverage {
   scene.on('ending', (_member, how) => count(ENDINGS[how]));
   scene.on('snapshot', () => count('snapshots taken'));
   scene.on('composed', ({ dataService }) => {
-    if (dataService === null) return;
-    const { server, persistence, replication } = dataService;
-    const report = (): void => {
-      if (persistence.snapshots.isRunning || persistence.saving.isRunning)
-        count('shutdowns during a snapshot');
-      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronisation');
-    };
-    server.shutdown.addParticipant({ report });
-  });
-  scene.on('composed', ({ dataService }) => {
     dataService?.persistence.snapshots.idleListeners.push(() => {
       const isOvertaken = dataService.server.persistenceStatus.lastSaveCopiedBytes > 0;
       if (isOvertaken) count('snapshots with values that changed meanwhile');
@@ -86,7 +77,29 @@ export function countCoverage(scene: Scene): Coverage {
   scene.on('waited', (_write, replicas) => count(replicas > 0 ? 'WAIT fulfilled' : 'WAIT timed out'));
   countSynchronisations(scene, count);
   countSlotMoves(scene, count);
+  countOperatorsWork(scene, count);
   return coverage;
+}
+
+function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
+  scene.on('fault', (fault) => {
+    if (fault.kind === 'relocation') count('machines at new addresses');
+    if (fault.kind === 'shared-address') count(`shared addresses: ${fault.by}`);
+    if (fault.kind === 'disk') count(fault.path === GROUP_FILE ? 'faults of a group file' : 'disk faults');
+  });
+  scene.on('setting-changed', (_server, { name }) => count(`settings changed: ${name}`));
+  scene.on('mode-switched', (isOn) => count(`durable mode switched ${isOn ? 'on' : 'off'}`));
+  scene.on('trial-passed', ({ kind }) => count(`trials passed: ${kind}`));
+  scene.on('composed', ({ dataService }) => {
+    if (dataService === null) return;
+    const { server, persistence, replication } = dataService;
+    const report = (): void => {
+      if (persistence.snapshots.isRunning || persistence.saving.isRunning)
+        count('shutdowns during a snapshot');
+      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronisation');
+    };
+    server.shutdown.addParticipant({ report });
+  });
 }
 
 /** Servers count resynchronisations themselves. The counts of a process are added when it ends. */

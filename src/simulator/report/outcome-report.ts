@@ -19,6 +19,7 @@ export function outcomeReport({
     ...plan.faults.map(
       (fault) => `  ${(fault.atMs / 1000).toFixed(3).padStart(9)} s  ${describeFault(fault)}`,
     ),
+    ...(plan.trials ?? []).map((trial) => `  as a trial   ${describeFault(trial)}`),
     'Timeline:',
     ...timeline.map((entry) => `  ${timelineLine(entry)}`),
     ...violations.map(({ atMs, rule, text }) => `BROKEN at ${(atMs / 1000).toFixed(3)} s: ${rule}: ${text}`),
@@ -30,7 +31,7 @@ export function outcomeReport({
 function describePlan(plan: Plan): string {
   const { topology, workload, latency, syncLatency, keySaveDelayMicroseconds, splitsChunks, chaosMs } = plan;
   return [
-    JSON.stringify(topology),
+    JSON.stringify({ ...topology, ...plan.durability }),
     JSON.stringify(workload),
     `latency ${JSON.stringify(latency)}, fsync ${JSON.stringify(syncLatency)}, ${keySaveDelayMicroseconds} us a key saved, chunks ${splitsChunks ? 'split' : 'whole'}, ${chaosMs} ms`,
   ].join('\n');

@@ -15,6 +15,8 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
     best = outcome;
     return true;
   };
+  for (const trial of failure.plan.trials ?? [])
+    tryPlan({ ...best.plan, trials: best.plan.trials?.filter((each) => each !== trial) });
   // Removes halves first, then smaller groups, then single faults.
   for (let size = Math.ceil(failure.plan.faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
     for (let start = 0; start < best.plan.faults.length && runsLeft > 0;) {

@@ -1,5 +1,6 @@
 /** The events of a run as lines of text: faults, steps of failovers, starts and ends of processes, violations. */
 import type { FailoverEvent } from '../../failover/events.js';
+import { describeFault } from '../faults/fault.js';
 import type { Ending, Scene } from '../run/scene.js';
 
 export interface TimelineEntry {
@@ -25,6 +26,9 @@ export function recordTimeline(scene: Scene): TimelineEntry[] {
     entries.push({ atMs: scene.nowMs, member, peer, text });
   };
   scene.on('noted', (text) => add('', text));
+  scene.on('fault', (fault) => add('', describeFault(fault)));
+  scene.on('setting-changed', (server, { name, value }) => add(server, `takes ${name} ${value}`));
+  scene.on('mode-switched', (isOn) => add('', `durable mode is ${isOn ? 'on' : 'off'}`));
   scene.on('composed', ({ name }) => add(name, 'starts'));
   scene.on('ending', ({ name }, how) => add(name, ENDINGS[how]));
   scene.on('failover-event', ({ name }, event) => {

@@ -5,19 +5,22 @@
  * counts as lost, whatever its disk holds, until the group's record names it again. So the next fault comes as early as
  * the promise allows it.
  */
-import type { VirtualProcess } from '../../platform/virtual/index.js';
-import type { Durability } from '../plan/plan.js';
+import type { Durability, Plan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { groupOf } from './groups.js';
 import { isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
-/** A shutdown waits up to ten seconds for replicas. */
-const SHUTDOWN_MS = 11_000;
+/** The time in which the servers of a new group become members. */
+const FORMING_MS = 1000;
+const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
 
 export class DataLosses {
   private readonly lost = new Map<string, SimulatedMember>();
-  /** Processes that may end at any moment, with the time until which that is expected. */
-  private readonly expectedEnds = new Map<VirtualProcess, number>();
+  /** Servers whose process may end at any moment, as long as `holds` says so. */
+  private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
+  /** How many servers may be lost at a time. */
+  private readonly tolerance: number;
   /** More nodes have lost their data at once than the servers promise to survive. */
   isPromiseExceeded = false;
   /** Every server was a member at the same time. Before that there is no group that could survive a loss. */
@@ -27,43 +30,54 @@ export class DataLosses {
     private readonly scene: Scene,
     private readonly durability: Durability,
   ) {
+    this.tolerance = toleranceOf(scene.plan, durability);
+    scene.on('setting-changed', (_server, { name }) => {
+      if (name === ACKNOWLEDGEMENTS) this.hasFormed = false;
+    });
     scene.on('ending', (member) => {
       if (member.kind === 'server') this.add(member);
     });
   }
 
+  get isAnyLost(): boolean {
+    this.forgetRecovered();
+    return this.lost.size > 0;
+  }
+
   /** Whether the promise covers the loss of these servers now. */
   allows(names: readonly string[]): boolean {
     if (this.durability.exceedsPromise || this.durability.acknowledgements === 0) return true;
-    this.hasFormed ||= this.scene.dataServers.every(({ member }) => isRecovered(this.scene, member));
+    this.hasFormed ||=
+      this.isServing || this.scene.dataServers.every(({ member }) => isRecovered(this.scene, member));
     if (!this.hasFormed) return false;
     this.forgetRecovered();
     const together = new Set([...this.lost.keys(), ...this.endingNames(), ...names]);
-    return names.every((name) => this.countIn(groupOf(name), together) <= this.durability.acknowledgements);
+    return names.every((name) => this.countIn(groupOf(name), together) <= this.tolerance);
   }
 
   /** The server has no data of its group now. */
   add(member: SimulatedMember): void {
     this.forgetRecovered();
     this.lost.set(member.name, member);
-    const { acknowledgements } = this.durability;
+    const { tolerance } = this;
     // Plain servers promise nothing. Everything that they lose is to be seen.
-    if (
-      acknowledgements > 0 &&
-      this.countIn(groupOf(member.name), new Set(this.lost.keys())) > acknowledgements
-    )
+    if (tolerance > 0 && this.countIn(groupOf(member.name), new Set(this.lost.keys())) > tolerance)
       this.isPromiseExceeded = true;
   }
 
   /** The server's process may end soon, so it counts as lost already. */
-  expectEnd({ kind, process }: SimulatedMember, withinMs = SHUTDOWN_MS): void {
-    if (kind === 'server') this.expectedEnds.set(process, this.scene.nowMs + withinMs);
+  expectEnd({ kind, name }: SimulatedMember, holds: () => boolean): void {
+    if (kind === 'server') this.expectedEnds.push({ name, holds });
+  }
+
+  /** A group that acknowledges writes has to keep them, even if it never counts all of its servers. */
+  private get isServing(): boolean {
+    const { mode, latestWrite, writes } = this.scene;
+    return mode.isOn && latestWrite !== null && latestWrite.sentMs - writes.all[0].sentMs > FORMING_MS;
   }
 
   private endingNames(): string[] {
-    return [...this.expectedEnds]
-      .filter(([{ isAlive }, untilMs]) => isAlive && untilMs > this.scene.nowMs)
-      .map(([{ name }]) => name);
+    return this.expectedEnds.filter(({ holds }) => holds()).map(({ name }) => name);
   }
 
   private countIn(group: string, names: ReadonlySet<string>): number {
@@ -75,7 +89,10 @@ export class DataLosses {
   }
 }
 
-/** In a cluster `m2` and `r2-1` belong to one shard; other servers all belong to one group. */
-function groupOf(name: string): string {
-  return /^[mr](\d+)/.exec(name)?.[1] ?? '';
+/** If the setting changes, its least value above 0 counts for the whole run. */
+function toleranceOf({ faults }: Plan, { acknowledgements }: Durability): number {
+  const values = faults.map((fault) =>
+    fault.kind === 'setting' && fault.name === ACKNOWLEDGEMENTS ? Number(fault.value) : 0,
+  );
+  return Math.min(acknowledgements, ...values.filter((value) => value > 0));
 }

@@ -8,6 +8,9 @@ import type { Reply } from '../../client/reply.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import { SERVER_PORT, type SimulatedSentinels } from '../world/simulated-sentinels.js';
 
+/** The name of the program's process and host. */
+export const OPERATOR_PROGRAM = 'failover-operator';
+
 const WATCH_MS = 300;
 const PING_TIMEOUT_MS = 500;
 const ORDER_TIMEOUT_MS = 3000;
@@ -20,8 +23,10 @@ export class FailoverOperator {
     private readonly world: SimulatedSentinels,
     /** The server that clients are told to write to. */
     public masterName: string,
+    /** Whether the program also replaces a master that says that it is cut off from its replicas. */
+    private readonly readsInfo: boolean,
   ) {
-    this.process = world.virtualWorld.createProcess('failover-operator');
+    this.process = world.virtualWorld.createProcess(OPERATOR_PROGRAM);
   }
 
   start(): void {
@@ -45,8 +50,11 @@ export class FailoverOperator {
   }
 
   private watch(): void {
-    this.ask(this.masterName, [['PING'], ['ROLE']], PING_TIMEOUT_MS, ([pong, role]) => {
-      if (pong === 'PONG' && Array.isArray(role) && role[0] === 'master') this.correctReplicas();
+    const questions = [['PING'], ['ROLE'], ...(this.readsInfo ? [['INFO', 'replication']] : [])];
+    this.ask(this.masterName, questions, PING_TIMEOUT_MS, ([pong, role, info]) => {
+      const isIsolated = typeof info === 'string' && info.includes('durable_isolated:1');
+      if (pong === 'PONG' && Array.isArray(role) && role[0] === 'master' && !isIsolated)
+        this.correctReplicas();
       else this.promote(this.successorOf(this.masterName));
       this.start();
     });

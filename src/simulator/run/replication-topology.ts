@@ -33,7 +33,10 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
       shuffleTies: true,
     });
     this.world.virtualWorld.network.splitChunks = splitsChunks;
-    this.operator = plan.durability === undefined ? null : new FailoverOperator(this.world, 'server-1');
+    this.operator =
+      plan.durability === undefined
+        ? null
+        : new FailoverOperator(this.world, 'server-1', plan.trials !== undefined);
   }
 
   build(): void {

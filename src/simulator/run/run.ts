@@ -4,17 +4,21 @@
  */
 import type { LogLevel } from '../../log/logger.js';
 import { installCheckers } from '../checkers/index.js';
+import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
 import type { Plan } from '../plan/plan.js';
 import { countCoverage, type Coverage } from '../report/coverage.js';
 import { recordTimeline, type TimelineEntry } from '../report/timeline.js';
 import type { WorkloadClient } from '../workload/client.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedClusterTopology } from './cluster-topology.js';
+import { findMissingMember } from './groups.js';
 import { SimulatedReplicationTopology } from './replication-topology.js';
 import { Scene, type Violation } from './scene.js';
 import { SimulatedSentinelTopology } from './sentinel-topology.js';
 import type { SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
+import { findUnreadiness, hasRedundancy, hasWrittenSince } from './trials.js';
 
 export interface RunOptions {
   /** The log level of the members; no logs when absent. Logs do not influence a run. */
@@ -97,15 +101,18 @@ class RunSequence {
 
   execute(): void {
     const { topology, scene } = this;
+    const { faults, trials = [] } = scene.plan;
+    this.injection.schedule(faults.filter(({ isFromStart }) => isFromStart));
     topology.build();
     scene.isBuilt = true;
     this.clients = topology.clients(scene);
     for (const client of this.clients) client.start();
-    this.injection.schedule(scene.plan.faults);
+    this.injection.schedule(faults.filter(({ isFromStart }) => !isFromStart));
     if (!this.pass(scene.plan.chaosMs)) return;
     scene.isHealed = true;
     this.injection.healAll();
     if (!this.agree() || !this.write()) return;
+    if (!trials.every((trial) => this.survive(trial))) return;
     for (const client of this.clients) client.stop();
     if (this.agree()) scene.emit('settled');
   }
@@ -125,7 +132,7 @@ class RunSequence {
     const startMs = scene.nowMs;
     let repairedMs = -Infinity;
     for (;;) {
-      const problem = topology.findProblem();
+      const problem = topology.findProblem() ?? this.injection.findProblem() ?? findMissingMember(scene);
       if (problem === null) return true;
       const passedMs = scene.nowMs - startMs;
       if (passedMs > topology.recoveryLimitMs) {
@@ -134,7 +141,7 @@ class RunSequence {
       }
       if (passedMs - repairedMs >= REPAIR_MS) {
         repairedMs = passedMs;
-        this.injection.startAll();
+        this.injection.repair();
         topology.repair();
       }
       if (!this.pass(SLICE_MS)) return false;
@@ -143,14 +150,43 @@ class RunSequence {
 
   /** Waits until every client has written something. */
   private write(): boolean {
-    const { topology, scene } = this;
     const before = this.clients.map(({ acknowledgedCount }) => acknowledgedCount);
+    return this.waitFor('liveness', () => {
+      const stuck = this.clients.find((client, index) => client.acknowledgedCount === before[index]);
+      return stuck === undefined ? null : `${stuck.name} cannot write although all members agree`;
+    });
+  }
+
+  /** Runs a trial, if the group that was written to last has the servers to pass it. */
+  private survive(trial: Fault): boolean {
+    const { scene } = this;
+    const startMs = scene.nowMs;
+    const master = (): SimulatedMember => scene.world.member(scene.latestWrite!.server);
+    const findObstacle = (): string | null =>
+      (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findUnreadiness(scene, master());
+    if (!this.waitFor('liveness', findObstacle)) return false;
+    if (!hasRedundancy(scene, master())) return true;
+    const sample = scene.latestWrite!;
+    this.injection.hold(trial);
+    if (!this.pass(trial.forMs)) return false;
+    const sinceMs = scene.nowMs;
+    const findOutage = (): string | null =>
+      hasWrittenSince(scene, sample, sinceMs) ? null : `no client can write during ${describeFault(trial)}`;
+    if (!this.waitFor('availability', findOutage)) return false;
+    scene.emit('trial-passed', trial);
+    this.injection.healAll();
+    return this.agree() && this.write();
+  }
+
+  /** Lets time pass until there is no problem. A problem that outlasts the limit breaks the rule. */
+  private waitFor(rule: string, findProblem: () => string | null): boolean {
+    const { topology, scene } = this;
     const endMs = scene.nowMs + topology.recoveryLimitMs;
     for (;;) {
-      const stuck = this.clients.find((client, index) => client.acknowledgedCount === before[index]);
-      if (stuck === undefined) return true;
+      const problem = findProblem();
+      if (problem === null) return true;
       if (scene.nowMs > endMs) {
-        scene.violate('liveness', `${stuck.name} cannot write although all members agree`);
+        scene.violate(rule, problem);
         return false;
       }
       if (!this.pass(SLICE_MS)) return false;

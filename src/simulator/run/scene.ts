@@ -9,6 +9,8 @@ import type { Reply } from '../../client/reply.js';
 import type { FailoverEvent } from '../../failover/events.js';
 import type { DataService } from '../../launch/data-server.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
+import type { Fault } from '../faults/fault.js';
+import type { SettingChange } from '../faults/settings.js';
 import type { Plan } from '../plan/plan.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { Write } from '../workload/write-ledger.js';
@@ -16,6 +18,7 @@ import { WriteLedger } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import { DataLosses } from './data-losses.js';
+import { DurableMode } from './durable-mode.js';
 import { Histories } from './histories.js';
 import { observeKeyMoves } from './key-moves.js';
 import type { SlotMoveStage } from './slot-move.js';
@@ -58,7 +61,15 @@ export interface SceneEvents {
   'slot-move': (stage: SlotMoveStage) => void;
   /** A node has taken whole slots from another one. */
   'slots-taken': () => void;
-  /** A line for the timeline, for example the begin of a fault. */
+  /** A fault has begun. */
+  fault: (fault: Fault) => void;
+  /** A server has confirmed a CONFIG SET of the operator's tool. */
+  'setting-changed': (server: string, change: SettingChange) => void;
+  /** Durable mode is in force in the whole group, or a server has left it. */
+  'mode-switched': (isOn: boolean) => void;
+  /** Clients could write while the fault of a trial lasted. */
+  'trial-passed': (fault: Fault) => void;
+  /** A line for the timeline, for example the end of a fault. */
   noted: (text: string) => void;
   /** All faults have ended and all members agree. */
   settled: () => void;
@@ -71,6 +82,9 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly histories: Histories;
   /** Null in plans of plain Redis. */
   readonly losses: DataLosses | null;
+  readonly mode: DurableMode;
+  /** The write that was acknowledged last; null before the first one. */
+  latestWrite: Write | null = null;
   /** Whether the topology is complete. Until then members that know no others may decide alone. */
   isBuilt = false;
   /** Whether all faults have ended. From then on everything must work. */
@@ -105,6 +119,8 @@ export class Scene extends EventEmitter<SceneEvents> {
     world.onStartFailure = (member, problem) => this.startFailed(member, problem);
     this.histories = new Histories(this);
     this.losses = plan.durability === undefined ? null : new DataLosses(this, plan.durability);
+    this.mode = new DurableMode(this);
+    this.on('acknowledged', (write) => (this.latestWrite = write));
   }
 
   get nowMs(): number {

@@ -12,6 +12,7 @@ export interface KeyLog {
 export class OperationLog {
   private readonly byKey = new Map<string, KeyLog>();
   private nextValue = 1;
+  private generation = 0;
 
   get keys(): IterableIterator<KeyLog> {
     return this.byKey.values();
@@ -19,13 +20,19 @@ export class OperationLog {
 
   /** @param tag a hash tag behind the name, for clusters */
   key(kind: KeyKind, number: number, tag: string): KeyLog {
-    const key = `${PREFIXES[kind]}${number}${tag}`;
+    const key = `${PREFIXES[kind]}${'+'.repeat(this.generation)}${number}${tag}`;
     let log = this.byKey.get(key);
     if (log === undefined) {
       log = { key, kind, operations: [] };
       this.byKey.set(key, log);
     }
     return log;
+  }
+
+  /** Forgets the operations so far. Later ones use other keys. */
+  takeNewKeys(): void {
+    this.byKey.clear();
+    this.generation++;
   }
 
   /** A value that no other operation writes, and that is no part of another one. */

@@ -125,12 +125,8 @@ export class SimulatedMember {
   }
 
   private compose(process: VirtualProcess): void {
-    const { definition, virtualWorld } = this;
-    if (!this.hasFile) {
-      const text = `${definition.lines.join('\n')}\n`;
-      virtualWorld.host(this.name).disk.put(this.configPath, text);
-      this.hasFile = true;
-    }
+    const { definition } = this;
+    if (!this.hasFile) this.appendConfiguration([]);
     const config = new ServerConfig(process.processes, this.kind);
     const lines = loadConfig(config, process.disk, {
       path: this.configPath,
@@ -164,6 +160,13 @@ export class SimulatedMember {
         },
       },
     );
+  }
+
+  /** Adds lines to the configuration file, for the next start. */
+  appendConfiguration(lines: readonly string[]): void {
+    const former = this.hasFile ? [this.fileText(this.configPath) ?? ''] : this.definition.lines;
+    this.virtualWorld.host(this.name).disk.put(this.configPath, `${[...former, ...lines].join('\n')}\n`);
+    this.hasFile = true;
   }
 
   /** The content of a file on the host's disk; null: no such file. */

@@ -57,14 +57,16 @@ export class Handshake {
     const receiver = this.receiver(host, listener);
     if (network.links.isBlocked(this.initiator.party, receiver)) network.heldHandshakes.add(this);
     else if (listener === null) this.refuse(receiver);
-    else if (listener.hasRoom) this.accept(listener);
+    else if (listener.hasRoom) this.accept(listener, receiver);
     else this.travel(host, RETRY_MS);
   }
 
-  private accept(listener: VirtualListener): void {
+  private accept(listener: VirtualListener, receiver: Party): void {
     const { initiator } = this;
     const { isLocalSocket } = initiator;
-    const acceptor = new ConnectionEnd(listener.owner, null, this.remote, this.local, isLocalSocket, false);
+    const actual = { own: this.remote, peer: this.local };
+    const { own, peer } = this.network.sharedAddresses.translate(initiator.party, receiver, actual);
+    const acceptor = new ConnectionEnd(listener.owner, null, own, peer, isLocalSocket, false);
     acceptor.link(initiator);
     initiator.link(acceptor);
     acceptor.confirm();

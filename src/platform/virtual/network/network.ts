@@ -14,6 +14,7 @@ import { LinkFaults, toSet, type Names } from './link-faults.js';
 import type { VirtualListener } from './listener.js';
 import { isNamed } from './party.js';
 import type { Pipe } from './pipe.js';
+import { SharedAddresses } from './shared-addresses.js';
 
 const DEFAULT_LATENCY_MS = 0.5;
 const DEFAULT_LOOPBACK_LATENCY_MS = 0.05;
@@ -38,6 +39,7 @@ export class VirtualNetwork {
   retransmissionLimitMs = RETRANSMISSION_LIMIT_MS;
   /** The duration of resolving a name. */
   resolveLatencyMs = 1;
+  readonly sharedAddresses = new SharedAddresses();
 
   /** The following members are for the parts of the network. */
   readonly links: LinkFaults;

@@ -1,10 +1,24 @@
 /** Adds an operator's work to a drawn plan: a random subset of the families of faults. */
 import { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Plan } from '../plan.js';
+import { relocations, sharedAddresses } from './addresses.js';
+import { durableDisks } from './durable-disks.js';
 import type { Family } from './family.js';
+import { partialCuts, trials } from './partial-cuts.js';
+import { modeChanges, settings } from './settings.js';
 import { shutdowns, snapshotRaces } from './shutdowns.js';
 
-const FAMILIES: readonly Family[] = [shutdowns, snapshotRaces];
+const FAMILIES: readonly Family[] = [
+  shutdowns,
+  snapshotRaces,
+  settings,
+  modeChanges,
+  relocations,
+  sharedAddresses,
+  durableDisks,
+  partialCuts,
+  trials,
+];
 
 export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);
 

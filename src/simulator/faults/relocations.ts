@@ -1,0 +1,58 @@
+/** Replaces the machine of a data server by one at a new address. Nothing ever answers at the former address again. */
+import { groupOf, serversIn, spareReplicas } from '../run/groups.js';
+import type { Scene } from '../run/scene.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import type { Undo } from './fault.js';
+
+export class Relocations {
+  private hasHappened = false;
+
+  /** @param master returns the name of the server that the operator takes for the master */
+  constructor(
+    private readonly scene: Scene,
+    private readonly master: () => string | null,
+    private readonly start: (member: SimulatedMember) => void,
+  ) {}
+
+  /** Returns null if the group would be left without a way to a master. */
+  begin(member: SimulatedMember, keepsDisk: boolean): Undo | null {
+    if (!this.mayMove(member, keepsDisk)) return null;
+    this.hasHappened = true;
+    this.scene.emit('ending', member, keepsDisk ? 'power-loss' : 'replacement');
+    if (keepsDisk) member.losePower(false);
+    else member.replaceMachine();
+    this.scene.world.virtualWorld.changeAddress(member.name);
+    return () => {
+      member.appendConfiguration([this.joiningLine(member)]);
+      this.start(member);
+    };
+  }
+
+  /** Nobody but the operator can redirect a replica that follows a former address and that no sentinel knows. */
+  repair(): void {
+    const { world, plan, dataServers } = this.scene;
+    const master = world.members.find(({ name }) => name === this.master());
+    if (!this.hasHappened || plan.kind !== 'sentinel' || master === undefined) return;
+    for (const { member, service } of dataServers) {
+      const host = service.replication.role?.link.host;
+      if (member === master || host === undefined) continue;
+      if (world.members.some(({ address }) => address === host)) continue;
+      world.send(member.name, ['REPLICAOF', master.address, master.port], () => undefined);
+    }
+  }
+
+  /** Cluster nodes tell each other their addresses. Any other master is replaced only if its group can choose a successor. */
+  private mayMove(member: SimulatedMember, keepsDisk: boolean): boolean {
+    const { scene } = this;
+    if (scene.plan.kind === 'cluster') return true;
+    const isMaster = member.dataService?.replication.role === null || member.name === this.master();
+    return !isMaster || (!keepsDisk && scene.mode.isOn && spareReplicas(scene, member) > 0);
+  }
+
+  private joiningLine(member: SimulatedMember): string {
+    if (this.scene.plan.kind === 'cluster') return `cluster-announce-ip ${member.address}`;
+    const others = serversIn(this.scene, groupOf(member.name)).filter((each) => each !== member);
+    const { address, port } = others.find(({ name }) => name === this.master()) ?? others[0];
+    return `replicaof ${address} ${port}`;
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Follows `min-replicas-to-acknowledge` through a run, and so which writes the group has promised to keep.
+ *
+ * The mode is on from the moment when all servers have the setting and are members, until one of them loses the setting.
+ * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
+ */
+import type { Write } from '../workload/write-ledger.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import { acknowledgementsAt, groupOf, serversIn } from './groups.js';
+import { processName } from './histories.js';
+import { isRecovered } from './leadership.js';
+import type { Scene } from './scene.js';
+
+const LOOK_MS = 20;
+
+export class DurableMode {
+  isOn: boolean;
+  /** The master has changed while the mode was off, and the mode is not on again yet. */
+  isPromiseSuspended = false;
+  /** Writes that may have been lost while the promise was suspended. */
+  readonly unpromised = new Set<Write>();
+  /** While the mode is off: the first process that was seen as master. */
+  private master: string | null = null;
+  private lookedAtMs = 0;
+  /** The group whose setting changes. */
+  private readonly group: string;
+
+  constructor(private readonly scene: Scene) {
+    const { durability, faults, kind } = scene.plan;
+    this.isOn = (durability?.acknowledgements ?? 0) > 0;
+    this.group = kind === 'cluster' ? '1' : '';
+    const isChanged = durability?.isOffAtFirst === true || faults.some((fault) => fault.kind === 'setting');
+    if (!this.isOn || !isChanged) return;
+    scene.on('turn', (member) => this.observe(member));
+    scene.on('ending', (member) => {
+      if (!this.isOn && processName(member) === this.master) this.isPromiseSuspended = true;
+    });
+  }
+
+  private observe(member: SimulatedMember): void {
+    const { scene } = this;
+    if (groupOf(member.name) !== this.group) return;
+    if (this.isOn && acknowledgementsAt(member) === 0) this.switchOff();
+    if (this.isOn || !scene.isBuilt) return;
+    const isMaster = member.dataService?.replication.role === null;
+    if (isMaster) this.master ??= processName(member);
+    if (isMaster !== (processName(member) === this.master)) this.isPromiseSuspended = true;
+    if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;
+    this.lookedAtMs = scene.nowMs;
+    const servers = serversIn(scene, this.group);
+    if (servers.every((each) => acknowledgementsAt(each) > 0 && isRecovered(scene, each))) this.switchOn();
+  }
+
+  private switchOff(): void {
+    const { scene } = this;
+    this.isOn = false;
+    this.master = null;
+    scene.emit('mode-switched', false);
+    // A server that has lost its data may be the next master, because nobody asks the members any more.
+    if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;
+  }
+
+  private switchOn(): void {
+    const { scene } = this;
+    this.isOn = true;
+    scene.emit('mode-switched', true);
+    if (!this.isPromiseSuspended) return;
+    this.isPromiseSuspended = false;
+    scene.operations.takeNewKeys();
+    const masters = scene.dataServers.filter(({ service }) => service.replication.role === null);
+    for (const write of scene.writes.all) {
+      const isKept = masters.some(({ service }) => service.server.keyspace.databases[0].exists(write.key));
+      if (!isKept) this.unpromised.add(write);
+    }
+  }
+}

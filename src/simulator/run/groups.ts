@@ -1,0 +1,36 @@
+/** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
+import type { SimulatedMember } from '../world/simulated-member.js';
+import type { Scene } from './scene.js';
+
+/** In a cluster `m2` and `r2-1` belong to one shard; other servers all belong to one group. */
+export function groupOf(name: string): string {
+  return /^[mr](\d+)/.exec(name)?.[1] ?? '';
+}
+
+/** The data servers that were in this group at their first start, running or not. */
+export function serversIn({ world }: Scene, group: string): SimulatedMember[] {
+  return world.members.filter(({ kind, name }) => kind === 'server' && groupOf(name) === group);
+}
+
+/** `min-replicas-to-acknowledge` of a running data server; 0 for any other member. */
+export function acknowledgementsAt({ dataService }: SimulatedMember): number {
+  return dataService?.server.config.values['min-replicas-to-acknowledge'] ?? 0;
+}
+
+/** How many servers of this member's group may be down while clients write. */
+export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
+  const servers = serversIn(scene, groupOf(name));
+  return servers.length - 1 - Math.max(...servers.map(acknowledgementsAt));
+}
+
+/** A field of a running data server's INFO replication; null: it has no such field. */
+export function replicationField({ dataService }: SimulatedMember, field: string): string | null {
+  const text = dataService?.server.info.render(['replication']) ?? '';
+  return new RegExp(`^${field}:(.*)\\r$`, 'm').exec(text)?.[1] ?? null;
+}
+
+/** A server in durable mode that its group does not count; null: there is none. */
+export function findMissingMember({ world }: Scene): string | null {
+  const missing = world.members.find((member) => replicationField(member, 'durable_is_member') === '0');
+  return missing === undefined ? null : `${missing.name} is no member of its durable group`;
+}

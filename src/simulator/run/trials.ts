@@ -1,0 +1,47 @@
+/**
+ * A trial is a single fault in a topology that is in order. Clients must be able to write while the fault lasts. This
+ * file says when a topology promises that, and recognises the writes.
+ */
+import type { Write } from '../workload/write-ledger.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import { MASTER_NAME } from '../world/simulated-sentinels.js';
+import { acknowledgementsAt, spareReplicas } from './groups.js';
+import type { Scene } from './scene.js';
+
+/** With fewer masters the others are no majority. */
+const LEAST_MASTERS = 3;
+
+/** Whether the group of this master has enough servers to go on without any one of them. */
+export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
+  if (acknowledgementsAt(master) > 0 && spareReplicas(scene, master) < 1) return false;
+  const view = master.dataService?.cluster?.view;
+  if (view === undefined) return true;
+  const masters = [...view.nodes].filter(({ isMaster, slots }) => isMaster && slots.size > 0);
+  return masters.length >= LEAST_MASTERS && [...view.myself.replicas].length > 0;
+}
+
+/** What an operator still has to wait for before the group survives a failure; null: nothing. */
+export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
+  if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
+  const replicas = scene.dataServers.filter(
+    ({ service }) => service.replication.role?.link.host === master.address,
+  );
+  for (const { name, sentinelService } of scene.world.members) {
+    const known = sentinelService?.sentinel.masters.get(MASTER_NAME)?.replicas;
+    if (known === undefined) continue;
+    const hosts = [...known.values()].flatMap(({ address, masterLinkUp }) =>
+      masterLinkUp ? [address.host] : [],
+    );
+    const unknown = replicas.find(({ member }) => !hosts.includes(member.address));
+    if (unknown !== undefined) return `${name} does not know ${unknown.member.name} as a working replica`;
+  }
+  return null;
+}
+
+/** Whether a write to the same slot as `sample` was sent after this time and acknowledged. */
+export function hasWrittenSince({ writes }: Scene, sample: Write, sinceMs: number): boolean {
+  const tag = /\{.*/.exec(sample.key)?.[0] ?? '';
+  return writes.all.some(
+    ({ key, sentMs, acknowledgedMs }) => sentMs >= sinceMs && acknowledgedMs !== null && key.endsWith(tag),
+  );
+}
