@@ -1,8 +1,7 @@
 /** Parsers for option values on the command line of `vedette`. */
 import { InvalidArgumentError } from 'commander';
+import { LAST_PORT } from '../topologies/ports/ports.js';
 import type { Engine } from '../topologies/programs.js';
-
-const LAST_PORT = 65_535;
 
 export function countFrom(least: number): (text: string) => number {
   return (text) => {

@@ -18,6 +18,14 @@ import { addUpCommands } from './up/up-command.js';
 const SENTINEL_PORT = 26379;
 const SERVER_PORT = 6379;
 
+const OTHER_EXECUTABLES = `
+Other executables, each with its own --help:
+  vedette-server     a server: a master, a replica or a cluster node
+  vedette-sentinel   a sentinel
+  vedette-cli        a client like redis-cli; --cluster manages clusters
+  vedette-check-rdb  finds damage in a snapshot
+  vedette-check-aof  finds damage in an append-only log; --fix truncates it`;
+
 interface DiscoverFlags extends TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: readonly HostAndPort[];
@@ -45,6 +53,7 @@ export async function runVedette(
   const program = new Command('vedette')
     .description('Redis-compatible high availability to try out, test against and run')
     .version(VEDETTE_VERSION)
+    .addHelpText('after', OTHER_EXECUTABLES)
     .exitOverride()
     .configureOutput({
       writeOut: (text) => terminal.write(bytesFromText(text)),

@@ -37,11 +37,10 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly servers?: readonly Engine[];
   /** The engine of each sentinel. Default: three of Vedette. */
   readonly sentinels?: readonly Engine[];
-  /**
-   * The master's port. The other servers have the next ports, and the sentinels those 20000 above. Default: free
-   * ports.
-   */
+  /** The master's port. The other servers have the next ports. Default: free ports. */
   readonly firstPort?: number;
+  /** With `firstPort`: the port of the first sentinel. The others have the next ports. Default: 20000 above `firstPort`. */
+  readonly firstSentinelPort?: number;
   readonly masterName?: string;
   /** The majority of the sentinels when absent. */
   readonly quorum?: number;
@@ -58,7 +57,7 @@ export interface SentinelTopologySettings extends TopologySettings {
 }
 
 /** Difference between the ports of a server and of a sentinel. */
-const SENTINEL_PORT_DISTANCE = 20_000;
+export const SENTINEL_PORT_DISTANCE = 20_000;
 const DEFAULTS = { downAfterMs: 1000, failoverTimeoutMs: 10_000, parallelSyncs: 1 };
 
 /** Starts a topology and resolves when servers replicate and sentinels know all servers and each other. */
@@ -283,17 +282,27 @@ async function choosePorts(
       sentinels: found.slice(servers.length),
     };
   }
-  const ports = portsOfSentinelTopology(firstPort, servers.length, sentinels.length);
+  const ports = portsOfSentinelTopology(
+    firstPort,
+    servers.length,
+    sentinels.length,
+    options.firstSentinelPort,
+  );
   await requireFreePorts(platform, [...ports.servers, ...ports.sentinels]);
   return ports;
 }
 
-/** The ports of all members, derived from the master's port. */
-export function portsOfSentinelTopology(master: number, serverCount: number, sentinelCount: number): Ports {
+/** The ports of all members, derived from those of the master and of the first sentinel. */
+export function portsOfSentinelTopology(
+  master: number,
+  serverCount: number,
+  sentinelCount: number,
+  firstSentinel = master + SENTINEL_PORT_DISTANCE,
+): Ports {
   return {
     master,
     servers: Array.from({ length: serverCount }, (_, index) => master + index),
-    sentinels: Array.from({ length: sentinelCount }, (_, index) => master + SENTINEL_PORT_DISTANCE + index),
+    sentinels: Array.from({ length: sentinelCount }, (_, index) => firstSentinel + index),
   };
 }
 

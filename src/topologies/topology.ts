@@ -12,7 +12,7 @@ import { LabError } from './errors.js';
 import { RELAY_HOST, type FaultNetwork } from './fault-network.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
-import { isPortFree } from './ports/ports.js';
+import { isPortFree, LAST_PORT } from './ports/ports.js';
 import { ProcessGuard } from './process-guard.js';
 import type { Engine } from './programs.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
@@ -216,11 +216,13 @@ export async function startTopology<Started extends Topology, Ports>(
   }
 }
 
-/** @throws LabError PORT_IN_USE with all ports that are in use; RangeError for a port above 65535 */
+/** @throws LabError PORT_IN_USE with all ports that are in use; RangeError for a port above 65535, or for two members */
 export async function requireFreePorts(platform: Platform, ports: readonly number[]): Promise<void> {
   const taken: number[] = [];
   for (const port of ports) {
-    if (port > 65535) throw new RangeError(`port ${port} does not exist: begin at a lower one`);
+    if (port > LAST_PORT) throw new RangeError(`port ${port} does not exist: begin at a lower one`);
+    if (ports.indexOf(port) !== ports.lastIndexOf(port))
+      throw new RangeError(`two members would use port ${port}`);
     if (!(await isPortFree(platform, HOST, port))) taken.push(port);
   }
   if (taken.length > 0) throw portsInUse(taken);

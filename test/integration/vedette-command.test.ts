@@ -1,8 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { isPortFree } from '../../src/topologies/ports/ports.js';
+import { FAULTS } from '../../src/tool/compare/settings.js';
 import { runVedette } from '../../src/tool/program.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/topologies/wait.js';
@@ -121,6 +122,26 @@ describe('vedette up sentinel', () => {
     expect(await isPortFree(platform, '127.0.0.1', port)).toBe(true);
   });
 
+  test('--sentinel-port places the sentinels, and a directory remembers it', async () => {
+    const port = await freeFirstPort(3, 0);
+    const directory = join(tmpdir(), `vedette-test-${platform.random.hex(8)}`);
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const terminal = new ScriptedTerminal(false);
+    const check = `test $VEDETTE_SENTINELS = 127.0.0.1:${port + 1} && bin/vedette-cli -p ${port + 1} PING > /dev/null`;
+    const flags = ['--replicas', '0', '--sentinels', '1', '--dir', directory, '--exec', check];
+    expect(await upSentinel(terminal, port, ...flags, '--sentinel-port', String(port + 1))).toBe(0);
+    expect(terminal.errors).toBe('');
+    expect(await upSentinel(terminal, port, ...flags, '--sentinel-port', String(port + 2))).toBe(1);
+    expect(terminal.errors).toContain(`with --sentinel-port ${port + 1}.`);
+  });
+
+  test('sentinels on the ports of servers are refused', async () => {
+    const port = await freeFirstPort(5, 0);
+    const terminal = new ScriptedTerminal(false);
+    expect(await upSentinel(terminal, port, '--sentinel-port', String(port + 2))).toBe(1);
+    expect(terminal.errors).toBe(`vedette: two members would use port ${port + 2}\n`);
+  });
+
   test('a port in use is reported before any process starts', async () => {
     const port = await freeSentinelPort();
     const topology = await startSentinelTopology(platform, {
@@ -154,6 +175,17 @@ describe('vedette up sentinel', () => {
     const terminal = new ScriptedTerminal(false);
     expect(await runVedette(platform, terminal, args)).toBe(1);
     expect(terminal.errors).toMatch(text);
+  });
+
+  test('--help names the other executables, and compare --help explains each fault in a line', async () => {
+    const terminal = new ScriptedTerminal(false);
+    await runVedette(platform, terminal, ['--help']);
+    await runVedette(platform, terminal, ['compare', '--help']);
+    const { bin } = JSON.parse(readFileSync('package.json', 'utf8')) as { bin: object };
+    for (const name of [...Object.keys(bin).filter((each) => each !== 'vedette'), ...FAULTS]) {
+      expect(terminal.output).toMatch(new RegExp(`^  ${name}  +\\w+ \\w+`, 'm'));
+    }
+    expectFitting(terminal.output);
   });
 
   test('--help and --version end with status 0', async () => {

@@ -26,12 +26,25 @@ export interface CompareFlags {
   readonly tls?: true;
 }
 
+const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
+  kill: 'the master is killed, and started again after the failover',
+  pause: 'the master is frozen, and continues after the failover',
+  restart: 'the master is killed and started again at once, without data',
+  'partition-master': 'the master and half of the clients are cut off from the rest',
+  'partition-client': 'half of the clients cannot reach the master',
+  jitter: 'packets are delayed at random, by less than the timeout',
+  flap: 'the master is cut off repeatedly, for less than the timeout',
+  'replica-kill': 'a replica is killed',
+  'sentinel-kill': 'a sentinel and the master are killed together',
+  manual: 'an operator orders a failover',
+};
+
 export function compareOptions(
   command: Command,
   countFrom: (least: number) => (text: string) => number,
 ): Command {
   return command
-    .option('--fault <name>', `one of ${FAULTS.join(', ')}`, faultName, 'kill')
+    .option('--fault <name>', 'one of the faults below', faultName, 'kill')
     .option('--trials <count>', 'trials of each kind', countFrom(1), 10)
     .option('--down-after <ms>', 'down-after-milliseconds, and cluster-node-timeout', countFrom(1), 1000)
     .option('--rate <ops>', 'operations per second, at fixed times', countFrom(1), 500)
@@ -47,7 +60,13 @@ export function compareOptions(
     .option('--stock-bin <directory>', 'directory of redis-server and redis-sentinel, if not on the path')
     .option('--out <file>', 'write a report, one HTML file')
     .option('--json <file>', 'write the results as JSON')
-    .option('--from <file>', 'run no trials; report results that --json wrote');
+    .option('--from <file>', 'run no trials; report results that --json wrote')
+    .addHelpText('after', faultsHelp());
+}
+
+function faultsHelp(): string {
+  const width = Math.max(...FAULTS.map(({ length }) => length));
+  return ['', 'Faults:', ...FAULTS.map((name) => `  ${name.padEnd(width)}  ${FAULT_TEXTS[name]}`)].join('\n');
 }
 
 /** @throws RangeError for options that contradict each other */

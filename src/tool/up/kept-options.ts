@@ -4,7 +4,7 @@ import { LabError } from '../../topologies/errors.js';
 
 /** Whether the user gave the option; false if it has its default. */
 export function isGiven(command: Command, option: string): boolean {
-  return command.getOptionValueSource(option) !== 'default';
+  return command.getOptionValueSource(option) === 'cli';
 }
 
 /**
@@ -22,10 +22,15 @@ export function requireMatchingOptions(
     ([option, count]) => isGiven(command, option) && command.getOptionValue(option) !== count,
   );
   if (others.length === 0) return;
-  const flags = others.map(([option, count]) => `--${option} ${count}`).join(' and ');
+  const flags = others.map(([option, count]) => `${flagOf(command, option)} ${count}`).join(' and ');
   throw new LabError(
     'OTHER_TOPOLOGY',
     `${directory}\nholds ${summary} with ${flags}.\n` +
       'Leave these options out to go on with it, or choose another directory.',
   );
+}
+
+/** `--sentinel-port` for `sentinelPort`. */
+function flagOf({ options }: Command, option: string): string | undefined {
+  return options.find((candidate) => candidate.attributeName() === option)?.long;
 }

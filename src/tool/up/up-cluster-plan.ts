@@ -7,11 +7,13 @@ import { isGiven, requireMatchingOptions } from './kept-options.js';
 import type { KeptDirectory } from './kept-directory.js';
 import { readKeptCluster } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
-import { withAdviceOnPorts } from './port-advice.js';
+import { outgoingPortsWarning, portsNear, withAdviceOnPorts } from './port-advice.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
 import type { Plan, UpFlags } from './up-command.js';
 import { counted } from '../wrap.js';
+
+export const DEFAULT_NODE_PORT = 7000;
 
 export interface UpClusterFlags extends UpFlags {
   readonly masters: number;
@@ -67,10 +69,16 @@ function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirec
   const durability = durabilityFrom(flags, 1 + flags.replicas);
   const portsFrom = (firstPort: number): number[] =>
     withBuses(Array.from({ length: masters + replicas }, (_, index) => firstPort + index));
+  const others = portsNear(port, DEFAULT_NODE_PORT).map((other) => ({
+    options: `--port ${other}`,
+    ports: portsFrom(other),
+  }));
   return {
     summary: summaryOf(masters, replicas),
-    start: () =>
-      withAdviceOnPorts(platform, port, portsFrom, () => {
+    start: (warn) =>
+      withAdviceOnPorts(platform, others, async () => {
+        const warning = await outgoingPortsWarning(platform, portsFrom(port), others);
+        if (warning !== null) warn(warning);
         directory?.begin();
         return demonstrateCluster(platform, {
           ...(directory === null ? {} : { directory: directory.path, serverDirectives: KEEPING_DATA }),

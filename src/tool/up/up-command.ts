@@ -7,7 +7,8 @@ import { KeptDirectory } from './kept-directory.js';
 import { countFrom, engineName, portNumber } from '../option-values.js';
 import type { Engine } from '../../topologies/programs.js';
 import { Screen } from '../screen.js';
-import { planCluster, type UpClusterFlags } from './up-cluster-plan.js';
+import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
+import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
 import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
 import { up } from './up.js';
 
@@ -27,7 +28,8 @@ export interface UpFlags {
 /** The topology to start: its description, and the function that starts it. */
 export interface Plan {
   readonly summary: string;
-  readonly start: () => Promise<Demonstration>;
+  /** @param warn prints a warning */
+  readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
 }
 
 /** @param onStatus gets the exit status */
@@ -43,11 +45,11 @@ export function addUpCommands(
       .description('a master, replicas and sentinels that fail over')
       .option('--replicas <count>', 'replicas beside the master', countFrom(0), 2)
       .option('--sentinels <count>', 'sentinels', countFrom(1), 3)
+      .option('--port <port>', "the master's port; the replicas follow", portNumber, DEFAULT_MASTER_PORT)
       .option(
-        '--port <port>',
-        "the master's port; replicas follow, sentinels are 20000 above",
+        '--sentinel-port <port>',
+        "the first sentinel's port; the others follow (default: 20000 above --port)",
         portNumber,
-        6379,
       )
       .option('--down-after <ms>', 'time without a reply after which the master is down', countFrom(1), 1000),
   ).action(async (flags: UpSentinelFlags, command: Command) => {
@@ -65,7 +67,7 @@ export function addUpCommands(
         '--port <port>',
         "the first node's port; the others follow, cluster buses are 10000 above",
         portNumber,
-        7000,
+        DEFAULT_NODE_PORT,
       )
       .option(
         '--node-timeout <ms>',
@@ -101,10 +103,11 @@ async function run(
   const directory = flags.dir === undefined ? null : await KeptDirectory.open(platform, flags.dir, roles);
   try {
     const { summary, start } = makePlan(directory);
-    return await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
+    const screen = new Screen(terminal, platform, flags.json ?? false);
+    return await up(platform, terminal, screen, {
       summary,
       start: async () => {
-        const demonstration = await start();
+        const demonstration = await start((text) => screen.error(text));
         directory?.finish();
         return demonstration;
       },

@@ -7,7 +7,7 @@ import type { KeptDirectory } from './kept-directory.js';
 import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
 import { withAdviceOnPorts } from './port-advice.js';
-import { portsOfSentinelTopology } from '../../topologies/sentinel-topology.js';
+import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import type { Plan, UpFlags } from './up-command.js';
 import { demonstrateSentinel } from './up-sentinel.js';
@@ -15,6 +15,7 @@ import { counted } from '../wrap.js';
 
 export interface UpSentinelFlags extends UpFlags {
   readonly sentinels: number;
+  readonly sentinelPort?: number;
   readonly downAfter: number;
 }
 
@@ -31,7 +32,11 @@ export function planSentinel(
   const { servers, sentinels } = kept;
   const counts = { replicas: servers.length - 1, sentinels: sentinels.length };
   const summary = summaryOf(counts);
-  requireMatchingOptions(command, directory.path, summary, { ...counts, port: servers[0]!.port });
+  requireMatchingOptions(command, directory.path, summary, {
+    ...counts,
+    port: servers[0]!.port,
+    sentinelPort: sentinels[0]!.port,
+  });
   const durability = durabilityFrom(flags, servers.length);
   return {
     summary,
@@ -55,20 +60,18 @@ export function planSentinel(
 function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDirectory | null): Plan {
   const { engine, replicas, sentinels, port } = flags;
   const durability = durabilityFrom(flags, replicas + 1);
-  const portsFrom = (firstPort: number): number[] => {
-    const ports = portsOfSentinelTopology(firstPort, replicas + 1, sentinels);
-    return [...ports.servers, ...ports.sentinels];
-  };
   return {
     summary: summaryOf(flags),
-    start: () =>
-      withAdviceOnPorts(platform, port, portsFrom, () => {
+    start: (warn) =>
+      withAdviceOnPorts(platform, otherChoices(platform, flags), async () => {
+        const sentinelPort = await firstSentinelPort(platform, flags, warn);
         directory?.begin();
         return demonstrateSentinel(platform, {
           ...(directory === null ? {} : { directory: directory.path, serverDirectives: KEEPING_DATA }),
           ownSessions: true,
           holdsPorts: true,
           firstPort: port,
+          firstSentinelPort: sentinelPort,
           servers: repeatEngine(engine, replicas + 1),
           sentinels: repeatEngine(engine, sentinels),
           downAfterMs: flags.downAfter,

@@ -1,6 +1,8 @@
 /** Checks whether ports are free. */
 import type { Platform } from '../../platform/platform.js';
 
+export const LAST_PORT = 65_535;
+
 /** Whether a server can listen on this port now. */
 export function isPortFree(
   platform: Pick<Platform, 'network'>,

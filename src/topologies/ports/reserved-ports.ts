@@ -3,18 +3,19 @@
  *
  * Ports are reserved in blocks. The process that listens on the first port of a block owns the other ports of it.
  * So no other process takes a port between the search and its use, and the port of a member that is down stays
- * free. All ports, with those of cluster buses and sentinels above them, are below the range that kernels use for
- * outgoing connections. Otherwise a client that connects to a member which is down could by chance be connected to
- * itself.
+ * free. All ports, with those of cluster buses and sentinels above them, are outside of the range that the system uses
+ * for outgoing connections, unless that range leaves no block. Otherwise a client that connects to a member which is down could
+ * by chance be connected to itself.
  */
 import type { Listener, Platform } from '../../platform/platform.js';
+import { outgoingPorts } from './outgoing-ports.js';
 import { isPortFree } from './ports.js';
 
 const HOST = '127.0.0.1';
 const FIRST_PORT = 10_240;
 const END_PORT = 20_000;
-/** Linux uses ports from here on for outgoing connections, other systems from a higher port on. */
-const FIRST_OUTGOING_PORT = 32_768;
+/** No companion is at or above this port, where Linux's default range for outgoing connections begins. */
+const END_COMPANION_PORT = 32_768;
 const BLOCK_SIZE = 20;
 const BLOCK_COUNT = Math.floor((END_PORT - FIRST_PORT) / BLOCK_SIZE);
 /** Limit for the case that all blocks are in use or blocked by a firewall. */
@@ -25,7 +26,7 @@ export class ReservedPorts {
   /** Unused ports of the locked blocks. */
   private readonly left: number[] = [];
 
-  constructor(private readonly platform: Pick<Platform, 'network' | 'random'>) {}
+  constructor(private readonly platform: Pick<Platform, 'network' | 'random' | 'disk'>) {}
 
   /**
    * Finds `count` free ports and reserves them until {@link release}.
@@ -58,23 +59,33 @@ export class ReservedPorts {
   /** Checks a port, because programs that do not use these blocks may listen on it. */
   private async isUsable(port: number, companionDistance: number): Promise<boolean> {
     const { platform } = this;
-    if (port + companionDistance >= FIRST_OUTGOING_PORT) return false;
+    if (port + companionDistance >= END_COMPANION_PORT) return false;
     if (!(await isPortFree(platform, HOST, port))) return false;
     return companionDistance === 0 || isPortFree(platform, HOST, port + companionDistance);
   }
 
   /** Locks a block and returns its ports. */
   private async lockBlock(companionDistance: number): Promise<number[]> {
-    const endPort = Math.min(END_PORT, FIRST_OUTGOING_PORT - companionDistance);
-    const blockCount = Math.floor((endPort - FIRST_PORT) / BLOCK_SIZE);
+    const blocks = this.blocksFor(companionDistance);
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const first = FIRST_PORT + this.platform.random.integer(blockCount) * BLOCK_SIZE;
+      const first = blocks[this.platform.random.integer(blocks.length)]!;
       const lock = await this.listen(first);
       if (lock === null) continue;
       this.locks.push(lock);
       return Array.from({ length: BLOCK_SIZE - 1 }, (_, index) => first + 1 + index);
     }
-    throw new Error(`No free ports between ${FIRST_PORT} and ${endPort}`);
+    throw new Error(`No free ports between ${blocks[0]} and ${blocks.at(-1)! + BLOCK_SIZE}`);
+  }
+
+  /** The first ports of the blocks to choose from. */
+  private blocksFor(companionDistance: number): number[] {
+    const endPort = Math.min(END_PORT, END_COMPANION_PORT - companionDistance);
+    const count = Math.floor((endPort - FIRST_PORT) / BLOCK_SIZE);
+    const all = Array.from({ length: count }, (_, index) => FIRST_PORT + index * BLOCK_SIZE);
+    const range = outgoingPorts(this.platform.disk);
+    const overlaps = (first: number): boolean => first <= range.last && first + BLOCK_SIZE > range.first;
+    const outside = all.filter((first) => !overlaps(first) && !overlaps(first + companionDistance));
+    return outside.length > 0 ? outside : all;
   }
 
   private listen(port: number): Promise<Listener | null> {
