@@ -10,7 +10,7 @@ const DIST = join(__dirname, '..', 'dist');
 /** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle. */
 exports.runBundle = function runBundle(name, keeps) {
   const path = join(DIST, 'bundles', `${name}.cjs`);
-  if (existsSync(path)) loadBundle(path, keeps).main(process.argv.slice(2));
+  if (existsSync(path)) loadBundle(path, keeps).main();
   else sayThatNothingIsBuilt();
 };
 
@@ -30,7 +30,8 @@ exports.runModule = async function runModule(module, run, serverCommands = []) {
   const program = await load(module);
   const { createNodePlatform } = await load('platform/node/index.js');
   const { createNodeTerminal } = await load('platform/node/terminal.js');
-  process.exit(await program[run](createNodePlatform(), createNodeTerminal(), process.argv.slice(2)));
+  const { programArguments } = await load('platform/node/arguments.js');
+  process.exit(await program[run](createNodePlatform(), createNodeTerminal(), programArguments()));
 };
 
 function sayThatNothingIsBuilt() {

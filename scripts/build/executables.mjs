@@ -17,7 +17,7 @@ export async function bundleExecutables() {
 /** Writes files that load the modules, in place of the bundles. */
 export function writeUnbundledExecutables() {
   for (const [path, entry] of Object.entries(EXECUTABLES)) {
-    write(path, `exports.main = async (args) => (await import('../${entry}')).main(args);\n`);
+    write(path, `exports.main = async () => (await import('../${entry}')).main();\n`);
   }
 }
 

@@ -4,10 +4,13 @@
  */
 import { formatAddress } from '../client/address.js';
 import { encodeCommand } from '../client/command-link.js';
-import type { Address, Connection, Network } from '../platform/platform.js';
+import type { Address, Connection, Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { TlsError } from '../platform/tls.js';
 import { ReplyReader, type WireReply } from '../resp/reply-reader.js';
+import { SilenceLimit } from './silence-limit.js';
+
+export type ConnectionPlatform = Pick<Platform, 'network' | 'timers'>;
 
 function textOf(error: Error, address: Address): string {
   return error instanceof TlsError ? `${formatAddress(address)}: ${error.message}` : systemErrorText(error);
@@ -15,7 +18,16 @@ function textOf(error: Error, address: Address): string {
 
 /** The connection was lost. The text is shown to the user. */
 export class ConnectionLost extends Error {
-  override readonly name = 'ConnectionLost';
+  override readonly name: string = 'ConnectionLost';
+}
+
+/** The server was silent for longer than `-t` allows. */
+export class ConnectionTimedOut extends ConnectionLost {
+  override readonly name = 'ConnectionTimedOut';
+
+  constructor() {
+    super('Connection timed out');
+  }
 }
 
 type Waiter = (reply: WireReply | ConnectionLost) => void;
@@ -28,6 +40,8 @@ export interface BytesListener {
 }
 
 export class CliConnection {
+  /** Runs during {@link read} and {@link receiveBytes}. A caller of {@link readMessage} may start it. */
+  readonly silence: SilenceLimit;
   private readonly connection: Connection;
   private readonly reader = new ReplyReader();
   private lost: ConnectionLost | null = null;
@@ -35,14 +49,29 @@ export class CliConnection {
   private bytesListener: BytesListener | null = null;
   private drainListener: (() => void) | null = null;
 
-  private constructor(network: Network, address: Address, onSettled: (error: Error | null) => void) {
+  private constructor(
+    { network, timers }: ConnectionPlatform,
+    address: Address,
+    timeoutMs: number | null,
+    onSettled: (error: Error | null) => void,
+  ) {
+    this.silence = new SilenceLimit(timers, timeoutMs, () => {
+      const error = new ConnectionTimedOut();
+      onSettled(error);
+      this.end(error);
+    });
+    this.silence.start();
     this.connection = network.connect(
       address,
       {},
       {
-        onConnect: () => onSettled(null),
+        onConnect: () => {
+          this.silence.stop();
+          onSettled(null);
+        },
         onData: (chunk) => {
-          if (this.bytesListener === null) this.readReplies(chunk);
+          this.silence.refresh();
+          if (this.bytesListener === null) this.feed(chunk);
           else this.bytesListener.onBytes(chunk);
         },
         onDrain: () => this.drainListener?.(),
@@ -55,15 +84,22 @@ export class CliConnection {
     );
   }
 
-  /** Rejects with the system's error when the connection fails. */
-  static open(network: Network, address: Address): Promise<CliConnection> {
+  /**
+   * Rejects with the system's error when the connection fails.
+   * @param timeoutMs limit for connecting, and for the server's silence while a reply is due; null: none
+   */
+  static open(
+    platform: ConnectionPlatform,
+    address: Address,
+    timeoutMs: number | null,
+  ): Promise<CliConnection> {
     return new Promise((resolve, reject) => {
       let connection: CliConnection | null = null;
       const settled = (error: Error | null): void => {
         if (error === null) resolve(connection!);
         else reject(error);
       };
-      connection = new CliConnection(network, address, settled);
+      connection = new CliConnection(platform, address, timeoutMs, settled);
     });
   }
 
@@ -89,23 +125,26 @@ export class CliConnection {
   /** Passes received bytes to the listener instead of reading replies. */
   receiveBytes(listener: BytesListener): void {
     this.bytesListener = listener;
-    if (this.lost !== null) listener.onLost(this.lost);
+    if (this.lost === null) this.silence.start();
+    else listener.onLost(this.lost);
   }
 
   /** Stops reading from the socket, because the receiver is slower than the server. */
   pause(): void {
+    this.silence.stop();
     this.connection.pause();
   }
 
   resume(): void {
+    if (this.bytesListener !== null) this.silence.start();
     this.connection.resume();
   }
 
   /** Reads replies again. `first` is the first part of them. */
   readReplies(first: Buffer): void {
     this.bytesListener = null;
-    this.reader.feed(first);
-    this.serve();
+    this.silence.stop();
+    this.feed(first);
   }
 
   /**
@@ -125,7 +164,17 @@ export class CliConnection {
   }
 
   /** Resolves to the next reply, push or attribute. @throws ConnectionLost (as a rejection) */
-  read(): Promise<WireReply> {
+  async read(): Promise<WireReply> {
+    this.silence.start();
+    try {
+      return await this.readMessage();
+    } finally {
+      this.silence.stop();
+    }
+  }
+
+  /** Like {@link read}, without a time limit: for streams in which the server may have nothing to say. */
+  readMessage(): Promise<WireReply> {
     return new Promise((resolve, reject) => {
       this.waitForReply((reply) => {
         if (reply instanceof ConnectionLost) reject(reply);
@@ -134,7 +183,7 @@ export class CliConnection {
     });
   }
 
-  /** Like {@link read}, with a callback. The returned function cancels the callback. */
+  /** Like {@link readMessage}, with a callback. The returned function cancels the callback. */
   waitForReply(callback: Waiter): () => void {
     this.waiter = callback;
     this.serve();
@@ -151,8 +200,18 @@ export class CliConnection {
 
   /** Closes the connection. A pending read ends with the error `text`. */
   lose(text: string): void {
+    this.end(new ConnectionLost(text));
+  }
+
+  private feed(chunk: Buffer): void {
+    this.reader.feed(chunk);
+    this.serve();
+  }
+
+  private end(reason: ConnectionLost): void {
     if (this.lost !== null) return;
-    this.lost = new ConnectionLost(text);
+    this.lost = reason;
+    this.silence.stop();
     this.connection.destroy();
     this.bytesListener?.onLost(this.lost);
     this.serve();

@@ -8,7 +8,7 @@ import { bytesFromText, isWord, toLowerAscii } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import type { WireReply } from '../resp/reply-reader.js';
 import type { CliConnection } from './cli-connection.js';
-import { ConnectionLost } from './cli-connection.js';
+import { ConnectionLost, ConnectionTimedOut } from './cli-connection.js';
 import { isPrintedVerbatim, readSubscriptionMessage, subscribingCommand } from './command-kinds.js';
 import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
@@ -75,10 +75,10 @@ export class CommandRunner {
   /** Connects or reconnects and prints errors. With `quiet` a failed connection attempt is not printed. */
   async connect(quiet = false): Promise<boolean> {
     this.disconnect();
-    const { socketPath } = this.settings.options;
+    const { socketPath, timeoutMs } = this.settings.options;
     const { host, port } = this;
     try {
-      this.connection = await connectToServer(this.platform.network, { host, port, socketPath });
+      this.connection = await connectToServer(this.platform, { host, port, socketPath, timeoutMs });
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       if (!quiet) this.printError(bytesFromText(error.message));
@@ -231,7 +231,7 @@ export class CommandRunner {
   private async printMonitored(connection: CliConnection): Promise<RunOutcome> {
     this.isMonitoring = true;
     try {
-      for (;;) this.print(await connection.read());
+      for (;;) this.print(await connection.readMessage());
     } catch (error) {
       if (error instanceof ConnectionLost && error.message === INTERRUPTED) {
         await this.connect();
@@ -297,7 +297,7 @@ export class CommandRunner {
   }
 
   private handleLostConnection(args: readonly string[], error: unknown): RunOutcome {
-    if (isWord(args[0]!, 'shutdown')) {
+    if (isWord(args[0]!, 'shutdown') && !(error instanceof ConnectionTimedOut)) {
       this.disconnect();
       return 'replied';
     }

@@ -1,4 +1,5 @@
 /** The entry point of vedette-cli, with Node's platform and the terminal. */
+import { programArguments } from '../platform/node/arguments.js';
 import { createNodePlatform } from '../platform/node/index.js';
 import { createNodeTerminal } from '../platform/node/terminal.js';
 import { runCli } from './program.js';
@@ -7,9 +8,9 @@ import { runCli } from './program.js';
 const ENDED_BY_SIGPIPE = 128 + 13;
 
 /** Runs vedette-cli with this process's arguments and ends the process. */
-export async function main(args: readonly string[]): Promise<void> {
+export async function main(): Promise<void> {
   const platform = createNodePlatform();
   // Node ignores SIGPIPE. Without this callback, `vedette-cli --stat | head` would never end.
   const terminal = createNodeTerminal(() => platform.processes.exit(ENDED_BY_SIGPIPE));
-  platform.processes.exit(await runCli(platform, terminal, args));
+  platform.processes.exit(await runCli(platform, terminal, programArguments()));
 }

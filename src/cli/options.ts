@@ -1,4 +1,4 @@
-/** Parses the command line of vedette-cli: redis-cli's options, up to the first word that is not an option. */
+/** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first word that is not an option. */
 import { bytesFromText } from '../resp/ascii.js';
 import { ClusterCommandLine } from './cluster/command-line.js';
 import { CliError } from './errors.js';
@@ -25,6 +25,8 @@ export interface CliOptions {
   /** Negative for no limit. */
   repeat: number;
   intervalMs: number;
+  /** How long connecting may take, and how long the server may stay silent while a reply is due. Null for no limit. */
+  timeoutMs: number | null;
   /** Standard input becomes the last argument. */
   lastArgumentFromInput: boolean;
   /** Standard input replaces the argument with this text. */
@@ -50,6 +52,9 @@ export type ParsedCommandLine =
 type Flag = (options: CliOptions) => void;
 type Setting = (options: CliOptions, value: string) => void;
 
+/** Node's timers take no longer time. */
+const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
+
 /** Options without a value. */
 const FLAGS: Readonly<Record<string, Flag>> = {
   '-x': (options) => (options.lastArgumentFromInput = true),
@@ -74,6 +79,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   '-s': (options, value) => (options.socketPath = value),
   '-r': (options, value) => (options.repeat = leadingInteger(value)),
   '-i': (options, value) => (options.intervalMs = (Number.parseFloat(value) || 0) * 1000),
+  '-t': (options, value) => (options.timeoutMs = timeoutMsOf(value)),
   '-n': (options, value) => (options.database = leadingInteger(value)),
   '-a': (options, value) => (options.password = bytesFromText(value)),
   '--pass': (options, value) => (options.password = bytesFromText(value)),
@@ -107,6 +113,10 @@ export function parseCommandLine(
     if (taken > 0) {
       i += taken - 1;
       continue;
+    }
+    if (name === '--') {
+      i++;
+      break;
     }
     if (!name.startsWith('-')) break;
     const isLast = i === args.length - 1;
@@ -147,6 +157,7 @@ function defaultOptions(): CliOptions {
     replyDelimiter: '\n',
     repeat: 1,
     intervalMs: 0,
+    timeoutMs: null,
     lastArgumentFromInput: false,
     inputTag: null,
     quotedInput: false,
@@ -189,4 +200,10 @@ function portNumber(text: string): number {
   const port = /^[0-9]{1,5}$/.test(text) ? Number(text) : NaN;
   if (!(port <= 65535)) throw new CliError('Invalid server port.');
   return port;
+}
+
+function timeoutMsOf(text: string): number | null {
+  if (!/^([0-9]+\.?[0-9]*|\.[0-9]+)$/.test(text)) throw new CliError('Invalid connection timeout for -t.');
+  const seconds = Number(text);
+  return seconds === 0 ? null : Math.min(Math.max(1, Math.round(seconds * 1000)), LONGEST_TIMEOUT_MS);
 }

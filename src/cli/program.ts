@@ -1,9 +1,10 @@
 /** Runs vedette-cli from its command line to its exit status. */
 import { TlsFileError, withTlsFiles } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
+import { decodeEscaping } from '../platform/escaped-bytes.js';
 import type { Platform } from '../platform/platform.js';
 import { takesEscapeCodes, type Terminal } from '../platform/terminal.js';
-import { bytesFromText, isWord, splitWords, textFromBytes } from '../resp/ascii.js';
+import { bytesFromText, isWord, splitWords } from '../resp/ascii.js';
 import { runClusterManager } from './cluster/program.js';
 import { CommandRunner, type RunOutcome } from './command-runner.js';
 import { CliError } from './errors.js';
@@ -112,12 +113,12 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
 
 async function manageCluster(platform: Platform, terminal: Terminal, options: CliOptions): Promise<number> {
   const { cluster, username, password, lastArgumentFromInput } = options;
-  if (lastArgumentFromInput) cluster.words.push(textFromBytes(await readInput(terminal)));
+  if (lastArgumentFromInput) cluster.words.push(decodeEscaping(await readInput(terminal)));
   const credentials = {
     ...(username === null ? {} : { username }),
     ...(password === null ? {} : { password }),
   };
-  return await runClusterManager(platform, terminal, cluster, credentials);
+  return await runClusterManager(platform, terminal, cluster, credentials, options.timeoutMs);
 }
 
 async function runOnce(
@@ -144,8 +145,8 @@ async function runOnce(
     writeOwnText(terminal, platform, await helpText(helpLoader, command.slice(1)));
     return 0;
   }
-  // If this first attempt fails, `run` connects again and prints the error.
-  await runner.connect(true);
+  // If this first attempt fails, `run` connects again and prints the error. Two attempts would take twice the time of `-t`.
+  if (options.timeoutMs === null) await runner.connect(true);
   const outcome = await runner.run(command, options.repeat);
   if (hasFailed(outcome, options)) return 1;
   while (runner.isSubscribed) {

@@ -63,7 +63,7 @@ export async function showStream(
   const stopAcknowledging = hasMark ? acknowledge(timers, connection, say) : () => undefined;
   try {
     for (;;) {
-      const streamed = await connection.read();
+      const streamed = await connection.readMessage();
       stopAcknowledging();
       terminal.write(formatReply(streamed, { mode: 'csv', elementDelimiter: '', replyDelimiter: '' }));
     }

@@ -1,20 +1,23 @@
 /** Opens and initialises a connection with the settings of the command line. */
-import type { Address, Network } from '../platform/platform.js';
+import type { Address } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { WireReply } from '../resp/reply-reader.js';
-import { CliConnection } from './cli-connection.js';
+import { CliConnection, type ConnectionPlatform } from './cli-connection.js';
 import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
 
-export type ServerAddress = Pick<CliOptions, 'host' | 'port' | 'socketPath'>;
+export type ServerAddress = Pick<CliOptions, 'host' | 'port' | 'socketPath' | 'timeoutMs'>;
 export type ConnectionSettings = Pick<CliOptions, 'username' | 'password' | 'protocol' | 'database'>;
 
 /** @throws CliError when the connection fails */
-export async function connectToServer(network: Network, place: ServerAddress): Promise<CliConnection> {
-  const { host, port, socketPath } = place;
+export async function connectToServer(
+  platform: ConnectionPlatform,
+  place: ServerAddress,
+): Promise<CliConnection> {
+  const { host, port, socketPath, timeoutMs } = place;
   const address: Address = socketPath === null ? { host, port } : { path: socketPath };
   try {
-    return await CliConnection.open(network, address);
+    return await CliConnection.open(platform, address, timeoutMs);
   } catch (error) {
     const where = socketPath ?? `${host}:${port}`;
     throw new CliError(`Could not connect to Redis at ${where}: ${systemErrorText(error as Error)}`);

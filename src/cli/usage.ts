@@ -1,6 +1,6 @@
 /** The text of `vedette-cli --help`. */
 
-export const USAGE = `Usage: vedette-cli [OPTIONS] [command [argument ...]]
+export const USAGE = `Usage: vedette-cli [OPTIONS] [--] [command [argument ...]]
 
 Sends a command and prints the reply. Without a command it reads commands from the terminal or from a pipe.
 
@@ -9,6 +9,7 @@ Connection:
   -p <port>            port (6379)
   -s <path>            Unix socket, instead of host and port
   -u <uri>             redis://user:password@host:port/database; rediss:// for TLS
+  -t <seconds>         limit for connecting and for waiting for a reply, such as 2 or 0.5 (0: none)
   -n <database>        database number
   -a, --pass <secret>  password; better in the environment variable REDISCLI_AUTH
   --user <name>        user of that password

@@ -4,6 +4,7 @@
  * JavaScript's own `toLowerCase`, `trim`, `Number`, `\s` and `/i` follow Unicode and would change bytes such as 0xB5,
  * 0xDF or 0xA0. Bytes from clients must therefore use only the functions of this file and of numbers.ts.
  */
+import { encodeUnescaping } from '../platform/escaped-bytes.js';
 
 const UPPER_A = 65;
 const UPPER_Z = 90;
@@ -59,10 +60,13 @@ export function compareBytes(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Encodes text from outside (files, the embedding API) as UTF-8, one character per byte. */
+/**
+ * Encodes text from outside (files, arguments, the embedding API) as UTF-8, one character per byte. Bytes of an argument that
+ * were not UTF-8 are restored.
+ */
 export function bytesFromText(text: string): string {
   for (let i = 0; i < text.length; i++) {
-    if (text.charCodeAt(i) > 0x7f) return Buffer.from(text, 'utf8').latin1Slice();
+    if (text.charCodeAt(i) > 0x7f) return encodeUnescaping(text);
   }
   return text;
 }

@@ -48,6 +48,8 @@ const OUTPUTS: Readonly<Record<string, RegExp>> = {
   'vedette-cli -r 3 -i 0.01 INCR counter': /^1\n2\n3\n$/,
   'vedette-cli --json HELLO 3': /^\{"server":"redis"/,
   'vedette-cli -n 1 --no-raw LRANGE nothing 0 -1': /^\(empty array\)\n$/,
+  'vedette-cli -t 5 PING': /^PONG\n$/,
+  'vedette-cli -- ECHO --env-file': /^--env-file\n$/,
   'vedette-cli help set': /SET.*key value \[NX\|XX\]/,
   "vedette-cli --scan --pattern 'count*'": /^counter\n$/,
   'vedette-cli --bigkeys': /Sampled 3 keys in the keyspace!/,
@@ -78,7 +80,7 @@ test('the saved snapshot is valid', () => {
 test('every option on the page exists', () => {
   const page = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('## What differs')[0]!;
   const named = new Set([...page.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)].map(([name]) => name));
-  for (const name of ['--port', '--maxmemory-policy']) named.delete(name);
+  for (const name of ['--port', '--maxmemory-policy', '--env-file']) named.delete(name);
   expect(named.size).toBeGreaterThan(20);
   for (const name of named)
     expect(() => parseCommandLine([name, '1', 'PING'], {})).not.toThrow(/Unrecognized/);

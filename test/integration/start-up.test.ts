@@ -147,9 +147,9 @@ describe('the executables', () => {
       const source = `
         const { compiledBundle } = require(${JSON.stringify(join(BIN, 'compiled-bundle.js'))});
         console.log(compiledBundle(${JSON.stringify(join(BIN, '..', 'dist', bundle))}).isFromCache);`;
-      // With the flags that the program gives to Node, before its path.
+      // With the flags that the program gives to Node, before `--` and its path.
       const { args } = startedProgram(join(BIN, program), []);
-      return spawnSync(process.execPath, [...args.slice(0, -1), '--eval', source], { encoding: 'utf8' })
+      return spawnSync(process.execPath, [...args.slice(0, -2), '--eval', source], { encoding: 'utf8' })
         .stdout;
     };
     expect(isFromCache('bundles/server.cjs', 'vedette-server')).toBe('true\n');

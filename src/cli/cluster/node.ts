@@ -30,6 +30,8 @@ export class ClusterNode {
     busPort: number,
     private readonly connection: ClientConnection,
     private readonly connectAgain: () => Promise<ClusterNode>,
+    /** The user's limit for each reply, which replaces all others; null: none. */
+    private readonly limitMs: number | null,
   ) {
     this.busPort = busPort;
   }
@@ -39,15 +41,17 @@ export class ClusterNode {
     platform: ClientPlatform,
     address: NodeAddress,
     credentials: Credentials,
+    limitMs: number | null,
   ): Promise<ClusterNode> {
     const { host, port, busPort } = address;
-    const again = (): Promise<ClusterNode> => ClusterNode.connect(platform, address, credentials);
+    const again = (): Promise<ClusterNode> => ClusterNode.connect(platform, address, credentials, limitMs);
     try {
       const connection = await ClientConnection.connect(platform, {
         address: { host, port },
         ...credentials,
+        ...(limitMs === null ? {} : { connectTimeoutMs: limitMs }),
       });
-      return new ClusterNode(host, port, busPort, connection, again);
+      return new ClusterNode(host, port, busPort, connection, again, limitMs);
     } catch (error) {
       if (error instanceof ReplyError) throw new NodeReplyError(`${host}:${port}`, error.message);
       throw new NodeUnreachableError(`${host}:${port}`, systemErrorText(error));
@@ -107,7 +111,7 @@ export class ClusterNode {
         if (error === null) resolve(reply);
         else reject(new NodeUnreachableError(this.address, systemErrorText(error)));
       };
-      this.connection.ask(args, callback, timeoutMs);
+      this.connection.ask(args, callback, this.limitMs ?? timeoutMs);
     });
   }
 

@@ -56,6 +56,7 @@ export async function runClusterManager(
   terminal: Terminal,
   { subcommand: name, words, options }: ClusterCommandLine,
   credentials: Credentials,
+  timeoutMs: number | null,
 ): Promise<number> {
   const subcommand = SUBCOMMANDS.find((candidate) => candidate.name === name);
   if (subcommand === undefined) {
@@ -72,7 +73,16 @@ export async function runClusterManager(
   const report = new Report(terminal, hasColor);
   const questions = new Questions(terminal, options.alwaysYes);
   const connected: ClusterNode[] = [];
-  const session: ClusterSession = { platform, terminal, report, questions, options, credentials, connected };
+  const session: ClusterSession = {
+    platform,
+    terminal,
+    report,
+    questions,
+    options,
+    credentials,
+    timeoutMs,
+    connected,
+  };
   try {
     return (await subcommand.run(session, words)) ? 0 : 1;
   } catch (error) {

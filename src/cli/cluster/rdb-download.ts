@@ -10,12 +10,14 @@ import { SnapshotFile } from '../snapshot-file.js';
 import { SnapshotError, transferSnapshot } from '../snapshot-transfer.js';
 import { ClusterManagerError } from './errors.js';
 
-export type DownloadPlatform = Pick<Platform, 'network' | 'disk' | 'processes' | 'random'>;
+export type DownloadPlatform = Pick<Platform, 'network' | 'timers' | 'disk' | 'processes' | 'random'>;
 
 export interface RdbSource {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials;
+  /** Limit for connecting and for the node's silence; null: none. */
+  readonly timeoutMs: number | null;
 }
 
 /**
@@ -25,14 +27,14 @@ export interface RdbSource {
  */
 export async function downloadRdb(
   platform: DownloadPlatform,
-  { host, port, credentials }: RdbSource,
+  { host, port, credentials, timeoutMs }: RdbSource,
   path: string,
   onStarted: (frame: PayloadFrame) => void,
 ): Promise<number> {
   const file = await written(path, SnapshotFile.create(platform, path));
   let connection: CliConnection | null = null;
   try {
-    connection = await CliConnection.open(platform.network, { host, port });
+    connection = await CliConnection.open(platform, { host, port }, timeoutMs);
     await introduce(connection, credentials);
     const snapshot = await transferSnapshot(connection, ['SYNC'], file, { onFrame: onStarted });
     await written(path, file.publish());

@@ -16,6 +16,8 @@ export interface ClusterSession {
   readonly options: ClusterOptions;
   /** Valid for every node of the cluster. */
   readonly credentials: Credentials;
+  /** Limit for connecting and for each reply; null: only the limits of single commands apply. */
+  readonly timeoutMs: number | null;
   /** All connected nodes. They are closed when the subcommand ends. */
   readonly connected: ClusterNode[];
 }
@@ -26,7 +28,7 @@ export async function connectNode(
   address: NodeAddress,
   credentials = session.credentials,
 ): Promise<ClusterNode> {
-  const node = await ClusterNode.connect(session.platform, address, credentials);
+  const node = await ClusterNode.connect(session.platform, address, credentials, session.timeoutMs);
   session.connected.push(node);
   return node;
 }

@@ -1,7 +1,7 @@
 /** The server that a mode works with. Sends single commands or many at a time. */
 import { textFromBytes } from '../../resp/ascii.js';
 import type { WireReply } from '../../resp/reply-reader.js';
-import { ConnectionLost, type CliConnection } from '../cli-connection.js';
+import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
 import { CliError } from '../errors.js';
 import { writeOwnText } from '../own-text.js';
 import { initializeConnection, connectToServer } from '../server-connection.js';
@@ -42,13 +42,17 @@ export class ModeServer {
     try {
       while (replies.length < commands.length) replies.push(await this.current.readInBand());
     } catch (error) {
+      if (error instanceof ConnectionTimedOut) throw new CliError(`\nError: ${error.message}`);
       if (error instanceof ConnectionLost) throw new CliError('\nI/O error');
       throw error;
     }
     return replies;
   }
 
-  /** Like {@link ask}, but reconnects until there is a reply. The attempts are shown on the terminal. */
+  /**
+   * Like {@link ask}, but reconnects until there is a reply. The attempts are shown on the terminal.
+   * @throws CliError when the server is silent for longer than `-t` allows
+   */
   async askWithRetry(...args: string[]): Promise<WireReply> {
     const { terminal, platform } = this.context;
     for (let tries = 0; ;) {
@@ -57,6 +61,7 @@ export class ModeServer {
         if (tries > 0) writeOwnText(terminal, platform, CLEAR_LINE);
         return reply;
       } catch (error) {
+        if (error instanceof ConnectionTimedOut) throw new CliError(`\nError: ${error.message}`);
         if (!(error instanceof ConnectionLost)) throw error;
       }
       writeOwnText(terminal, platform, `${CLEAR_LINE}Reconnecting... ${++tries}\r`);
@@ -80,7 +85,7 @@ export class ModeServer {
 }
 
 async function openConnection({ platform, options }: ModeContext): Promise<CliConnection> {
-  const connection = await connectToServer(platform.network, options);
+  const connection = await connectToServer(platform, options);
   try {
     const { error } = await initializeConnection(connection, options);
     if (error === null) return connection;

@@ -3,7 +3,7 @@ import type { InputFlow } from '../../platform/terminal.js';
 import type { Timer } from '../../platform/platform.js';
 import type { WireReply } from '../../resp/reply-reader.js';
 import { encodeCommand } from '../../client/command-link.js';
-import { ConnectionLost, type CliConnection } from '../cli-connection.js';
+import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
 import { CliError } from '../errors.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
@@ -39,7 +39,10 @@ class BulkTransfer {
       onBytes: (chunk) => this.send(chunk),
       onEnd: () => this.endInput(),
     });
-    connection.onDrain(() => this.flow.resume());
+    connection.onDrain(() => {
+      if (!this.hasEnded) connection.silence.stop();
+      this.flow.resume();
+    });
   }
 
   /** Resolves to the exit status. @throws CliError when the connection is lost */
@@ -53,11 +56,14 @@ class BulkTransfer {
 
   private send(chunk: Buffer): void {
     this.connection.write(chunk);
-    if (this.connection.unsentBytes > MAX_UNSENT_BYTES) this.flow.pause();
+    if (this.connection.unsentBytes <= MAX_UNSENT_BYTES) return;
+    this.flow.pause();
+    this.connection.silence.start();
   }
 
   private endInput(): void {
     this.hasEnded = true;
+    this.connection.silence.start();
     // The line break ends a last command that has none.
     this.connection.write(Buffer.from('\r\n', 'latin1'));
     this.connection.write(encodeCommand(['ECHO', this.mark]));
@@ -69,13 +75,15 @@ class BulkTransfer {
     const stopWatching = this.watchSilence();
     try {
       for (;;) {
-        const reply = await this.connection.readInBand();
+        const reply = await this.connection.readMessage();
+        if (reply.type === 'push' || reply.type === 'attribute') continue;
         if (this.isLast(reply)) return true;
         this.count(reply);
       }
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;
       if (error.message === SILENT) return false;
+      if (error instanceof ConnectionTimedOut) throw new CliError(`Error: ${error.message}`);
       throw new CliError('Error reading replies from server');
     } finally {
       stopWatching();

@@ -4,9 +4,12 @@ import { spawn } from 'node:child_process';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { DaemonOutcome, DaemonStarter, HostProcess } from '../host-process.js';
+import { programArguments } from './arguments.js';
 
 /** The variable with the descriptor on which a background process reports to its starter. */
 const CHANNEL_VARIABLE = 'VEDETTE_STARTER_CHANNEL';
+/** The variable with the starter's arguments as JSON. Node can pass only UTF-8 as the arguments of a child. */
+const ARGUMENTS_VARIABLE = 'VEDETTE_STARTER_ARGUMENTS';
 const CHANNEL_DESCRIPTOR = 3;
 /** The end of the report when the start has succeeded. No report contains it. */
 const READY_MARK = '\0ready';
@@ -17,7 +20,7 @@ export function createHostProcess(): HostProcess {
 
 class NodeHostProcess implements HostProcess {
   readonly programName = basename(process.argv[1] ?? '');
-  readonly args = process.argv.slice(2);
+  readonly args = takeStarterArguments() ?? programArguments();
   readonly outputIsTerminal = process.stdout.isTTY;
   readonly daemonStarter = takeDaemonStarter();
 
@@ -39,9 +42,13 @@ class NodeHostProcess implements HostProcess {
     standardInput: Buffer | null,
     callback: (outcome: DaemonOutcome) => void,
   ): void {
-    const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
+    const child = spawn(process.execPath, [...process.execArgv, '--', ...process.argv.slice(1)], {
       cwd: workingDirectory,
-      env: { ...process.env, [CHANNEL_VARIABLE]: String(CHANNEL_DESCRIPTOR) },
+      env: {
+        ...process.env,
+        [CHANNEL_VARIABLE]: String(CHANNEL_DESCRIPTOR),
+        [ARGUMENTS_VARIABLE]: JSON.stringify(this.args),
+      },
       detached: true,
       stdio: [standardInput === null ? 'ignore' : 'pipe', 'ignore', 'ignore', 'pipe'],
     });
@@ -67,6 +74,12 @@ function takeDaemonStarter(): DaemonStarter | null {
   const isBackground = process.env[CHANNEL_VARIABLE] !== undefined;
   delete process.env[CHANNEL_VARIABLE];
   return isBackground ? new ChannelToStarter() : null;
+}
+
+function takeStarterArguments(): readonly string[] | null {
+  const text = process.env[ARGUMENTS_VARIABLE];
+  delete process.env[ARGUMENTS_VARIABLE];
+  return text === undefined ? null : (JSON.parse(text) as string[]);
 }
 
 class ChannelToStarter implements DaemonStarter {

@@ -7,8 +7,8 @@ import { closeSync, openSync, readSync } from 'node:fs';
 const LONGEST_HEAD_BYTES = 512;
 /** The flags for Node are in the first line, or in a second line that `sh` runs. */
 const HEADS_OF_SCRIPTS_FOR_NODE = [
-  /^#!(?:\/usr\/bin\/env (?:-S )?|\S*\/)node((?: --\S+)*)(?:\r?\n|$)/,
-  /^#!\/usr\/bin\/env sh\n':' \/\/; exec node((?: --\S+)*) "\$0" "\$@"\n/,
+  /^#!(?:\/usr\/bin\/env (?:-S )?|\S*\/)node((?: --\S*)*)(?:\r?\n|$)/,
+  /^#!\/usr\/bin\/env sh\n':' \/\/; exec node((?: --\S*)*) "\$0" "\$@"\n/,
 ];
 
 export interface StartedProgram {
@@ -24,8 +24,9 @@ export function startedProgram(path: string, args: readonly string[]): StartedPr
     (found) => found !== null,
   );
   if (match === undefined) return { path, args };
-  const flags = match[1]!.split(' ').filter((flag) => flag !== '');
-  return { path: process.execPath, args: [...flags, path, ...args] };
+  const flags = match[1]!.split(' ').filter((flag) => flag !== '' && flag !== '--');
+  // Node looks for `--env-file` in all arguments before `--`, also in those of the script.
+  return { path: process.execPath, args: [...flags, '--', path, ...args] };
 }
 
 /** The beginning of a file, or an empty string if it cannot be read. The system then reports the reason at the start. */

@@ -132,12 +132,17 @@ describe('a program', () => {
       ['--max-old-space-size=65536'],
     ],
     [`#!/usr/bin/env sh\n':' //; exec node --one=1 --two=2 "$0" "$@"\n`, ['--one=1', '--two=2']],
+    [`#!/usr/bin/env sh\n':' //; exec node -- "$0" "$@"\n`, []],
+    ['#!/usr/bin/env -S node --one=1 --\n', ['--one=1']],
     ['#!/usr/bin/env node\r\n', []],
     ['#!/usr/local/bin/node\n', []],
   ])('a program that begins with %j is run by this Node', (firstLine, flags) => {
     const path = join(directory, 'program');
     writeFileSync(path, `${firstLine}console.log(1);\n`);
-    expect(startedProgram(path, ['x'])).toEqual({ path: process.execPath, args: [...flags, path, 'x'] });
+    expect(startedProgram(path, ['x'])).toEqual({
+      path: process.execPath,
+      args: [...flags, '--', path, 'x'],
+    });
   });
 
   it.each(['#!/bin/sh\n', '#!/usr/bin/env node-gyp\n', '\x7fELF', ''])(

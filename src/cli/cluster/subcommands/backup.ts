@@ -36,10 +36,10 @@ export const backup: Subcommand = {
 };
 
 async function saveRdb(session: ClusterSession, node: ClusterNode, directory: string): Promise<void> {
-  const { report, platform, credentials } = session;
+  const { report, platform, credentials, timeoutMs } = session;
   report.info(`>>> Node ${node.address} -> Saving RDB...`);
   const path = inDirectory(directory, `redis-node-${node.host}-${node.port}-${node.id}.rdb`);
-  const source = { host: node.host, port: node.port, credentials };
+  const source = { host: node.host, port: node.port, credentials, timeoutMs };
   const shownPath = bytesFromText(path);
   let hasMark = false;
   const sizeBytes = await downloadRdb(platform, source, path, (frame) => {

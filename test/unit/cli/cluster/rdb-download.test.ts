@@ -9,7 +9,7 @@ import { createNodePlatform } from '../../../../src/platform/node/index.js';
 import type { PayloadFrame } from '../../../../src/replication/payload-framing.js';
 import { ScriptedNetwork, type ScriptedConnection } from '../../client/scripted-network.js';
 
-const { disk, processes, random } = createNodePlatform();
+const { disk, timers, processes, random } = createNodePlatform();
 const MARK = 'm'.repeat(40);
 let directory: string;
 let path: string;
@@ -27,8 +27,8 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Starts a download. The connection follows after the file is created. */
 async function begin(credentials: Credentials = {}): Promise<[Promise<number>, ScriptedConnection]> {
-  const source = { host: '127.0.0.1', port: 7000, credentials };
-  const outcome = downloadRdb({ network, disk, processes, random }, source, path, (frame) =>
+  const source = { host: '127.0.0.1', port: 7000, credentials, timeoutMs: null };
+  const outcome = downloadRdb({ network, disk, timers, processes, random }, source, path, (frame) =>
     frames.push(frame),
   );
   outcome.catch(() => undefined);
@@ -134,10 +134,10 @@ describe('no file is left when', () => {
   });
 
   test('a missing directory is reported before any connection is opened', async () => {
-    const source = { host: '127.0.0.1', port: 7000, credentials: {} };
+    const source = { host: '127.0.0.1', port: 7000, credentials: {}, timeoutMs: null };
     const nowhere = join(directory, 'nosuch', 'node.rdb');
     await expect(
-      downloadRdb({ network, disk, processes, random }, source, nowhere, () => undefined),
+      downloadRdb({ network, disk, timers, processes, random }, source, nowhere, () => undefined),
     ).rejects.toThrow(/No such file or directory/);
     expect(network.connections).toEqual([]);
   });

@@ -1,0 +1,30 @@
+/** The option `-t`: how long a server may stay silent while vedette-cli waits for it. */
+import type { Timer, Timers } from '../platform/platform.js';
+
+export class SilenceLimit {
+  private timer: Timer | null = null;
+
+  /** @param limitMs null: no limit */
+  constructor(
+    private readonly timers: Timers,
+    private readonly limitMs: number | null,
+    private readonly onExceeded: () => void,
+  ) {}
+
+  /** The client begins to wait. */
+  start(): void {
+    if (this.limitMs !== null) this.timer ??= this.timers.after(this.limitMs, this.onExceeded);
+  }
+
+  /** The server has sent something. A long reply may take any time as long as its bytes arrive. */
+  refresh(): void {
+    if (this.timer === null) return;
+    this.stop();
+    this.start();
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+  }
+}
