@@ -1,6 +1,6 @@
 /** TLS connections of the command-line programs, whose options are those of redis-cli: files by their paths. */
 import type { Disk, Platform } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import { TlsError, type TlsClientSettings, type TlsIdentity, type TlsSettingsPart } from '../platform/tls.js';
 import { plainNetwork } from './plain-network.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
@@ -76,7 +76,7 @@ function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
   const hasOwnAuthorities = caFile !== undefined || caDirectory !== undefined;
   const authorities = [
     ...(caFile === undefined ? [] : [readFile(disk, caFile)]),
-    ...(caDirectory === undefined ? [] : readDirectory(disk, caDirectory)),
+    ...(caDirectory === undefined ? [] : readDirectory(platform, caDirectory)),
     ...(hasOwnAuthorities || isUnchecked ? [] : systemAuthorities(platform)),
   ];
   const identity = readIdentity(disk, files);
@@ -108,17 +108,29 @@ function readIdentity(disk: Disk, { certificateFile, keyFile }: TlsFiles): TlsId
   return { certificate, privateKey: keyFile === undefined ? certificate : readFile(disk, keyFile) };
 }
 
-/** The certificates in a directory. Files of other kinds are left out. */
-function readDirectory(disk: Disk, directory: string): Buffer[] {
-  if (disk.statusSync(directory)?.isDirectory !== true) {
-    throw new TlsFileError(`--cacertdir: there is no directory ${directory}`);
+/** The certificates in a directory. Files of other kinds, and entries that cannot be read, are left out. */
+function readDirectory({ disk, tls }: Platform, directory: string): Buffer[] {
+  let names: readonly string[];
+  try {
+    names = disk.listDirectorySync(directory);
+  } catch (error) {
+    throw new TlsFileError(
+      `--cacertdir: there is no directory ${directory} that can be read: ${systemErrorText(error)}`,
+    );
   }
-  const found = disk
-    .listDirectorySync(directory)
-    .map((name) => `${directory}/${name}`)
-    .filter((path) => disk.statusSync(path)?.isFile === true)
-    .map((path) => readFile(disk, path))
-    .filter((bytes) => bytes.includes('-----BEGIN CERTIFICATE-----'));
+  const found = names.flatMap((name) => {
+    const path = `${directory}/${name}`;
+    try {
+      const bytes = disk.statusSync(path)?.isFile === true ? disk.readFileSync(path) : null;
+      if (bytes?.includes('-----BEGIN CERTIFICATE-----') !== true) return [];
+      tls.certificates(bytes);
+      return [bytes];
+    } catch (error) {
+      if (error instanceof TlsError) throw new TlsFileError(`--cacertdir: ${path}: ${error.message}`);
+      if (isSystemError(error)) return [];
+      throw error;
+    }
+  });
   if (found.length > 0) return found;
   throw new TlsFileError(`--cacertdir: no file in ${directory} has a certificate in PEM form`);
 }

@@ -26,6 +26,7 @@ export interface TlsOptions {
   readonly rejectUnauthorized?: boolean;
   /** Default: `TLSv1.2`. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  /** One list for all versions of TLS, as in Node. With names of TLS 1.3 alone, no older version is used. */
   readonly ciphers?: string;
 }
 
@@ -101,7 +102,17 @@ function settingsOf(options: TlsOptions): TlsClientSettings {
         }),
     ...(servername === undefined ? {} : { serverName: servername }),
     ...(minVersion === 'TLSv1.3' ? { protocols: ['TLSv1.3'] satisfies TlsProtocol[] } : {}),
-    ...(ciphers === undefined ? {} : { ciphers }),
+    ...(ciphers === undefined || ciphers === '' ? {} : cipherListsOf(ciphers)),
+  };
+}
+
+function cipherListsOf(list: string): Pick<TlsClientSettings, 'ciphers' | 'cipherSuites' | 'protocols'> {
+  const names = list.split(':');
+  const cipherSuites = names.filter((name) => name.startsWith('TLS_')).join(':');
+  const ciphers = names.filter((name) => !name.startsWith('TLS_')).join(':');
+  return {
+    ...(cipherSuites === '' ? {} : { cipherSuites }),
+    ...(ciphers === '' ? { protocols: ['TLSv1.3'] } : { ciphers }),
   };
 }
 

@@ -57,20 +57,26 @@ export interface CertificateDetails {
   readonly serialNumber: string;
   readonly validFromMs: number;
   readonly validUntilMs: number;
+  /** This certificate alone, in PEM form. */
+  readonly pem: string;
 }
 
 /** Checks settings before a connection needs them. */
 export interface TlsChecks {
   /**
-   * @throws TlsError if no connection could use the settings: a file that is no certificate, a key that belongs to
+   * @throws TlsError if no connection could use the settings: a missing or damaged certificate, a key that belongs to
    * another one, a wrong password, an unknown cipher
    */
   check(settings: TlsSettings | TlsServerSettings): void;
   /**
-   * Describes the first certificate of a PEM text.
-   * @throws TlsError if there is none
+   * Describes all certificates of a PEM text.
+   * @throws TlsError if there is none, or if one is damaged
    */
+  certificates(pem: Buffer): readonly [CertificateDetails, ...CertificateDetails[]];
+  /** The first of {@link certificates}. */
   certificate(pem: Buffer): CertificateDetails;
+  /** Whether some of the candidates claim to be the certificate's issuer, and none of those has signed it. */
+  hasWrongSignature(certificate: CertificateDetails, candidates: readonly CertificateDetails[]): boolean;
 }
 
 export type TlsProblem =

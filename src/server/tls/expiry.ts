@@ -23,3 +23,16 @@ export function remainingText(remainingMs: number): string {
   if (hours >= 48) return `in ${Math.floor(hours / 24)} days`;
   return hours >= 2 ? `in ${Math.floor(hours)} hours` : `in ${Math.ceil(hours * 60)} minutes`;
 }
+
+/** A sentence for the log about a certificate that is not valid, or not for long. */
+export function validityText(file: string, details: CertificateDetails, nowMs: number): string {
+  const until = new Date(details.validUntilMs).toISOString();
+  const ending = `expires ${remainingText(details.validUntilMs - nowMs)}, on ${until}`;
+  const state = {
+    valid: ending,
+    ending,
+    expired: `expired on ${until}`,
+    'not yet valid': `is not valid before ${new Date(details.validFromMs).toISOString()}`,
+  }[validityOf(details, nowMs)];
+  return `The certificate in ${file} (${details.subject}) ${state}.`;
+}

@@ -15,43 +15,54 @@ export interface TlsFiles {
   readonly authorityFiles: readonly string[];
   /** The absolute form of `tls-ca-cert-dir`; empty: not configured. */
   readonly directory: string;
+  /** Why that directory cannot be listed; null: it can. */
+  readonly directoryProblem: string | null;
 }
 
 export function findFiles(values: ConfigValues, disk: Disk): TlsFiles {
   const configured = textFromBytes(values['tls-ca-cert-dir']);
   const directory = configured === '' ? '' : disk.absolutePath(configured);
-  const authorityFiles = directory === '' ? [] : certificatesIn(directory, disk);
-  const paths = [...configuredFiles(values), ...authorityFiles];
-  return {
-    paths: new Map(paths.map((path) => [path, disk.absolutePath(path)])),
-    authorityFiles,
-    directory,
-  };
+  const paths = new Map(configuredFiles(values).map((path) => [path, disk.absolutePath(path)]));
+  return listAgain({ paths, authorityFiles: [], directory, directoryProblem: null }, disk);
 }
 
-function certificatesIn(directory: string, disk: Disk): string[] {
-  if (disk.statusSync(directory)?.isDirectory !== true) return [];
-  const names = disk.listDirectorySync(directory).filter((name) => HASHED_NAME.test(name));
-  return names.sort().map((name) => `${directory}/${name}`);
+/** The same files, with the present entries of `tls-ca-cert-dir`. */
+export function listAgain(files: TlsFiles, disk: Disk): TlsFiles {
+  const { directory } = files;
+  if (directory === '') return files;
+  let names: readonly string[] = [];
+  let directoryProblem: string | null = null;
+  try {
+    names = disk.listDirectorySync(directory);
+  } catch (error) {
+    directoryProblem = `${directory}: ${systemErrorText(error)}`;
+  }
+  const authorityFiles = names
+    .filter((name) => HASHED_NAME.test(name))
+    .sort()
+    .map((name) => `${directory}/${name}`);
+  const named = [...files.paths].filter(([path]) => !files.authorityFiles.includes(path));
+  const paths = new Map([...named, ...authorityFiles.map((path) => [path, path] as const)]);
+  return { paths, authorityFiles, directory, directoryProblem };
 }
 
 export function readFilesSync({ paths }: TlsFiles, disk: Disk): FileContents {
-  const contents = new Map<string, Buffer | string>();
+  const contents = new Map<string, Buffer | NodeJS.ErrnoException>();
   for (const [path, absolute] of paths) {
     try {
       contents.set(path, disk.readFileSync(absolute));
     } catch (error) {
-      contents.set(path, systemErrorText(error));
+      contents.set(path, error as NodeJS.ErrnoException);
     }
   }
   return contents;
 }
 
 export function readFiles({ paths }: TlsFiles, disk: Disk, done: (contents: FileContents) => void): void {
-  const contents = new Map<string, Buffer | string>();
+  const contents = new Map<string, Buffer | NodeJS.ErrnoException>();
   for (const [path, absolute] of paths) {
     disk.readFile(absolute, (error, bytes) => {
-      contents.set(path, error === null ? bytes : systemErrorText(error));
+      contents.set(path, error ?? bytes);
       if (contents.size === paths.size) done(contents);
     });
   }
@@ -67,8 +78,9 @@ export function areEqual(first: FileContents, second: FileContents): boolean {
   if (first.size !== second.size) return false;
   for (const [path, content] of first) {
     const other = second.get(path);
-    const isSame =
-      Buffer.isBuffer(content) && Buffer.isBuffer(other) ? content.equals(other) : content === other;
+    const isSame = Buffer.isBuffer(content)
+      ? Buffer.isBuffer(other) && content.equals(other)
+      : !Buffer.isBuffer(other) && content.code === other?.code;
     if (!isSame) return false;
   }
   return true;

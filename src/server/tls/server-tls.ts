@@ -11,12 +11,22 @@ import type { Logger } from '../../log/logger.js';
 import type { Network, Platform, Timer } from '../../platform/platform.js';
 import type { TlsClientSettings, TlsServerSettings } from '../../platform/tls.js';
 import { bytesFromText } from '../../resp/ascii.js';
-import { remainingText, validityOf } from './expiry.js';
-import { areEqual, findFiles, readFiles, readFilesSync, versionsOf, type TlsFiles } from './files.js';
+import { validityOf, validityText } from './expiry.js';
+import {
+  areEqual,
+  findFiles,
+  listAgain,
+  readFiles,
+  readFilesSync,
+  versionsOf,
+  type TlsFiles,
+} from './files.js';
 import { PeerNetwork } from './peer-network.js';
+import { refusalToRenew, type RenewalRefusal } from './renewal.js';
 import {
   settingsFrom,
   TlsConfigurationError,
+  type CertificateUse,
   type FileContents,
   type ServerTlsSettings,
   type UsedCertificate,
@@ -45,6 +55,14 @@ const DIRECTIVES: readonly DirectiveName[] = [
   'tls-session-cache-timeout',
 ];
 
+/** CONFIG SET of one of these directives is an order to use the certificates in its files. */
+const FILE_DIRECTIVES: readonly (readonly [DirectiveName, CertificateUse])[] = [
+  ['tls-cert-file', 'server'],
+  ['tls-client-cert-file', 'client'],
+  ['tls-ca-cert-file', 'ca'],
+  ['tls-ca-cert-dir', 'ca'],
+];
+
 /** How often the files are checked for changes. A renewed certificate is in use within a second. */
 const CHECK_MS = 500;
 const WARNING_PERIOD_MS = 24 * 60 * 60 * 1000;
@@ -71,6 +89,10 @@ export class ServerTls {
   /** The state of the files that was last read. */
   private versions = '';
   private isReading = false;
+  /** When refused files are tried again, because a certificate begins or ends then. */
+  private retryMs = Infinity;
+  /** The last CONFIG SET has failed. The next call of the applier restores the former values, which is no order. */
+  private isRestoring = false;
   /** The problem of the last check. It is logged when it is still there at the next one: a key may follow its certificate. */
   private problem: string | null = null;
   /** When the log last warned about each certificate. */
@@ -104,9 +126,9 @@ export class ServerTls {
     if (!this.isWanted) return true;
     const { platform, config, log } = this.parts;
     const files = findFiles(config.values, platform.disk);
-    const problem = this.use(files, readFilesSync(files, platform.disk));
-    if (problem !== null) log.warning(bytesFromText(problem));
-    return problem === null;
+    const refusal = this.use(files, readFilesSync(files, platform.disk), []);
+    if (refusal !== null) log.warning(bytesFromText(refusal.reason));
+    return refusal === null;
   }
 
   close(): void {
@@ -127,6 +149,9 @@ export class ServerTls {
   /** Applies CONFIG SET. */
   private apply(changed: ReadonlySet<DirectiveName>, done: (problem: string | null) => void): void {
     const { platform, config, log } = this.parts;
+    const { isRestoring } = this;
+    const orders = isRestoring ? [] : FILE_DIRECTIVES.filter(([name]) => changed.has(name));
+    this.isRestoring = false;
     const isPortOnly = changed.size === 1 && changed.has('tls-port');
     if (!this.isWanted || (isPortOnly && this.inUse !== null)) {
       done(null);
@@ -134,7 +159,13 @@ export class ServerTls {
     }
     const files = findFiles(config.values, platform.disk);
     const finish = (contents: FileContents): void => {
-      const problem = this.use(files, contents);
+      const problem =
+        this.use(
+          files,
+          contents,
+          orders.map(([, use]) => use),
+        )?.reason ?? null;
+      this.isRestoring = problem !== null && !isRestoring;
       if (problem !== null) log.warning(bytesFromText(problem));
       done(
         problem === null
@@ -146,19 +177,32 @@ export class ServerTls {
     else readFiles(files, platform.disk, finish);
   }
 
-  /** Takes new settings into use. Returns the reason if they cannot be used. */
-  private use(files: TlsFiles, contents: FileContents): string | null {
+  /**
+   * Takes new settings into use, or returns why not.
+   * @param ordered the certificates that an operator has asked for
+   */
+  private use(
+    files: TlsFiles,
+    contents: FileContents,
+    ordered: readonly CertificateUse[],
+  ): RenewalRefusal | null {
     const { platform, config } = this.parts;
+    let next: ServerTlsSettings;
     try {
-      const settings = settingsFrom(config.values, contents, files.authorityFiles, platform.tls);
-      this.inUse = { settings, contents };
+      next = settingsFrom(config.values, contents, files.authorityFiles, platform.tls);
     } catch (error) {
-      if (error instanceof TlsConfigurationError) return error.message;
+      if (error instanceof TlsConfigurationError) return { reason: error.message, retryMs: Infinity };
       throw error;
     }
+    const current = this.inUse?.settings;
+    const renewal = { next, ordered, nowMs: platform.clock.nowMs(), files };
+    const refusal = current === undefined ? null : refusalToRenew({ ...renewal, current }, platform.tls);
+    if (refusal !== null) return refusal;
+    this.inUse = { settings: next, contents };
     this.files = files;
     this.versions = '';
     this.problem = null;
+    this.warnOfUnusedFiles(files, next);
     this.warnBeforeExpiry();
     this.timer ??= platform.timers.every(CHECK_MS, () => this.check());
     return null;
@@ -169,12 +213,12 @@ export class ServerTls {
     this.warnBeforeExpiry();
     const { files } = this;
     if (this.isReading || files === null) return;
-    const { platform, config } = this.parts;
-    const versions = versionsOf(files, platform.disk);
-    if (versions === this.versions) return;
+    const { disk, clock } = this.parts.platform;
+    const versions = versionsOf(files, disk);
+    if (versions === this.versions && clock.nowMs() < this.retryMs) return;
     this.isReading = true;
-    const current = files.directory === '' ? files : findFiles(config.values, platform.disk);
-    readFiles(current, platform.disk, (contents) => {
+    const current = listAgain(files, disk);
+    readFiles(current, disk, (contents) => {
       this.isReading = false;
       // CONFIG SET may have taken other files into use meanwhile.
       if (files === this.files) this.renew(current, contents, versions);
@@ -182,23 +226,36 @@ export class ServerTls {
   }
 
   private renew(files: TlsFiles, contents: FileContents, versions: string): void {
+    this.files = files;
+    this.retryMs = Infinity;
     if (this.inUse !== null && areEqual(contents, this.inUse.contents)) {
       this.versions = versions;
       this.problem = null;
       return;
     }
     const { log } = this.parts;
-    const problem = this.use(files, contents);
-    if (problem === null) {
+    const refusal = this.use(files, contents, []);
+    if (refusal === null) {
       const names = this.certificates.map(({ use, details }) => `${use} ${details.serialNumber}`);
       log.notice(
         bytesFromText(`The TLS files have changed and are in use. Certificates: ${names.join(', ')}`),
       );
-    } else if (problem === this.problem) {
+    } else if (refusal.reason === this.problem) {
       this.versions = versions;
-      log.warning(bytesFromText(`The TLS files have changed, but the old ones stay in use. ${problem}`));
+      this.retryMs = refusal.retryMs;
+      log.warning(
+        bytesFromText(`The TLS files have changed, but the old ones stay in use. ${refusal.reason}`),
+      );
     } else {
-      this.problem = problem;
+      this.versions = '';
+      this.problem = refusal.reason;
+    }
+  }
+
+  private warnOfUnusedFiles({ directoryProblem }: TlsFiles, { leftOut }: ServerTlsSettings): void {
+    const problems = [directoryProblem ?? [], leftOut.map(({ file, reason }) => `${file}: ${reason}`)].flat();
+    for (const problem of problems) {
+      this.parts.log.warning(bytesFromText(`Left out of tls-ca-cert-dir: ${problem}`));
     }
   }
 
@@ -210,13 +267,7 @@ export class ServerTls {
       const isSilent = nowMs - (this.warnedMs.get(key) ?? -Infinity) < WARNING_PERIOD_MS;
       if (validity === 'valid' || isSilent) continue;
       this.warnedMs.set(key, nowMs);
-      const until = new Date(details.validUntilMs).toISOString();
-      const state = {
-        ending: `expires ${remainingText(details.validUntilMs - nowMs)}, on ${until}`,
-        expired: `expired on ${until}`,
-        'not yet valid': `is not valid before ${new Date(details.validFromMs).toISOString()}`,
-      }[validity];
-      this.parts.log.warning(bytesFromText(`The certificate in ${file} (${details.subject}) ${state}.`));
+      this.parts.log.warning(bytesFromText(validityText(file, details, nowMs)));
     }
   }
 }

@@ -3,6 +3,7 @@
  * files.
  */
 import type { ConfigValues } from '../../config/directives/index.js';
+import { systemErrorText } from '../../platform/system-errors.js';
 import {
   TlsError,
   type CertificateDetails,
@@ -19,11 +20,22 @@ import { textFromBytes, toLowerAscii } from '../../resp/ascii.js';
 /** Why the settings cannot be used, as a line for the log. */
 export class TlsConfigurationError extends Error {}
 
-/** A certificate in use, for INFO and for warnings before it expires. */
+export type CertificateUse = 'server' | 'client' | 'ca';
+
+/** A file of certificates in use, for INFO and for warnings before they expire. */
 export interface UsedCertificate {
-  readonly use: 'server' | 'client' | 'ca';
+  readonly use: CertificateUse;
   readonly file: string;
+  /** The first certificate of the file. */
   readonly details: CertificateDetails;
+  readonly further: readonly CertificateDetails[];
+}
+
+/** An entry of `tls-ca-cert-dir` that cannot be used. Such a directory is often shared, and links in it outlive their files. */
+export interface LeftOutFile {
+  readonly file: string;
+  readonly reason: string;
+  readonly isMissing: boolean;
 }
 
 export interface ServerTlsSettings {
@@ -34,10 +46,11 @@ export interface ServerTlsSettings {
   /** For connections that it opens to other servers. */
   readonly connecting: TlsClientSettings;
   readonly certificates: readonly UsedCertificate[];
+  readonly leftOut: readonly LeftOutFile[];
 }
 
-/** The content of files by their paths, or the reason why one could not be read. */
-export type FileContents = ReadonlyMap<string, Buffer | string>;
+/** The content of files by their paths, or the error of reading one. */
+export type FileContents = ReadonlyMap<string, Buffer | NodeJS.ErrnoException>;
 
 const PROTOCOLS: Readonly<Record<string, TlsProtocol>> = {
   tlsv1: 'TLSv1',
@@ -74,6 +87,7 @@ export function settingsFrom(
 
 class SettingsReader {
   private readonly certificates: UsedCertificate[] = [];
+  private readonly leftOut: LeftOutFile[] = [];
 
   constructor(
     private readonly values: ConfigValues,
@@ -100,7 +114,7 @@ class SettingsReader {
       accepting.clientCertificates === 'required'
         ? accepting
         : { ...accepting, clientCertificates: 'required' };
-    return { accepting, acceptingNodes, connecting, certificates: this.certificates };
+    return { accepting, acceptingNodes, connecting, certificates: this.certificates, leftOut: this.leftOut };
   }
 
   private common(authorityFiles: readonly string[]): TlsSettings {
@@ -117,19 +131,37 @@ class SettingsReader {
   private authorities(directoryFiles: readonly string[]): Buffer[] {
     const file = textFromBytes(this.values['tls-ca-cert-file']);
     const directory = textFromBytes(this.values['tls-ca-cert-dir']);
-    if (file === '' && directory !== '' && directoryFiles.length === 0) {
-      throw new TlsConfigurationError(
-        `Failed to configure CA certificate(s) file/directory: ${directory} has no certificates with the names that ` +
-          '`openssl rehash` gives them',
-      );
+    const problem = 'Failed to configure CA certificate(s) file/directory';
+    const authorities: Buffer[] = [];
+    if (file !== '') {
+      authorities.push(this.content(file, problem));
+      this.note('ca', file, authorities[0]!, problem);
     }
-    const files = file === '' ? directoryFiles : [file, ...directoryFiles];
-    return files.map((path) => {
-      const problem = 'Failed to configure CA certificate(s) file/directory';
-      const bytes = this.content(path, problem);
-      this.note('ca', path, bytes, problem);
-      return bytes;
-    });
+    authorities.push(...directoryFiles.flatMap((path) => this.directoryEntry(path) ?? []));
+    if (directory === '' || authorities.length > 0) return authorities;
+    const [first] = this.leftOut;
+    throw new TlsConfigurationError(
+      first === undefined
+        ? `${problem}: ${directory} has no certificates with the names that \`openssl rehash\` gives them`
+        : `${problem}: ${first.file}: ${first.reason}`,
+    );
+  }
+
+  /** Null for an entry that is left out. */
+  private directoryEntry(file: string): Buffer | null {
+    const content = this.contents.get(file);
+    if (!Buffer.isBuffer(content)) {
+      this.leftOut.push({ file, reason: systemErrorText(content), isMissing: content?.code === 'ENOENT' });
+      return null;
+    }
+    try {
+      this.add('ca', file, content);
+      return content;
+    } catch (error) {
+      if (!(error instanceof TlsError)) throw error;
+      this.leftOut.push({ file, reason: error.message, isMissing: false });
+      return null;
+    }
   }
 
   private accepting(common: TlsSettings): TlsServerSettings {
@@ -184,15 +216,23 @@ class SettingsReader {
   private content(path: string, problem: string): Buffer {
     const content = this.contents.get(path);
     if (Buffer.isBuffer(content)) return content;
-    throw new TlsConfigurationError(`${problem}: ${path}: ${content ?? 'the file was not read'}`);
+    throw new TlsConfigurationError(
+      `${problem}: ${path}: ${systemErrorText(content ?? 'the file was not read')}`,
+    );
   }
 
-  private note(use: UsedCertificate['use'], file: string, bytes: Buffer, problem: string): void {
+  private note(use: CertificateUse, file: string, bytes: Buffer, problem: string): void {
     try {
-      this.certificates.push({ use, file, details: this.checks.certificate(bytes) });
+      this.add(use, file, bytes);
     } catch (error) {
       throw new TlsConfigurationError(`${problem}: ${file}: ${(error as Error).message}`);
     }
+  }
+
+  /** @throws TlsError */
+  private add(use: CertificateUse, file: string, bytes: Buffer): void {
+    const [details, ...further] = this.checks.certificates(bytes);
+    this.certificates.push({ use, file, details, further });
   }
 
   private check(settings: TlsSettings, certificateFile: string, keyFile: string): void {

@@ -1,5 +1,5 @@
 /** TLS connections of clients to servers of the Node platform, and what they say when one fails. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -23,6 +23,8 @@ const stranger = makeLocalCertificates({
   validFromMs: Date.now() - DAY_MS,
   validUntilMs: Date.now() + DAY_MS,
 });
+
+const DAMAGED_BUNDLE = stranger.ca + stranger.ca.split('\n').toSpliced(2, 1).join('\n') + ca;
 
 const listeners: Listener[] = [];
 afterEach(() => {
@@ -92,6 +94,21 @@ describe('the option tls', () => {
     expect(await pingWith({ ca: stranger.ca, ...IDENTITY }, address)).toMatch(text);
   });
 
+  test('a damaged bundle of authorities is named as the reason', async () => {
+    const address = await serve(serverSettings);
+    expect(await pingWith({ ca: DAMAGED_BUNDLE, ...IDENTITY }, address)).toMatch(
+      /certificate at line \d+ cannot be read/,
+    );
+  });
+
+  test('ciphers is one list for all versions of TLS, as in Node', async () => {
+    const address = await serve({ ...serverSettings, cipherSuites: 'TLS_AES_128_GCM_SHA256' });
+    const pingBy = (ciphers: string): Promise<unknown> => pingWith({ ca, ...IDENTITY, ciphers }, address);
+    expect(await pingBy('TLS_AES_128_GCM_SHA256')).toBe('PONG');
+    expect(await pingBy('HIGH')).toBe('PONG');
+    expect(await pingBy('TLS_AES_256_GCM_SHA384:HIGH')).not.toBe('PONG');
+  });
+
   test('a certificate for another name is refused, unless the name does not matter', async () => {
     const named = makeLocalCertificates({
       validFromMs: Date.now() - DAY_MS,
@@ -148,6 +165,10 @@ describe('the files of a command line', () => {
     write('authorities/first.pem', stranger.ca);
     write('authorities/second.pem', ca);
     write('authorities/README', 'no certificate');
+    symlinkSync('gone.pem', join(directory, 'authorities/dangling.pem'));
+    symlinkSync('loop.pem', join(directory, 'authorities/loop.pem'));
+    mkdirSync(join(directory, 'damaged'));
+    write('damaged/bundle.pem', DAMAGED_BUNDLE);
     write('both.pem', client.certificate + client.key);
     files = {
       caFile: write('ca.crt', ca),
@@ -188,6 +209,15 @@ describe('the files of a command line', () => {
     expect(refusal({ certificateFile: files.certificateFile })).toThrow(/^--key: there is no private key/);
     expect(refusal({ keyFile: files.keyFile })).toThrow(/--cert/);
     expect(refusal({ ...files, ciphers: 'nonsense' })).toThrow(/^--tls-ciphers: /);
+    expect(refusal({ ...files, cipherSuites: 'HIGH' })).toThrow(
+      /^--tls-ciphersuites: 'HIGH' is no cipher of TLS 1.3/,
+    );
+    expect(refusal({ caFile: join(directory, 'damaged/bundle.pem') })).toThrow(
+      /^--cacert: the certificate at line/,
+    );
+    expect(refusal({ caDirectory: join(directory, 'damaged') })).toThrow(
+      /bundle.pem: the certificate at line/,
+    );
   });
 
   test('a plain server that never answers a handshake, as Redis, is found out', async () => {

@@ -4,6 +4,7 @@ import { connect as tlsConnect, type TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from 'vitest';
 import { makeLocalCertificates } from '../../../src/platform/node/certificates/local-certificates.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { cipherOption } from '../../../src/platform/node/tls/ciphers.js';
 import { secureContextOf } from '../../../src/platform/node/tls/secure-context.js';
 import type { HostAndPort } from '../../../src/client/address.js';
 import type { Address, Listener, TlsListenOptions } from '../../../src/platform/platform.js';
@@ -256,6 +257,28 @@ describe('settings that cannot be used are refused with the part', () => {
       { part: 'cipher suites' },
     ],
     [
+      'a misspelled cipher beside a known one',
+      { ...serverSettings, ciphers: 'HIGH:AES128-GCM-SHA265' },
+      { part: 'ciphers', message: "OpenSSL knows no cipher 'AES128-GCM-SHA265'" },
+    ],
+    ['a misspelled alias', { ...serverSettings, ciphers: 'HIGH,ECDHE+AESGMC' }, { part: 'ciphers' }],
+    [
+      'only ciphers of TLS 1.3 in the older list',
+      { ...serverSettings, ciphers: 'TLS_AES_128_GCM_SHA256' },
+      { part: 'ciphers' },
+    ],
+    ['only retired ciphers', { ...serverSettings, ciphers: 'EXP-RC4-MD5' }, { part: 'ciphers' }],
+    [
+      'an older cipher in the list of TLS 1.3',
+      { ...serverSettings, cipherSuites: 'HIGH' },
+      { part: 'cipher suites' },
+    ],
+    [
+      'a misspelled cipher of TLS 1.3 beside a known one',
+      { ...serverSettings, cipherSuites: 'TLS_AES_128_GCM_SHA256:TLS_AES_256' },
+      { part: 'cipher suites' },
+    ],
+    [
       'DH parameters that are none',
       { ...serverSettings, dhParameters: Buffer.from('x') },
       { part: 'DH parameters' },
@@ -263,4 +286,16 @@ describe('settings that cannot be used are refused with the part', () => {
   ])('%s', (_name, settings, problem) => {
     expect(() => tls.check(settings)).toThrow(expect.objectContaining({ problem: 'settings', ...problem }));
   });
+});
+
+test.each(['DEFAULT:!MEDIUM', 'ECDHE+AESGCM:DES-CBC3-SHA:RC4-SHA:!aNULL:!EXPORT:@STRENGTH', 'HIGH, MEDIUM'])(
+  'the usual list of ciphers %s is accepted',
+  (ciphers) => {
+    expect(() => tls.check({ ...serverSettings, ciphers })).not.toThrow();
+  },
+);
+
+test('a cipher of TLS 1.3 in the older list has no effect on TLS 1.3', () => {
+  const settings = { ciphers: 'TLS_AES_256_GCM_SHA384:ECDHE+AESGCM', cipherSuites: 'TLS_AES_128_GCM_SHA256' };
+  expect(cipherOption(settings)).toBe('TLS_AES_128_GCM_SHA256:ECDHE+AESGCM');
 });

@@ -11,6 +11,7 @@ import {
 } from '../../tls.js';
 import { reasonOf } from './errors.js';
 import { tlsLibrary } from './library.js';
+import { readCertificates } from './pem.js';
 import { hasSecureContext, secureContextOf } from './secure-context.js';
 
 /** The content is a DER sequence, which begins with M in base64. */
@@ -19,16 +20,7 @@ const DH_PARAMETERS = /-----BEGIN DH PARAMETERS-----\s+M[A-Za-z0-9+/=\s]+-----EN
 export class NodeTlsChecks implements TlsChecks {
   check(settings: TlsSettings | TlsServerSettings): void {
     if (hasSecureContext(settings)) return;
-    const { identity, authorities, ciphers, cipherSuites } = settings;
-    if (identity !== undefined) checkIdentity(identity);
-    for (const authority of authorities ?? []) read('authorities', authority);
-    // A context takes some milliseconds, so none is made for a part that is not set.
-    if (ciphers !== undefined) {
-      checkPart('ciphers', () => tlsLibrary().createSecureContext({ ciphers }));
-    }
-    if (cipherSuites !== undefined) {
-      checkPart('cipher suites', () => tlsLibrary().createSecureContext({ ciphers: cipherSuites }));
-    }
+    if (settings.identity !== undefined) checkIdentity(settings.identity);
     const dhparam = 'dhParameters' in settings ? settings.dhParameters : undefined;
     if (dhparam !== undefined) {
       // Node ignores a text that it cannot read.
@@ -40,20 +32,37 @@ export class NodeTlsChecks implements TlsChecks {
     checkPart('certificate', () => secureContextOf(settings));
   }
 
+  certificates(pem: Buffer): readonly [CertificateDetails, ...CertificateDetails[]] {
+    const [first, ...further] = readCertificates('certificate', pem).map(detailsOf);
+    return [first!, ...further];
+  }
+
   certificate(pem: Buffer): CertificateDetails {
-    const certificate = read('certificate', pem);
-    return {
-      subject: onOneLine(certificate.subject),
-      issuer: onOneLine(certificate.issuer),
-      serialNumber: certificate.serialNumber,
-      validFromMs: Date.parse(certificate.validFrom),
-      validUntilMs: Date.parse(certificate.validTo),
-    };
+    return this.certificates(pem)[0];
+  }
+
+  hasWrongSignature({ pem }: CertificateDetails, candidates: readonly CertificateDetails[]): boolean {
+    const certificate = new X509Certificate(pem);
+    const issuers = candidates
+      .map((each) => new X509Certificate(each.pem))
+      .filter((each) => certificate.checkIssued(each));
+    return issuers.length > 0 && !issuers.some(({ publicKey }) => certificate.verify(publicKey));
   }
 }
 
+function detailsOf(certificate: X509Certificate): CertificateDetails {
+  return {
+    subject: onOneLine(certificate.subject),
+    issuer: onOneLine(certificate.issuer),
+    serialNumber: certificate.serialNumber,
+    validFromMs: Date.parse(certificate.validFrom),
+    validUntilMs: Date.parse(certificate.validTo),
+    pem: certificate.toString(),
+  };
+}
+
 function checkIdentity({ certificate, privateKey, keyPassword }: TlsIdentity): void {
-  const own = read('certificate', certificate);
+  const own = readCertificates('certificate', certificate)[0]!;
   let key;
   try {
     // Without a password OpenSSL would ask for one on the terminal.
@@ -74,21 +83,11 @@ function keyProblem(error: Error, privateKey: Buffer, keyPassword: string | unde
     : 'the password does not open the private key';
 }
 
-function read(part: TlsSettingsPart, pem: Buffer): X509Certificate {
-  try {
-    return new X509Certificate(pem);
-  } catch (error) {
-    const text = pem.includes('-----BEGIN')
-      ? `the certificate cannot be read: ${reasonOf(error as Error)}`
-      : 'there is no certificate in PEM form';
-    throw new TlsError('settings', text, part);
-  }
-}
-
 function checkPart(part: TlsSettingsPart, use: () => void): void {
   try {
     use();
   } catch (error) {
+    if (error instanceof TlsError) throw error;
     throw new TlsError('settings', reasonOf(error as Error), part);
   }
 }

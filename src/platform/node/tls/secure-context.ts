@@ -6,10 +6,10 @@
 import { constants, createHash } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import type { TlsProtocol, TlsServerSettings, TlsSettings } from '../../tls.js';
+import { cipherOption } from './ciphers.js';
 import { tlsLibrary } from './library.js';
+import { readCertificates } from './pem.js';
 
-/** Node's ciphers of TLS 1.3, for settings that name only older ones. */
-const DEFAULT_SUITES = 'TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256';
 const DEFAULT_PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3'];
 const DEFAULT_SESSION_SECONDS = 300;
 
@@ -24,11 +24,11 @@ const contexts = new WeakMap<TlsSettings, SecureContext>();
 /** The contexts in use, by what they were made from. */
 const sameContexts = new Map<string, WeakRef<SecureContext>>();
 
-/** @throws Node's error if the settings cannot be used */
+/** @throws TlsError or Node's error if the settings cannot be used */
 export function secureContextOf(settings: TlsSettings): SecureContext {
   let context = contexts.get(settings);
   if (context === undefined) {
-    context = contextWith(contextOptions(settings));
+    context = contextWith(settings);
     contexts.set(settings, context);
   }
   return context;
@@ -36,21 +36,29 @@ export function secureContextOf(settings: TlsSettings): SecureContext {
 
 /** Whether connections with the same settings exist, so that the settings can be used. */
 export function hasSecureContext(settings: TlsSettings): boolean {
-  return sameContexts.get(digestOf(contextOptions(settings)))?.deref() !== undefined;
+  return sameContexts.get(digestOf(settings))?.deref() !== undefined;
 }
 
-function contextWith(options: SecureContextOptions): SecureContext {
-  const digest = digestOf(options);
+function contextWith(settings: TlsSettings): SecureContext {
+  const digest = digestOf(settings);
   const existing = sameContexts.get(digest)?.deref();
   if (existing !== undefined) return existing;
   for (const [key, reference] of sameContexts) if (reference.deref() === undefined) sameContexts.delete(key);
-  const context = tlsLibrary().createSecureContext(options);
+  // Node would use the undamaged part of a file without an error.
+  for (const pem of settings.authorities ?? []) readCertificates('authorities', pem);
+  if (settings.identity !== undefined) readCertificates('certificate', settings.identity.certificate);
+  const context = tlsLibrary().createSecureContext({
+    ...contextOptions(settings),
+    ciphers: cipherOption(settings),
+  });
   sameContexts.set(digest, new WeakRef(context));
   return context;
 }
 
 /** Keys and passwords are among the options, so no more than their digest is kept. */
-function digestOf(options: SecureContextOptions): string {
+function digestOf(settings: TlsSettings): string {
+  const { ciphers = null, cipherSuites = null } = settings;
+  const options = { ...contextOptions(settings), ciphers: JSON.stringify([ciphers, cipherSuites]) };
   const hash = createHash('sha256');
   for (const [name, value] of Object.entries(options)) {
     for (const part of [value].flat() as (string | number | Buffer)[]) {
@@ -61,8 +69,9 @@ function digestOf(options: SecureContextOptions): string {
   return hash.digest('base64');
 }
 
-export function contextOptions(settings: TlsSettings | TlsServerSettings): SecureContextOptions {
-  const { identity, authorities, ciphers, cipherSuites, protocols = DEFAULT_PROTOCOLS } = settings;
+/** All options but the ciphers, whose check takes time. */
+function contextOptions(settings: TlsSettings | TlsServerSettings): SecureContextOptions {
+  const { identity, authorities, protocols = DEFAULT_PROTOCOLS } = settings;
   const server = 'clientCertificates' in settings ? settings : null;
   const sessionSeconds = server?.sessionSeconds ?? DEFAULT_SESSION_SECONDS;
   const options: SecureContextOptions = {
@@ -78,9 +87,6 @@ export function contextOptions(settings: TlsSettings | TlsServerSettings): Secur
     options.passphrase = identity.keyPassword ?? '';
   }
   if (authorities !== undefined) options.ca = [...authorities];
-  if (ciphers !== undefined || cipherSuites !== undefined) {
-    options.ciphers = `${cipherSuites ?? DEFAULT_SUITES}:${ciphers ?? olderCiphers()}`;
-  }
   if (sessionSeconds > 0) options.sessionTimeout = sessionSeconds;
   // Clients do not use them. With the same options both sides of a server share a context.
   options.dhparam = server?.dhParameters ?? 'auto';
@@ -110,10 +116,4 @@ function secureOptions(
   // Node keeps sessions only in tickets, which the clients hold.
   if (!resumes) options |= constants.SSL_OP_NO_TICKET;
   return options;
-}
-
-/** Node's default ciphers without those of TLS 1.3. */
-function olderCiphers(): string {
-  const all = tlsLibrary().DEFAULT_CIPHERS.split(':');
-  return all.filter((cipher) => !cipher.startsWith('TLS_')).join(':');
 }

@@ -1,7 +1,9 @@
 /** The TLS files of a server on a virtual disk: the start, CONFIG SET, and certificates that are replaced. */
+import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   makeLocalCertificates,
+  type KeyedCertificate,
   type LocalCertificates,
 } from '../../../../src/platform/node/certificates/local-certificates.js';
 import type { Clock } from '../../../../src/platform/platform.js';
@@ -163,4 +165,151 @@ test('the log warns once at the start if a certificate expires soon', () => {
   ]);
   server.advance(10_000);
   expect(warnings()).toHaveLength(1);
+});
+
+const REFUSED = 'the old ones stay in use';
+
+function refusalsOf(server: TestServer): string[] {
+  return server.logLines.filter((line) => line.includes(REFUSED));
+}
+
+function authoritiesOf(server: TestServer): string {
+  return Buffer.concat(server.server.tls.forClients().authorities ?? []).toString();
+}
+
+describe.each<[string, (pem: string) => string, RegExp]>([
+  [
+    'has lost a line',
+    (pem) => pem.split('\n').toSpliced(2, 1).join('\n'),
+    /certificate at line \d+ cannot be read/,
+  ],
+  ['has lost its first line', (pem) => pem.slice(pem.indexOf('\n') + 1), /line \d+ belongs to a damaged/],
+  ['has lost its last line', (pem) => pem.slice(0, pem.indexOf('-----END')), /line \d+ does not fit/],
+  ['has lost its line end', (pem) => pem.trimEnd(), /line \d+ does not fit/],
+  ['is indented', (pem) => pem.replaceAll(/^(?=.)/gm, '  '), /line \d+ belongs to a damaged/],
+  ['has zeros in it', (pem) => `${pem.slice(0, 100)}\0\0\0\0${pem.slice(104)}`, /line \d+ does not fit/],
+])('a file whose second certificate %s', (_damage, damage, reason) => {
+  test.each(['tls-ca-cert-file', 'tls-cert-file'] as const)('is refused as %s, at any time', (directive) => {
+    const used = make(100);
+    install(used);
+    const { server, client } = start();
+    const before = server.server.tls.forClients();
+    const first = directive === 'tls-cert-file' ? used.server.certificate : make(100).ca;
+    disk.put(FILES[directive], first + damage(make(100).ca) + used.ca);
+    server.advance(5000);
+    expect(refusalsOf(server)).toEqual([expect.stringMatching(reason)]);
+    expect(refusalsOf(server)[0]).toContain(FILES[directive]);
+    expect(client.call('CONFIG', 'SET', directive, FILES[directive])).toMatchObject({
+      text: expect.stringMatching(reason),
+    });
+    expect(server.server.tls.forClients()).toBe(before);
+    expect(server.server.tls.start()).toBe(false);
+  });
+});
+
+describe('a bundle of authorities', () => {
+  test.each([3, 20, 200])('that is cut off %i bytes into its second certificate is refused', (length) => {
+    const used = make(100);
+    install(used);
+    disk.put('/tls/ca.crt', make(100).ca + used.ca.slice(0, length));
+    expect(start().isUp).toBe(false);
+  });
+
+  test('may have comments, keys, line ends of Windows, and expired authorities beside a valid one', () => {
+    const used = make(100);
+    install(used);
+    const { server } = start();
+    const retired = make(100).ca.replaceAll(/^(?=.)/gm, '# ');
+    const bundle = `\ufeff${make(-1).ca}Our CA\n------\n${retired}${used.client.key}${used.ca}`.replaceAll(
+      '\n',
+      '\r\n',
+    );
+    disk.put('/tls/ca.crt', Buffer.from(bundle));
+    server.advance(1000);
+    expect(authoritiesOf(server)).toBe(bundle);
+  });
+
+  test('with a changed character in a signature does not replace the one in use', () => {
+    const used = make(100);
+    install(used);
+    const { server } = start();
+    const bytes = new X509Certificate(used.ca).raw;
+    bytes[bytes.length - 5]! ^= 1;
+    disk.put('/tls/ca.crt', new X509Certificate(bytes).toString());
+    server.advance(5000);
+    expect(refusalsOf(server)).toEqual([
+      expect.stringContaining('does not have the signature of its issuer'),
+    ]);
+    expect(authoritiesOf(server)).toBe(used.ca);
+  });
+});
+
+describe('an expired certificate', () => {
+  function installPair(name: string, { certificate, key }: KeyedCertificate): void {
+    disk.put(`/tls/${name}.crt`, certificate);
+    disk.put(`/tls/${name}.key`, key);
+  }
+
+  test.each<[string, (expired: LocalCertificates, used: LocalCertificates) => void]>([
+    ['server.crt', (expired) => installPair('server', expired.server)],
+    ['server.crt', (expired, used) => disk.put('/tls/server.crt', used.server.certificate + expired.ca)],
+    ['client.crt', (expired) => installPair('client', expired.client)],
+    ['ca.crt', (expired) => disk.put('/tls/ca.crt', expired.ca)],
+    ['ca.crt', (expired, used) => disk.put('/tls/ca.crt', used.client.certificate + expired.ca)],
+  ])('in %s does not replace a valid one by itself (%#)', (name, replace) => {
+    const used = make(100);
+    install(used);
+    installPair('client', used.client);
+    const { server } = start({
+      'tls-client-cert-file': '/tls/client.crt',
+      'tls-client-key-file': '/tls/client.key',
+    });
+    const before = server.server.tls.forClients();
+    replace(make(-1), used);
+    server.advance(5000);
+    expect(server.server.tls.forClients()).toBe(before);
+    expect(refusalsOf(server)).toEqual([expect.stringMatching(new RegExp(`/tls/${name} .* expired on`))]);
+  });
+
+  test('is taken only by a CONFIG SET that names its file', () => {
+    install(make(100));
+    const { server, client } = start();
+    const before = serialOf(server);
+    installPair('server', make(-1).server);
+    expect(client.call('CONFIG', 'SET', 'tls-auth-clients', 'no')).toMatchObject({
+      text: expect.stringContaining('expired on'),
+    });
+    expect(client.call('CONFIG', 'SET', 'tls-cert-file', '/tls/none')).not.toBe('OK');
+    expect(serialOf(server)).toBe(before);
+    expect(client.call('CONFIG', 'SET', 'tls-cert-file', FILES['tls-cert-file'])).toBe('OK');
+    expect(serialOf(server)).not.toBe(before);
+  });
+
+  test('allows the start with a warning, and is replaced by a valid one', () => {
+    install(make(-1));
+    const { server, isUp } = start();
+    const before = serialOf(server);
+    expect(isUp).toBe(true);
+    expect(server.logLines).toContainEqual(expect.stringMatching(/server\.crt .* expired on/));
+    install(make(100));
+    server.advance(1000);
+    expect(serialOf(server)).not.toBe(before);
+  });
+});
+
+test('a certificate that is not valid yet is taken when its time has come', () => {
+  install(make(100));
+  const { server } = start();
+  const before = serialOf(server);
+  install(
+    makeLocalCertificates({
+      validFromMs: clock.nowMs() + 10_000,
+      validUntilMs: clock.nowMs() + 100 * DAY_MS,
+    }),
+  );
+  server.advance(8000);
+  expect(serialOf(server)).toBe(before);
+  expect(refusalsOf(server)).toEqual([expect.stringContaining('is not valid before')]);
+  server.advance(3000);
+  expect(serialOf(server)).not.toBe(before);
 });
