@@ -8,6 +8,7 @@ import {
 } from '../../../../src/platform/node/certificates/local-certificates.js';
 import type { Clock } from '../../../../src/platform/platform.js';
 import { VirtualWorld, type FileSystem } from '../../../../src/platform/virtual/index.js';
+import { bytesFromText } from '../../../../src/resp/ascii.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 
 const DAY_MS = 24 * 3_600_000;
@@ -224,7 +225,7 @@ describe('a bundle of authorities', () => {
       '\n',
       '\r\n',
     );
-    disk.put('/tls/ca.crt', Buffer.from(bundle));
+    disk.put('/tls/ca.crt', bytesFromText(bundle));
     server.advance(1000);
     expect(authoritiesOf(server)).toBe(bundle);
   });
