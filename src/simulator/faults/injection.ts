@@ -11,6 +11,7 @@ import { Relocations } from './relocations.js';
 import { Settings } from './settings.js';
 import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
+import { redirectStrayReplicas } from './stray-replicas.js';
 import { TargetNames } from './target-names.js';
 
 /** Operator actions, which depend on the kind of topology. */
@@ -67,10 +68,13 @@ export class Injection {
     this.scene.emit('noted', 'all faults have ended');
   }
 
-  /** Does what only an operator can do after the faults have ended. */
-  repair(): void {
+  /**
+   * Does what only an operator can do after the faults have ended.
+   * @param hasWaited whether the members have had time to agree by themselves
+   */
+  repair(hasWaited: boolean): void {
     this.startAll();
-    this.relocations.repair();
+    if (hasWaited) redirectStrayReplicas(this.scene, this.operators.master());
   }
 
   /** The work of an operator that is not complete yet; null: there is none. */

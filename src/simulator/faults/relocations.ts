@@ -5,8 +5,6 @@ import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';
 
 export class Relocations {
-  private hasHappened = false;
-
   /** @param master returns the name of the server that the operator takes for the master */
   constructor(
     private readonly scene: Scene,
@@ -17,7 +15,6 @@ export class Relocations {
   /** Returns null if the group would be left without a way to a master. */
   begin(member: SimulatedMember, keepsDisk: boolean): Undo | null {
     if (!this.mayMove(member, keepsDisk)) return null;
-    this.hasHappened = true;
     this.scene.emit('ending', member, keepsDisk ? 'power-loss' : 'replacement');
     if (keepsDisk) member.losePower(false);
     else member.replaceMachine();
@@ -26,19 +23,6 @@ export class Relocations {
       member.appendConfiguration([this.joiningLine(member)]);
       this.start(member);
     };
-  }
-
-  /** Nobody but the operator can redirect a replica that follows a former address and that no sentinel knows. */
-  repair(): void {
-    const { world, plan, dataServers } = this.scene;
-    const master = world.members.find(({ name }) => name === this.master());
-    if (!this.hasHappened || plan.kind !== 'sentinel' || master === undefined) return;
-    for (const { member, service } of dataServers) {
-      const host = service.replication.role?.link.host;
-      if (member === master || host === undefined) continue;
-      if (world.members.some(({ address }) => address === host)) continue;
-      world.send(member.name, ['REPLICAOF', master.address, master.port], () => undefined);
-    }
   }
 
   /** Cluster nodes tell each other their addresses. Any other master is replaced only if its group can choose a successor. */

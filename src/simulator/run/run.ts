@@ -141,7 +141,7 @@ class RunSequence {
       }
       if (passedMs - repairedMs >= REPAIR_MS) {
         repairedMs = passedMs;
-        this.injection.repair();
+        this.injection.repair(passedMs > 0);
         topology.repair();
       }
       if (!this.pass(SLICE_MS)) return false;
