@@ -154,6 +154,14 @@ export interface ConnectOptions {
   readonly tls?: TlsClientSettings;
 }
 
+/** `isLastKnown`: the look-up has failed or is late, and the address is that of an earlier one. */
+export type ResolveCallback = (error: Error | null, address: string, isLastKnown: boolean) => void;
+
+/** A wait for the address of a name. After `cancel` there is no callback, and the wait keeps no process running. */
+export interface Resolution {
+  cancel(): void;
+}
+
 export interface Network {
   /**
    * Listens for connections. `onReady` is called once, with an error if the address cannot be bound (its `code` is the
@@ -166,13 +174,14 @@ export interface Network {
     onConnection: (connection: Connection) => void,
     onReady: (error: NodeJS.ErrnoException | null, listener: Listener | null) => void,
   ): void;
-  /** Starts connecting. A failure is reported through `onClose`. */
+  /** Starts connecting. A failure is reported through `onClose`. A name is resolved as by {@link resolve}. */
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection;
   /**
    * Resolves a host name to a numeric address without blocking. A numeric address is returned unchanged. The callback
-   * is never called before `resolve` has returned.
+   * is never called before `resolve` has returned. A name that has resolved before keeps its last address while its
+   * look-ups fail or take long (host-names.ts).
    */
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void;
+  resolve(host: string, callback: ResolveCallback): Resolution;
 }
 
 export interface FileStatus {

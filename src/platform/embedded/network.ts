@@ -7,6 +7,8 @@ import type {
   Listener,
   ListenOptions,
   Network,
+  Resolution,
+  ResolveCallback,
 } from '../platform.js';
 import { EmbeddedConnection, type ConnectionOwner } from './connection.js';
 import type { EmbeddedLinks } from './embedded-links.js';
@@ -22,6 +24,7 @@ type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | 
 
 export class EmbeddedNetwork implements Network {
   private readonly listeners = new Set<Listener>();
+  private readonly resolutions = new Set<Resolution>();
 
   constructor(
     private readonly owner: NetworkOwner,
@@ -54,8 +57,18 @@ export class EmbeddedNetwork implements Network {
     );
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    this.machine.resolve(host, (error, address) => this.owner.run(() => callback(error, address)));
+  resolve(host: string, callback: ResolveCallback): Resolution {
+    const below = this.machine.resolve(host, (...answer) => {
+      this.resolutions.delete(below);
+      this.owner.run(() => callback(...answer));
+    });
+    this.resolutions.add(below);
+    return {
+      cancel: () => {
+        this.resolutions.delete(below);
+        below.cancel();
+      },
+    };
   }
 
   /** Called when the process stops or continues. */
@@ -69,6 +82,7 @@ export class EmbeddedNetwork implements Network {
   abandon(how: 'reset' | 'end'): void {
     for (const listener of this.listeners) listener.close();
     this.listeners.clear();
+    for (const resolution of this.resolutions) resolution.cancel();
     for (const connection of this.links.connectionsOf(this.owner)) connection[how]();
   }
 

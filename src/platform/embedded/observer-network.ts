@@ -9,6 +9,8 @@ import type {
   Listener,
   ListenOptions,
   Network,
+  Resolution,
+  ResolveCallback,
 } from '../platform.js';
 import type { EmbeddedLinks } from './embedded-links.js';
 
@@ -46,7 +48,7 @@ export class ObserverNetwork implements Network {
     return connection;
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    this.machine.resolve(host, callback);
+  resolve(host: string, callback: ResolveCallback): Resolution {
+    return this.machine.resolve(host, callback);
   }
 }

@@ -13,6 +13,7 @@ import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConn
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-to-the-end-socket.js';
+import type { SocketLookUp } from './socket-look-up.js';
 import { socketName } from './socket-path.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
@@ -77,16 +78,23 @@ export function openConnection(
   options: ConnectOptions,
   handler: ConnectionHandler,
   readBuffer: ReadBuffer,
+  lookUp: SocketLookUp,
 ): NodeConnection {
   const path = 'path' in address ? address.path : null;
   // A peer may refuse a connection that this process opened: it sends the reason and closes while this side writes.
   const connection = new NodeConnection(handler, readBuffer, path, (onread) =>
-    readToTheEnd(new Socket(socketOptions(onread))),
+    lookUp.attach(readToTheEnd(new Socket(socketOptions(onread)))),
   );
   if ('path' in address) connection.connect({ path: address.path });
   else {
     const { sourceAddress: localAddress, sourcePort: localPort } = options;
-    connection.connect({ host: address.host, port: address.port, localAddress, localPort });
+    connection.connect({
+      host: address.host,
+      port: address.port,
+      localAddress,
+      localPort,
+      lookup: lookUp.lookup,
+    });
   }
   return connection;
 }

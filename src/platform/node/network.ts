@@ -1,9 +1,9 @@
 /**
- * Listening, connecting and name resolution over node:net and node:dns.
+ * Listening, connecting and name resolution over node:net.
  */
-import { lookup } from 'node:dns';
 import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
+import { HostNames } from '../host-names.js';
 import { addressFamily, isNumericAddress } from '../numeric-address.js';
 import type {
   Address,
@@ -13,11 +13,15 @@ import type {
   Listener,
   ListenOptions,
   Network,
+  Resolution,
+  ResolveCallback,
 } from '../platform.js';
 import { acceptConnection, openConnection } from './connection.js';
 import { soon } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
+import { SocketLookUp } from './socket-look-up.js';
 import { areSocketsFiles, socketName } from './socket-path.js';
+import { SystemLookUps } from './system-look-ups.js';
 import { NodeTimers } from './timers.js';
 import { acceptTlsConnection } from './tls/accept.js';
 import { HandshakeQueue } from './tls/handshake-queue.js';
@@ -25,6 +29,9 @@ import { openTlsConnection } from './tls/open.js';
 
 /** Redis's `tcp-backlog` default. */
 const DEFAULT_BACKLOG = 511;
+
+/** All platforms of this process share the child processes for look-ups. */
+const systemLookUps = new SystemLookUps();
 
 type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | null) => void;
 
@@ -34,7 +41,9 @@ export class NodeNetwork implements Network {
    * and `onData` must not keep it. On Windows reads are pending, so each connection has its own buffer.
    */
   private readonly sharedReadBuffer = new ReadBuffer();
-  private readonly handshakes = new HandshakeQueue(new NodeTimers());
+  private readonly timers = new NodeTimers();
+  private readonly handshakes = new HandshakeQueue(this.timers);
+  private readonly names = new HostNames(systemLookUps.lookUp, this.timers);
   /** Listeners and plain connections in the background do not keep the process alive. */
   private readonly isBackground: boolean;
 
@@ -48,6 +57,13 @@ export class NodeNetwork implements Network {
     onConnection: (connection: Connection) => void,
     onReady: ReadyCallback,
   ): void {
+    if ('host' in address && address.host !== '' && !isNumericAddress(address.host)) {
+      this.resolve(address.host, (error, host) => {
+        if (error === null) this.listen({ host, port: address.port }, options, onConnection, onReady);
+        else onReady(error, null);
+      });
+      return;
+    }
     const localPath = 'path' in address ? address.path : null;
     const server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, (socket) => {
       if (this.isBackground) socket.unref();
@@ -99,20 +115,18 @@ export class NodeNetwork implements Network {
   }
 
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
+    const lookUp = new SocketLookUp(this.names);
     if (options.tls !== undefined) {
-      return openTlsConnection(address, options, options.tls, handler, this.readBuffer());
+      return openTlsConnection(address, options, options.tls, handler, this.readBuffer(), lookUp);
     }
-    const connection = openConnection(address, options, handler, this.readBuffer());
+    const connection = openConnection(address, options, handler, this.readBuffer(), lookUp);
     if (this.isBackground) connection.unref();
     return connection;
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    if (isNumericAddress(host)) {
-      soon(callback, null, host);
-      return;
-    }
-    lookup(host, (error, address) => callback(error, error === null ? address : ''));
+  resolve(host: string, callback: ResolveCallback): Resolution {
+    if (!isNumericAddress(host)) return this.names.resolveOne(host, callback);
+    return this.timers.after(0, () => callback(null, host, false));
   }
 
   private readBuffer(): ReadBuffer {

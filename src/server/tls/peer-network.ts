@@ -6,6 +6,8 @@ import type {
   ConnectOptions,
   ListenOptions,
   Network,
+  Resolution,
+  ResolveCallback,
 } from '../../platform/platform.js';
 import type { TlsClientSettings } from '../../platform/tls.js';
 
@@ -30,7 +32,7 @@ export class PeerNetwork implements Network {
     return this.below.connect(address, tls === null ? options : { ...options, tls }, handler);
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    this.below.resolve(host, callback);
+  resolve(host: string, callback: ResolveCallback): Resolution {
+    return this.below.resolve(host, callback);
   }
 }

@@ -85,7 +85,7 @@ export class ScriptedNetwork implements Network {
     throw new Error('a scripted network has no listeners');
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    callback(null, host);
+  resolve(): never {
+    throw new Error('a scripted network resolves no names');
   }
 }

@@ -282,7 +282,7 @@ describe('a TCP connection', () => {
     const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((...args: unknown[]) => {
       (args.at(-1) as (error: null, found: typeof addresses) => void)(null, addresses);
     }) as unknown as typeof dns.lookup);
-    const client = connect({ host: 'several.test', port: (address as { port: number }).port });
+    const client = connect({ host: 'localhost', port: (address as { port: number }).port });
     await until(() => client.closed);
     lookup.mockRestore();
     expect(client.closeError).toMatchObject({ code: 'ECONNREFUSED' });

@@ -5,6 +5,7 @@ import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../
 import { TlsError, type TlsClientSettings } from '../../tls.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { readToTheEnd } from '../read-to-the-end-socket.js';
+import type { SocketLookUp } from '../socket-look-up.js';
 import { TlsConnection } from './connection.js';
 import { certificateError, subjectOf } from './errors.js';
 import { tlsLibrary } from './library.js';
@@ -25,6 +26,7 @@ export function openTlsConnection(
   settings: TlsClientSettings,
   handler: ConnectionHandler,
   readBuffer: ReadBuffer,
+  lookUp: SocketLookUp,
 ): Connection {
   const host = 'host' in address ? address.host : '';
   const name = settings.serverName ?? host;
@@ -34,6 +36,7 @@ export function openTlsConnection(
         ...('path' in address ? { path: address.path } : { host, port: address.port }),
         localAddress: options.sourceAddress,
         localPort: options.sourcePort,
+        lookup: lookUp.lookup,
         secureContext: secureContextOf(settings),
         ...(isIP(name) === 0 && name !== '' ? { servername: name } : {}),
         allowHalfOpen: true,
@@ -53,7 +56,7 @@ export function openTlsConnection(
         if (problem === null) connection.established();
         else socket.destroy(problem);
       });
-      return readToTheEnd(socket);
+      return lookUp.attach(readToTheEnd(socket));
     } catch (error) {
       // Invalid arguments and settings are thrown. The owner gets the error in onClose.
       return new Socket().destroy(error as Error);

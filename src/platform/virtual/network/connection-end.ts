@@ -75,8 +75,8 @@ export class ConnectionEnd implements Connection {
   constructor(
     readonly owner: VirtualProcess,
     handler: ConnectionHandler | null,
-    private readonly local: EndAddress,
-    private readonly remote: EndAddress,
+    private local: EndAddress,
+    private remote: EndAddress,
     readonly isLocalSocket: boolean,
     /** Whether this end opened the connection. */
     readonly isInitiator: boolean,
@@ -88,6 +88,12 @@ export class ConnectionEnd implements Connection {
     this.descriptor = owner.takeDescriptor();
     owner.connections.add(this);
     owner.world.network.addConnection(this);
+  }
+
+  /** An outgoing connection gets its addresses when the name of its target is resolved. */
+  setAddresses(local: EndAddress, remote: EndAddress): void {
+    this.local = local;
+    this.remote = remote;
   }
 
   get remoteAddress(): string {

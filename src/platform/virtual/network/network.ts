@@ -12,6 +12,7 @@ import type { ConnectionEnd } from './connection-end.js';
 import type { Handshake } from './handshake.js';
 import { LinkFaults, toSet, type Names } from './link-faults.js';
 import type { VirtualListener } from './listener.js';
+import { NameService } from './name-service.js';
 import { isNamed } from './party.js';
 import type { Pipe } from './pipe.js';
 import { SharedAddresses } from './shared-addresses.js';
@@ -37,8 +38,8 @@ export class VirtualNetwork {
   connectTimeoutMs = CONNECT_TIMEOUT_MS;
   /** The time after which unacknowledged data breaks its connection. */
   retransmissionLimitMs = RETRANSMISSION_LIMIT_MS;
-  /** The duration of resolving a name. */
-  resolveLatencyMs = 1;
+  /** The names of hosts resolve by default. */
+  readonly names = new NameService();
   readonly sharedAddresses = new SharedAddresses();
 
   /** The following members are for the parts of the network. */
@@ -49,7 +50,6 @@ export class VirtualNetwork {
   private readonly connections = new Set<ConnectionEnd>();
   private readonly listeners = new Set<VirtualListener>();
   private readonly hostsByAddress = new Map<string, VirtualHost>();
-  private readonly names = new Map<string, string>([['localhost', '127.0.0.1']]);
 
   constructor(
     readonly world: VirtualWorld,
@@ -100,15 +100,6 @@ export class VirtualNetwork {
     this.links.setLatency(left, right, latency);
   }
 
-  /**
-   * Makes a name resolve to an address, or removes the name if the address is null. The names of hosts resolve by
-   * default.
-   */
-  setName(name: string, address: string | null): void {
-    if (address === null) this.names.delete(name);
-    else this.names.set(name, address);
-  }
-
   /** The number of open connections between two sides. */
   connectionCount(left: Names, right: Names): number {
     const onLeft = toSet(left);
@@ -143,10 +134,6 @@ export class VirtualNetwork {
 
   removeListener(listener: VirtualListener): void {
     this.listeners.delete(listener);
-  }
-
-  lookUp(name: string): string | null {
-    return this.names.get(name) ?? null;
   }
 
   /** The host that an address belongs to, as seen from another host. */

@@ -1,4 +1,5 @@
 /** The Network of a virtual process. */
+import { HostNames, movedError } from '../../host-names.js';
 import { isNumericAddress } from '../../numeric-address.js';
 import type {
   Address,
@@ -8,6 +9,8 @@ import type {
   Listener,
   ListenOptions,
   Network,
+  Resolution,
+  ResolveCallback,
 } from '../../platform.js';
 import type { VirtualProcess } from '../virtual-process.js';
 import { systemError } from '../system-error.js';
@@ -20,9 +23,17 @@ type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | 
 
 const DEFAULT_BACKLOG = 511;
 const LARGEST_PORT = 65_535;
+const NO_END: EndAddress = { address: '', port: 0 };
 
 export class ProcessNetwork implements Network {
-  constructor(private readonly owner: VirtualProcess) {}
+  private readonly names: HostNames;
+
+  constructor(private readonly owner: VirtualProcess) {
+    this.names = new HostNames(
+      (name, callback) => this.world.names.lookUp(owner, name, callback),
+      owner.timers,
+    );
+  }
 
   listen(
     address: Address,
@@ -40,28 +51,43 @@ export class ProcessNetwork implements Network {
   }
 
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
-    const target = this.numeric(address);
-    const remote: EndAddress =
-      'path' in target ? { address: target.path, port: 0 } : { address: target.host, port: target.port };
-    const local = this.localEnd(target, options);
-    const connection = new ConnectionEnd(this.owner, handler, local, remote, 'path' in address, true);
-    const error = this.immediateError(target, options);
+    const connection = new ConnectionEnd(this.owner, handler, NO_END, NO_END, 'path' in address, true);
     if (!this.owner.isAlive) connection.abandon('vanish');
-    else if (error !== null) connection.fail(error);
-    else this.startHandshake(connection, local, remote, target);
+    else if ('path' in address || isNumericAddress(address.host)) this.dial(connection, address, options);
+    else this.dialByName(connection, address, options);
     return connection;
   }
 
-  resolve(host: string, callback: (error: Error | null, address: string) => void): void {
-    if (isNumericAddress(host)) {
-      this.owner.post(() => callback(null, host));
-      return;
-    }
-    this.owner.post(() => {
-      const address = this.world.lookUp(host);
-      if (address === null) callback(systemError('ENOTFOUND', 'getaddrinfo', host), '');
-      else callback(null, address);
-    }, this.world.resolveLatencyMs);
+  resolve(host: string, callback: ResolveCallback): Resolution {
+    if (!isNumericAddress(host)) return this.names.resolveOne(host, callback);
+    return this.owner.timers.after(0, () => callback(null, host, false));
+  }
+
+  private dialByName(
+    connection: ConnectionEnd,
+    { host: name, port }: { readonly host: string; readonly port: number },
+    options: ConnectOptions,
+  ): void {
+    this.names.resolve(
+      name,
+      (error, [host]) => {
+        if (error !== null) connection.fail(error);
+        else if (connection.isConnecting) this.dial(connection, { host, port }, options);
+      },
+      () => {
+        if (connection.isConnecting) connection.fail(movedError(name));
+      },
+    );
+  }
+
+  private dial(connection: ConnectionEnd, target: Address, options: ConnectOptions): void {
+    const remote: EndAddress =
+      'path' in target ? { address: target.path, port: 0 } : { address: target.host, port: target.port };
+    const local = this.localEnd(target, options);
+    connection.setAddresses(local, remote);
+    const error = this.immediateError(target, options);
+    if (error !== null) connection.fail(error);
+    else this.startHandshake(connection, local, remote, target);
   }
 
   private get world(): VirtualNetwork {
@@ -96,7 +122,6 @@ export class ProcessNetwork implements Network {
       return listening ? null : systemError('ENOENT', 'connect', target.path);
     }
     if (!isPort(target.port)) return systemError('ERR_SOCKET_BAD_PORT', 'connect', String(target.port));
-    if (!isNumericAddress(target.host)) return systemError('ENOTFOUND', 'getaddrinfo', target.host);
     const source = options.sourceAddress;
     if (source !== undefined && !this.isOwnAddress(source))
       return systemError('EADDRNOTAVAIL', 'bind', source);
@@ -125,7 +150,7 @@ export class ProcessNetwork implements Network {
   /** Replaces a known name by its address. */
   private numeric(address: Address): Address {
     if ('path' in address || isNumericAddress(address.host)) return address;
-    return { host: this.world.lookUp(address.host) ?? address.host, port: address.port };
+    return { host: this.world.names.addressOf(address.host) ?? address.host, port: address.port };
   }
 
   private isOwnAddress(address: string): boolean {

@@ -1,0 +1,126 @@
+/**
+ * The addresses of host names, for all connections of one process.
+ *
+ * There is one look-up at a time for each name. A name that has resolved before keeps its last addresses while its look-ups
+ * fail or take long, because the outage of a name server is no outage of the server behind the name.
+ */
+import type { Resolution, ResolveCallback, Timer, Timers } from './platform.js';
+
+/** Asks the system. It calls back once and later, with an error or with at least one address. */
+export type LookUp = (
+  name: string,
+  callback: (error: Error | null, addresses: readonly string[]) => void,
+) => void;
+
+export type AddressesCallback = Parameters<LookUp>[1];
+
+type AnswerCallback = (error: Error | null, addresses: readonly string[], isLastKnown: boolean) => void;
+
+/** How long a caller waits for a new answer before it gets the last addresses. */
+export const FRESH_ANSWER_MS = 200;
+/** How long a caller waits for the first answer. The system usually gives up earlier. */
+const FIRST_ANSWER_MS = 120_000;
+/** Peers and clients can send any number of names. Beyond this number, those that were not used for longest are dropped. */
+const MAX_KNOWN_NAMES = 10_000;
+
+interface Caller {
+  readonly callback: AnswerCallback;
+  readonly onMoved: () => void;
+  /** Ends the wait; null when the caller has its answer. It also keeps a real process running while the caller waits. */
+  timer: Timer | null;
+}
+
+interface KnownName {
+  readonly addresses: readonly string[];
+  /** The last look-up failed or was late, so callers do not wait for the next one. */
+  isUnreliable: boolean;
+}
+
+export class HostNames {
+  /** The least recently used name comes first. */
+  private readonly known = new Map<string, KnownName>();
+  /** The callers of each look-up that is under way. */
+  private readonly lookUps = new Map<string, Set<Caller>>();
+
+  constructor(
+    private readonly lookUp: LookUp,
+    private readonly timers: Timers,
+  ) {}
+
+  /**
+   * Calls back once and later. The error of a look-up is passed on only if the name has never resolved.
+   * @param onMoved called if the caller got the last addresses, and the look-up then finds that they are wrong
+   */
+  resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
+    const caller: Caller = { callback, onMoved, timer: null };
+    const callers = this.lookUps.get(name) ?? this.begin(name);
+    callers.add(caller);
+    const known = this.lastAnswer(name);
+    if (known === undefined) {
+      caller.timer = this.timers.after(FIRST_ANSWER_MS, () => {
+        callers.delete(caller);
+        callback(Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), { code: 'EAI_AGAIN' }), [], false);
+      });
+    } else {
+      caller.timer = this.timers.after(known.isUnreliable ? 0 : FRESH_ANSWER_MS, () => {
+        caller.timer = null;
+        known.isUnreliable = true;
+        callback(null, known.addresses, true);
+      });
+    }
+    return {
+      cancel: () => {
+        caller.timer?.cancel();
+        callers.delete(caller);
+      },
+    };
+  }
+
+  /** As {@link resolve}, for a caller that needs one address. */
+  resolveOne(name: string, callback: ResolveCallback): Resolution {
+    return this.resolve(name, (error, addresses, isLastKnown) =>
+      callback(error, addresses[0] ?? '', isLastKnown),
+    );
+  }
+
+  private lastAnswer(name: string): KnownName | undefined {
+    return this.known.get(name);
+  }
+
+  private begin(name: string): Set<Caller> {
+    const callers = new Set<Caller>();
+    this.lookUps.set(name, callers);
+    this.lookUp(name, (error, addresses) => {
+      this.lookUps.delete(name);
+      const last = this.lastAnswer(name);
+      const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
+      const known =
+        error === null ? { addresses, isUnreliable: false } : last && { ...last, isUnreliable: true };
+      if (known !== undefined) this.remember(name, known);
+      for (const caller of callers) {
+        if (caller.timer === null) {
+          if (hasMoved) caller.onMoved();
+          continue;
+        }
+        caller.timer.cancel();
+        if (known === undefined) caller.callback(error, [], false);
+        else caller.callback(null, known.addresses, error !== null);
+      }
+    });
+    return callers;
+  }
+
+  private remember(name: string, known: KnownName): void {
+    this.known.delete(name);
+    this.known.set(name, known);
+    for (const oldest of this.known.keys()) {
+      if (this.known.size <= MAX_KNOWN_NAMES) return;
+      this.known.delete(oldest);
+    }
+  }
+}
+
+/** The error of a connection attempt that {@link HostNames} had given an outdated address. */
+export function movedError(name: string): NodeJS.ErrnoException {
+  return Object.assign(new Error(`${name} has another address now`), { code: 'ECONNABORTED' });
+}

@@ -1,0 +1,35 @@
+/** Lets one outgoing socket get its addresses from {@link HostNames}. The socket keeps the name, which TLS checks. */
+import type { LookupFunction, Socket } from 'node:net';
+import { movedError, type HostNames } from '../host-names.js';
+import { addressFamily } from '../numeric-address.js';
+import type { Resolution } from '../platform.js';
+
+export class SocketLookUp {
+  private socket: Socket | null = null;
+  private resolution: Resolution | null = null;
+
+  constructor(private readonly names: HostNames) {}
+
+  /** The `lookup` option of the socket. Node calls it only for a name. */
+  readonly lookup: LookupFunction = (name, { all }, callback) => {
+    this.resolution = this.names.resolve(
+      name,
+      (error, addresses) => {
+        const found = addresses.map((address) => ({ address, family: addressFamily(address) }));
+        if (error !== null) callback(error, '');
+        else if (all === true) callback(null, found);
+        else callback(null, found[0].address, found[0].family);
+      },
+      () => {
+        // Nothing may answer at the old address, and the attempt would then take minutes.
+        if (this.socket?.connecting === true) this.socket.destroy(movedError(name));
+      },
+    );
+  };
+
+  /** Names the socket, whose end stops the wait for its address. */
+  attach(socket: Socket): Socket {
+    this.socket = socket;
+    return socket.once('close', () => this.resolution?.cancel());
+  }
+}

@@ -1,0 +1,50 @@
+/** The name servers of the virtual network, with their faults. */
+import type { AddressesCallback } from '../../host-names.js';
+import { systemError } from '../system-error.js';
+import type { VirtualProcess } from '../virtual-process.js';
+
+export interface LookUpFault {
+  /** The processes whose look-ups it affects; all if absent. */
+  readonly askers?: readonly string[];
+  /** The names that it affects; all if absent. */
+  readonly names?: readonly string[];
+  /** How long a look-up takes. */
+  readonly delayMs: number;
+  /** Whether the look-up then fails. */
+  readonly fails: boolean;
+}
+
+const LATENCY_MS = 1;
+
+export class NameService {
+  private readonly addresses = new Map<string, string>([['localhost', '127.0.0.1']]);
+  private readonly faults = new Set<LookUpFault>();
+
+  /** Makes a name resolve to an address, or removes the name if the address is null. */
+  set(name: string, address: string | null): void {
+    if (address === null) this.addresses.delete(name);
+    else this.addresses.set(name, address);
+  }
+
+  addressOf(name: string): string | null {
+    return this.addresses.get(name) ?? null;
+  }
+
+  /** @returns a function that ends the fault; look-ups that have begun are still affected */
+  addFault(fault: LookUpFault): () => void {
+    this.faults.add(fault);
+    return () => this.faults.delete(fault);
+  }
+
+  lookUp(asker: VirtualProcess, name: string, callback: AddressesCallback): void {
+    const fault = [...this.faults].find(
+      ({ askers, names }) => askers?.includes(asker.name) !== false && names?.includes(name) !== false,
+    );
+    asker.post(() => {
+      const address = this.addressOf(name);
+      if (fault?.fails === true) callback(systemError('EAI_AGAIN', 'getaddrinfo', name), []);
+      else if (address === null) callback(systemError('ENOTFOUND', 'getaddrinfo', name), []);
+      else callback(null, [address]);
+    }, fault?.delayMs ?? LATENCY_MS);
+  }
+}
