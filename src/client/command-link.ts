@@ -38,10 +38,11 @@ export class CommandLink {
   private readonly parser = new ReplyParser();
   /** One callback per pending command, oldest first; null when the sender ignores the reply. */
   private readonly pending: (ReplyCallback | null)[] = [];
-  /** Bytes to write when the connection is established. */
+  /** Bytes to write when the connection is established or uncorked. */
   private unsent: Buffer[] = [];
   private state: 'connecting' | 'connected' | 'closed' = 'connecting';
   private subscribed = false;
+  private isCorked = false;
 
   constructor(
     network: Network,
@@ -91,6 +92,17 @@ export class CommandLink {
     this.send(['SUBSCRIBE', ...channels], null);
   }
 
+  /** Collects the commands that are sent until {@link uncork}, for one write. */
+  cork(): void {
+    this.isCorked = true;
+  }
+
+  uncork(): void {
+    this.isCorked = false;
+    if (this.state === 'connected' && this.unsent.length > 0)
+      this.connection.write(Buffer.concat(this.unsent.splice(0)));
+  }
+
   /** Closes the connection at once. The link makes no further calls to its owner. */
   close(): void {
     if (this.state === 'closed') return;
@@ -100,7 +112,7 @@ export class CommandLink {
   }
 
   private write(bytes: Buffer): void {
-    if (this.state === 'connected') this.connection.write(bytes);
+    if (this.state === 'connected' && !this.isCorked) this.connection.write(bytes);
     else this.unsent.push(bytes);
   }
 

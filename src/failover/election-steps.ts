@@ -25,6 +25,13 @@ export interface ElectionFacts {
   readonly quorum: number;
   readonly failoverTimeoutMs: number;
   readonly electionTimeoutMs: number;
+  /**
+   * An epoch that this sentinel has just opened for another master; null without one. An automatic attempt uses it too,
+   * because a later epoch would make stock voters refuse the requests that are on their way.
+   */
+  readonly sharedEpoch: Epoch | null;
+  /** How many other masters of this sentinel are down as well. Their failovers keep all sentinels busy. */
+  readonly otherFailures: number;
   /** The servers themselves refuse a promotion that would lose an acknowledged write. */
   readonly isDurable: boolean;
   /** A replica leads the durable group already. Its configuration needs an epoch, whatever the master's state is. */

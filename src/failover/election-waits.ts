@@ -30,6 +30,15 @@ const DURABLE_RETRY_MS = 1000;
  */
 const DURABLE_HOLD_MS = 10_000;
 
+/** What each other failover adds to the time in which a peer reacts, and the limit of the sum. */
+const LAG_PER_FAILURE_MS = 3;
+const LONGEST_LAG_MS = 1000;
+
+/** How much later than usual a peer may act, because it is busy with other masters. A second candidate would add to that work. */
+export function lagMs({ otherFailures }: ElectionFacts): number {
+  return Math.min(otherFailures * LAG_PER_FAILURE_MS, LONGEST_LAG_MS);
+}
+
 /** Whether attempts can follow each other soon, without harm by two leaders at the same time. */
 export function mayRetrySoon(facts: ElectionFacts): boolean {
   return facts.isDurable || allAreExtended(facts);

@@ -13,11 +13,13 @@
  * Pure: inputs and the time go in, actions come out. The election asks for votes, counts its own vote and leads only
  * when its own vote is on disk.
  */
+import { Commitment } from './commitment.js';
 import type { Epoch } from './epoch.js';
 import type { ElectionAction, ElectionFacts, ElectionInput, ElectionMode } from './election-steps.js';
 import {
   backoffMs,
   DESYNC_MS,
+  lagMs,
   longestHoldMs,
   mayRetrySoon,
   pauseAfterFailuresMs,
@@ -41,6 +43,8 @@ export interface ElectionContext {
 export const STAND_SPACING_MS = 10;
 /** How long a sentinel waits for the vote request of an announced candidate, whose disk may be slow. */
 export const RIVAL_REQUEST_TIMEOUT_MS = 300;
+/** A busy candidate finishes the write that is under way and then writes its vote. Each write takes three turns. */
+const RIVAL_REQUEST_LAGS = 6;
 
 type Phase =
   | { readonly name: 'idle' }
@@ -77,6 +81,7 @@ export class Election {
   #backoff: Backoff | null = null;
   /** The candidate that announced itself, and how long its vote request is waited for. */
   #rival: { readonly id: NodeId; readonly untilMs: number } | null = null;
+  readonly #commitment = new Commitment();
   /** No replica could be promoted in the last attempt: until then the next one waits until one can be. */
   #awaitReplicaUntilMs = -Infinity;
   /** Failed attempts since the last success or recovery. */
@@ -117,6 +122,11 @@ export class Election {
     return this.#phase.name === 'collecting' && !this.#phase.answers.has(voter);
   }
 
+  /** Whether this sentinel refuses a candidate its vote for now, because it supports another one. */
+  isCommittedAgainst(candidate: NodeId, nowMs: number, { peers }: ElectionFacts): boolean {
+    return this.#commitment.excludes(candidate, nowMs, peers);
+  }
+
   /** When to call {@link step} again; null if only an event can change the state. */
   get wakeAtMs(): number | null {
     switch (this.#phase.name) {
@@ -137,6 +147,7 @@ export class Election {
     this.#phase = IDLE;
     this.#backoff = null;
     this.#rival = null;
+    this.#commitment.end();
     this.#awaitReplicaUntilMs = -Infinity;
     this.#failures = 0;
     this.#publishedHold = '';
@@ -184,6 +195,7 @@ export class Election {
         this.#takeAnnouncement(input.rival, nowMs, facts, actions);
         return;
       case 'stood-down':
+        this.#commitment.release(input.leader, input.epoch);
         if (this.#rival?.id === input.leader) this.#rival = null;
         if (this.#backoff?.leader === input.leader && input.epoch >= this.#backoff.epoch) {
           this.#awaitReplica(nowMs, facts);
@@ -194,6 +206,7 @@ export class Election {
       case 'leadership-failed':
         if (phase.name !== 'leading') return;
         this.#phase = IDLE;
+        this.#commitment.end();
         this.#failures++;
         actions.push({ do: 'stand-down', epoch: phase.epoch });
         if (mayRetrySoon(facts)) {
@@ -248,7 +261,8 @@ export class Election {
       (peer) => peer.reachable && peer.protocol === 'extended' && peer.id < this.#context.self,
     );
     if (before.length === 0) this.#stand('automatic', nowMs, facts, actions);
-    else this.#phase = { name: 'waiting', standAtMs: nowMs + before.length * STAND_SPACING_MS };
+    else
+      this.#phase = { name: 'waiting', standAtMs: nowMs + before.length * (STAND_SPACING_MS + lagMs(facts)) };
   }
 
   /** Reports the wait once, and ends it when the candidate it is for is dead. */
@@ -281,7 +295,8 @@ export class Election {
 
   #stand(mode: ElectionMode, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const { ledger, self, subject } = this.#context;
-    const epoch = ledger.stand(subject, self);
+    const epochBefore = ledger.currentEpoch;
+    const epoch = ledger.stand(subject, self, mode === 'automatic' ? facts.sharedEpoch : null);
     if (epoch === null) {
       this.#phase = IDLE;
       this.#hold({ cause: 'epochs-exhausted' }, actions);
@@ -298,9 +313,9 @@ export class Election {
     };
     const deadlineMs = startMs + Math.min(facts.electionTimeoutMs, facts.failoverTimeoutMs);
     this.#phase = { name: 'recording', epoch, mode, deadlineMs };
+    actions.push({ do: 'announce' });
+    if (epoch > epochBefore) actions.push({ do: 'report', occurrence: { kind: 'epoch-advanced' } });
     actions.push(
-      { do: 'announce' },
-      { do: 'report', occurrence: { kind: 'epoch-advanced' } },
       {
         do: 'report',
         occurrence: { kind: 'attempt-started', ...(mode === 'accepting-loss' ? { acceptsLoss: true } : {}) },
@@ -334,6 +349,7 @@ export class Election {
     const { outcome, rival } = this.#tally(facts);
     switch (outcome) {
       case 'won':
+        this.#commitment.toOwnLead(nowMs);
         this.#lead(phase.epoch, phase.mode, actions);
         return;
       case 'open':
@@ -381,11 +397,16 @@ export class Election {
     if (phase.name === 'recording') {
       if (phase.mode === 'automatic' && rival < this.#context.self) {
         this.#abort('rival', rival, nowMs, facts, actions);
+        // The rival may need this vote, because it may be in the same epoch.
+        this.#context.ledger.retract(this.#context.subject, phase.epoch);
       }
       return;
     }
     this.#phase = IDLE;
-    this.#rival = { id: rival, untilMs: nowMs + RIVAL_REQUEST_TIMEOUT_MS };
+    this.#rival = {
+      id: rival,
+      untilMs: nowMs + RIVAL_REQUEST_TIMEOUT_MS + RIVAL_REQUEST_LAGS * lagMs(facts),
+    };
   }
 
   /** Whether the vote request of an announced candidate can still arrive. */
@@ -413,6 +434,7 @@ export class Election {
     }
     this.#phase = IDLE;
     this.#rival = null;
+    this.#commitment.toPeer(candidate, epoch, nowMs);
     this.#backOffFor(candidate, epoch, nowMs, facts);
   }
 

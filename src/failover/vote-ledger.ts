@@ -2,7 +2,7 @@
  * The current epoch and the votes of this node: the state of a voter that must survive a restart.
  *
  * Rules: the current epoch never decreases. There is one vote per subject and epoch, for the first candidate that asks.
- * There is no vote in a past epoch. The caller writes the state to disk before it sends any of it, and calls
+ * There is no vote in a past epoch, unless the caller knows that only other subjects have used the later ones. The caller writes the state to disk before it sends any of it, and calls
  * {@link VoteLedger.withhold} if the write fails.
  *
  * The subject of a vote is a monitored master in Sentinel, and the whole cluster in Cluster.
@@ -30,6 +30,10 @@ const NO_VOTE: Vote = { epoch: NO_EPOCH, candidate: null };
 export class VoteLedger {
   #currentEpoch: Epoch = NO_EPOCH;
   readonly #votes = new Map<string, Vote>();
+  /** Own votes that no reply has named. */
+  readonly #untold = new WeakSet<Vote>();
+  /** Votes that were taken back, and can be given to another candidate of their epoch. */
+  readonly #retracted = new WeakSet<Vote>();
 
   get currentEpoch(): Epoch {
     return this.#currentEpoch;
@@ -51,25 +55,62 @@ export class VoteLedger {
     this.#votes.set(subject, { epoch: votedEpoch, candidate: null });
   }
 
-  /** A candidate asks for the vote about `subject` in `epoch`. */
-  request(subject: string, epoch: Epoch, candidate: NodeId): VoteAnswer {
+  /**
+   * A candidate asks for the vote about `subject` in `epoch`.
+   * @param earliestEpoch requests in earlier epochs are refused
+   */
+  request(
+    subject: string,
+    epoch: Epoch,
+    candidate: NodeId,
+    earliestEpoch: bigint = this.#currentEpoch,
+  ): VoteAnswer {
     const raised = this.observe(epoch);
     const last = this.voteOn(subject);
-    if (last.epoch >= epoch || this.#currentEpoch > epoch) return { raised, granted: false, vote: last };
+    const isFree = last.epoch < epoch || (last.epoch === epoch && this.#retracted.has(last));
+    if (!isFree || earliestEpoch > epoch) return { ...this.refuse(subject, epoch), raised };
     const vote: Vote = { epoch, candidate };
     this.#votes.set(subject, vote);
     return { raised, granted: true, vote };
   }
 
-  /** Opens a new epoch and votes for this node in it. Null after the last possible epoch. */
-  stand(subject: string, self: NodeId): Epoch | null {
+  /** A request that gets no vote, whatever its epoch is. */
+  refuse(subject: string, epoch: Epoch): VoteAnswer {
+    const vote = this.voteOn(subject);
+    this.#untold.delete(vote);
+    return { raised: this.observe(epoch), granted: false, vote };
+  }
+
+  /**
+   * Opens a new epoch and votes for this node in it. Null after the last possible epoch.
+   * @param sharedEpoch is used instead of a new one if it is the current epoch and has no vote about `subject`
+   */
+  stand(subject: string, self: NodeId, sharedEpoch: Epoch | null = null): Epoch | null {
+    if (sharedEpoch === this.#currentEpoch && this.voteOn(subject).epoch < sharedEpoch) {
+      this.#voteForSelf(subject, { epoch: sharedEpoch, candidate: self });
+      return sharedEpoch;
+    }
     const later =
       this.voteOn(subject).epoch > this.#currentEpoch ? this.voteOn(subject).epoch : this.#currentEpoch;
     const epoch = nextEpoch(later);
     if (epoch === null) return null;
     this.#currentEpoch = epoch;
-    this.#votes.set(subject, { epoch, candidate: self });
+    this.#voteForSelf(subject, { epoch, candidate: self });
     return epoch;
+  }
+
+  #voteForSelf(subject: string, vote: Vote): void {
+    this.#votes.set(subject, vote);
+    this.#untold.add(vote);
+  }
+
+  /** Takes back an own vote that this node has not counted and never will. It has no effect if a reply has named the vote. */
+  retract(subject: string, epoch: Epoch): void {
+    const own = this.voteOn(subject);
+    if (own.epoch !== epoch || !this.#untold.has(own)) return;
+    const vote: Vote = { epoch, candidate: null };
+    this.#votes.set(subject, vote);
+    this.#retracted.add(vote);
   }
 
   /** The vote could not be written to disk: its epoch stays used, but the candidate is never named. */

@@ -92,14 +92,20 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     if (this.#waiting.length === 1) this.#deliverNext();
   }
 
+  /** Delivers messages until one must wait for the disk. It is a loop, because thousands may have waited for one write. */
   #deliverNext(): void {
-    if (this.#waiting.length === 0) return;
-    const { discloses, deliver } = this.#waiting[0];
-    this.parts.whenOnDisk(discloses, () => {
-      deliver();
-      this.#waiting.shift();
-      this.#deliverNext();
-    });
+    while (this.#waiting.length > 0) {
+      const { discloses, deliver } = this.#waiting[0];
+      const progress = { isDelivered: false, isWaiting: false };
+      this.parts.whenOnDisk(discloses, () => {
+        deliver();
+        this.#waiting.shift();
+        progress.isDelivered = true;
+        if (progress.isWaiting) this.#deliverNext();
+      });
+      progress.isWaiting = !progress.isDelivered;
+      if (progress.isWaiting) return;
+    }
   }
 
   #log({ level, channel, payload }: Rendering): void {

@@ -9,6 +9,7 @@ import {
   announcedHost,
   joinHostPort,
   sameAddress,
+  withIp,
   type InstanceAddress,
 } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
@@ -24,6 +25,7 @@ export type HelloContext = Pick<
   | 'checkSoon'
   | 'events'
   | 'failovers'
+  | 'isWatched'
   | 'learnEpoch'
   | 'ledger'
   | 'log'
@@ -99,28 +101,47 @@ export class Hellos {
       this.#logDuplicateId(hello);
       return;
     }
-    if (!this.sentinel.masters.has(hello.masterName)) return;
+    const master = this.sentinel.masters.get(hello.masterName);
+    if (master === undefined) return;
     const { resolver } = this.sentinel;
-    resolver.resolve(addressOf(hello.host, hello.port), (sender) => {
-      resolver.resolve(addressOf(hello.masterHost, hello.masterPort), (master) => {
-        this.#process(hello, sender, master);
-      });
+    const sender = resolver.known(hello.host, hello.port);
+    const known = master.peers.get(hello.runId);
+    if (known !== undefined && sameAddress(known.address, sender)) {
+      this.#process(master, hello, known);
+      return;
+    }
+    // The configuration of a known sentinel does not wait for the look-up of its other name.
+    if (known !== undefined && sender.ip === '') this.#process(master, hello, known);
+    resolver.resolve(sender, (resolved) => {
+      if (!this.sentinel.isWatched(master)) return;
+      this.#process(master, hello, resolved === null ? null : this.#findOrAddPeer(master, hello, resolved));
     });
   }
 
-  #process(hello: Hello, sender: InstanceAddress | null, masterAddress: InstanceAddress | null): void {
-    const master = this.sentinel.masters.get(hello.masterName);
-    if (master === undefined) return;
-    const peer = sender === null ? null : this.#findOrAddPeer(master, hello, sender);
+  /** @param peer null if the sender's name does not resolve */
+  #process(master: MonitoredMaster, hello: Hello, peer: Peer | null): void {
     this.sentinel.learnEpoch(hello.currentEpoch);
     if (peer === null) return;
-    if (masterAddress !== null) {
-      const isNewer = hello.configEpoch > master.configEpoch;
-      if (isNewer || this.#isOvertaken(master, hello, masterAddress)) {
-        this.#adoptConfiguration(master, peer, hello, masterAddress);
-      }
-    }
     peer.lastHelloReceivedMs = this.sentinel.nowMs();
+    if (hello.configEpoch < master.configEpoch || hello.configEpoch === NO_EPOCH) return;
+    this.#findMasterAddress(master, hello, (address) => {
+      const isNewer = hello.configEpoch > master.configEpoch;
+      if (isNewer || this.#isOvertaken(master, hello, address))
+        this.#adoptConfiguration(master, peer, hello, address);
+    });
+  }
+
+  /** Calls back with the address of the master in a hello. Only a name that no known server has needs a look-up. */
+  #findMasterAddress(master: MonitoredMaster, hello: Hello, then: (address: InstanceAddress) => void): void {
+    const named = addressOf(hello.masterHost, hello.masterPort);
+    const known = sameAddress(master.address, named) ? master : master.findReplica(named);
+    if (known !== null) {
+      then(withIp(named, known.address.ip));
+      return;
+    }
+    this.sentinel.resolver.resolve(named, (address) => {
+      if (address !== null && this.sentinel.isWatched(master)) then(address);
+    });
   }
 
   /**
@@ -130,8 +151,7 @@ export class Hellos {
    * sentinel's master is a replica of it.
    */
   #isOvertaken(master: MonitoredMaster, { configEpoch }: Hello, address: InstanceAddress): boolean {
-    if (configEpoch === NO_EPOCH || configEpoch !== master.configEpoch || master.failoverInProgress)
-      return false;
+    if (configEpoch !== master.configEpoch || master.failoverInProgress) return false;
     return master.follows(address) && master.findReplica(address)?.reportedRole === 'master';
   }
 

@@ -4,13 +4,14 @@
  * Nobody is forgotten while the master is suspected or replaced, because then every replica and every vote may be needed.
  */
 import { countLeftOver } from '../failover/lost-sentinels.js';
+import { sameAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import type { Replica } from './instances/replica.js';
 import type { Sentinel } from './sentinel.js';
 
-export type LostInstancesContext = Pick<Sentinel, 'events' | 'forget' | 'removePeer' | 'store'>;
+export type LostInstancesContext = Pick<Sentinel, 'events' | 'forget' | 'removePeer' | 'resolver' | 'store'>;
 
 export class LostInstances {
   constructor(private readonly sentinel: LostInstancesContext) {}
@@ -26,6 +27,30 @@ export class LostInstances {
     if (forgetAfterMs === 0 || nowMs < instance.suspectedSinceMs + forgetAfterMs) return false;
     const isNeeded = master.suspected || master.failoverInProgress || master.infoAtMs === null;
     if (isNeeded || !this.isLeftOver(instance, master)) return false;
+    this.forget(instance);
+    return true;
+  }
+
+  /**
+   * Forgets replicas that turn out to be another name of the master or of a listed replica. After a promotion the sentinel
+   * would order that server to follow itself. A name whose look-up fails is kept, because its address may be outdated.
+   */
+  forgetAliases(master: MonitoredMaster): void {
+    if (master.failoverInProgress) return;
+    for (const replica of master.replicas.values()) {
+      if (master.listsByName(replica.address) || this.sentinel.resolver.isFailing(replica.address.host))
+        continue;
+      const others = [...master.replicas.values()].filter(({ address }) => master.listsByName(address));
+      const isAlias = [master, ...others].some(
+        ({ address }) =>
+          sameAddress(address, replica.address) && !this.sentinel.resolver.isFailing(address.host),
+      );
+      if (isAlias) this.forget(replica);
+    }
+  }
+
+  private forget(instance: Replica | Peer): void {
+    const { master } = instance;
     this.sentinel.events.publish({
       kind: 'forgotten',
       master: master.reference,
@@ -37,7 +62,6 @@ export class LostInstances {
       this.sentinel.forget(instance);
     }
     this.sentinel.store.save();
-    return true;
   }
 
   private isLeftOver(instance: Replica | Peer, master: MonitoredMaster): boolean {

@@ -66,11 +66,22 @@ export const EAGER_ASK_MS = 100;
 /** The shortest time between two questions to a peer that has just asked this sentinel. */
 export const PROMPTED_ASK_MS = 10;
 
-/** The longest time between two PINGs. A frozen instance is noticed at most this late. */
+/** The longest time between two PINGs with few masters. A frozen instance is noticed at most this late. */
 const LONGEST_PING_GAP_MS = 100;
 const SHORTEST_PING_GAP_MS = 5;
 
-/** The time between two PINGs, short enough to notice a freeze well within `down-after-milliseconds`. */
-export function pingGapMs(periods: Periods, downAfterMs: number): number {
-  return Math.max(SHORTEST_PING_GAP_MS, Math.min(periods.pingMs, downAfterMs / 10, LONGEST_PING_GAP_MS));
+/**
+ * With many masters the PINGs would take most of the CPU. So each monitored master adds this much to the time between two PINGs
+ * to an instance. All masters share the link to a sentinel.
+ */
+export const PING_GAP_PER_MASTER_MS = { master: 2, replica: 5, sentinel: 0 } as const;
+
+/**
+ * The time between two PINGs, short enough to notice a freeze well within `down-after-milliseconds`.
+ * @param wantedMs a longer time that would save CPU
+ */
+export function pingGapMs(periods: Periods, downAfterMs: number, wantedMs = 0): number {
+  const usualMs = Math.min(downAfterMs / 10, LONGEST_PING_GAP_MS);
+  const sparingMs = Math.min(downAfterMs / 4, wantedMs);
+  return Math.max(SHORTEST_PING_GAP_MS, Math.min(periods.pingMs, Math.max(usualMs, sparingMs)));
 }

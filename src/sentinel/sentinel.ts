@@ -14,7 +14,7 @@ import type { Logger } from '../log/logger.js';
 import type { Network, Platform, Timer } from '../platform/platform.js';
 import type { PubSub } from '../server/pubsub.js';
 import { matchesGlob } from '../resp/glob.js';
-import { addressOf, announcedHost, type InstanceAddress } from './instances/address.js';
+import { addressOf, announcedHost, sameAddress, type InstanceAddress } from './instances/address.js';
 import { DownQueries } from './failover/down-queries.js';
 import { InstanceScheduler, earlier } from './instance-scheduler.js';
 import { ConfigurationStore } from './configuration/configuration-store.js';
@@ -197,7 +197,7 @@ export class Sentinel implements InstanceWatcher {
     this.tilt.look();
     const master = groupOf(instance);
     const nowMs = this.nowMs();
-    instance.link.runDue(nowMs);
+    if (instance.link.isRunBy(instance)) instance.link.runDue(nowMs);
     if (instance.role !== 'sentinel') this.reports.runDue(instance, nowMs);
     this.hellos.runDue(instance, master, nowMs);
     if (this.tilt.isActive || this.lostInstances.runDue(instance, nowMs)) return;
@@ -226,7 +226,10 @@ export class Sentinel implements InstanceWatcher {
 
   /** When something is due for an instance if nothing happens before; null for never. */
   #dueMs(instance: WatchedInstance): number | null {
-    let dueMs = earlier(instance.link.nextDueMs(), this.hellos.dueMs(instance));
+    const { link, downAfterMs } = instance;
+    // An instance that does not run its link is not told of PINGs. A silence that begins later ends after this time.
+    const linkDueMs = link.isRunBy(instance) ? link.nextDueMs() : this.nowMs() + downAfterMs;
+    let dueMs = earlier(linkDueMs, this.hellos.dueMs(instance));
     if (instance.role !== 'sentinel') dueMs = earlier(dueMs, this.reports.dueMs(instance));
     if (this.tilt.isActive) return dueMs;
     if (!instance.suspected) dueMs = earlier(dueMs, instance.suspicionDueMs());
@@ -242,6 +245,10 @@ export class Sentinel implements InstanceWatcher {
   }
 
   // Events of the links.
+
+  resolved(instance: WatchedInstance): void {
+    if (instance.role !== 'sentinel') this.lostInstances.forgetAliases(groupOf(instance));
+  }
 
   linkUp(instance: WatchedInstance): void {
     instance.lastHelloMs = null;
@@ -271,7 +278,7 @@ export class Sentinel implements InstanceWatcher {
     if (answer.kind === 'unacceptable') this.#logPingProblem(instance, answer.text);
     else instance.pingProblem = '';
     if (answer.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
-    this.checkNow(instance);
+    if (instance.suspected || instance.link.isRunBy(instance)) this.checkNow(instance);
   }
 
   helloReceived(instance: WatchedInstance, payload: string): void {
@@ -303,10 +310,8 @@ export class Sentinel implements InstanceWatcher {
   // Masters, replicas, sentinels.
 
   findMaster(host: string, port: number): MonitoredMaster | null {
-    for (const master of this.masters.values()) {
-      const { address } = master;
-      if (address.port === port && (address.host === host || address.ip === host)) return master;
-    }
+    const wanted = this.resolver.known(host, port);
+    for (const master of this.masters.values()) if (sameAddress(master.address, wanted)) return master;
     return null;
   }
 

@@ -135,7 +135,7 @@ export class Client implements ConnectionHandler {
   propagates = true;
   /** The position of the append-only log after this client's last write. WAITAOF waits for it. */
   lastLogPosition = 0;
-  /** Bytes of replies in {@link HeldReplies}. */
+  /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
   heldBytes = 0;
   /** The client has read or written data of a durable group on this server. */
   usesData = false;
@@ -445,7 +445,7 @@ export class Client implements ConnectionHandler {
     };
   }
 
-  /** Writes output that was held. Called by {@link HeldReplies} only. */
+  /** Writes output that was taken from the reply buffer and counted in {@link heldBytes}. */
   release(pieces: readonly Buffer[], bytes: number): void {
     const { connection } = this;
     if (connection === null || this.closed) return;

@@ -6,13 +6,15 @@ import { votesNeeded } from '../../failover/vote-count.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { parseInt64, parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/client.js';
+import type { CommandHandler } from '../../server/command.js';
 import { NOT_AN_INTEGER, wrongArgumentCount } from '../../commands/error-texts.js';
 import { NO_CANDIDATE, type DownAnswer } from '../failover/down-queries.js';
 import { refusalsOf } from '../failover/group-facts.js';
 import { ACCEPTED_LOSS, describeRefusals } from '../events.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
-import { answerWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
+import { DeferredReplies } from './deferred-replies.js';
+import { subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const failoverSubcommands: SubcommandGroup = (sentinel) => [
   subcommand(
@@ -20,7 +22,7 @@ export const failoverSubcommands: SubcommandGroup = (sentinel) => [
     'ip port:integer current-epoch:integer runid',
     6,
     'Tells whether this sentinel holds a master to be down, and votes.',
-    (client, args) => answerQuestion(client, sentinel, args),
+    questionHandler(sentinel),
   ),
   subcommand(
     'standing',
@@ -72,7 +74,12 @@ function readSubject(client: Client, sentinel: Sentinel, args: string[]): Subjec
   return { master: sentinel.findMaster(host, port), epoch, sender };
 }
 
-function answerQuestion(client: Client, sentinel: Sentinel, args: string[]): void {
+function questionHandler(sentinel: Sentinel): CommandHandler {
+  const replies = new DeferredReplies();
+  return (client, args) => answerQuestion(client, sentinel, replies, args);
+}
+
+function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredReplies, args: string[]): void {
   const subject = readSubject(client, sentinel, args);
   if (subject === null) return;
   const { master, epoch, sender } = subject;
@@ -80,7 +87,7 @@ function answerQuestion(client: Client, sentinel: Sentinel, args: string[]): voi
     writeAnswer(client, { down: false, leader: null, epoch: NO_EPOCH });
     return;
   }
-  answerWhenReady<DownAnswer>(
+  replies.answer<DownAnswer>(
     client,
     (ready) =>
       sentinel.downQueries.answer(master, epoch, sender === NO_CANDIDATE ? null : toNodeId(sender), ready),

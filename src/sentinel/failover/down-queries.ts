@@ -5,7 +5,7 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
-import type { Vote } from '../../failover/vote-ledger.js';
+import type { Vote, VoteAnswer } from '../../failover/vote-ledger.js';
 import { sameAddress, type InstanceAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
@@ -178,7 +178,7 @@ export class DownQueries {
       reply({ down, leader: null, epoch: NO_EPOCH });
       return;
     }
-    const { raised, granted, vote } = ledger.request(master.name, epoch, candidate);
+    const { raised, granted, vote } = this.vote(master, epoch, candidate);
     if (raised) events.publishFailover({ kind: 'epoch-advanced' });
     store.whenOnDisk({ epoch, vote: { master: master.name, epoch: vote.epoch } }, (saved) => {
       if (!saved) ledger.withhold(master.name, vote.epoch);
@@ -195,6 +195,19 @@ export class DownQueries {
     if (granted && candidate !== this.sentinel.myId) {
       this.sentinel.failovers.step(master, { kind: 'voted', candidate, epoch });
     }
+  }
+
+  /**
+   * All masters share the current epoch, so by Redis Sentinel's rule an election for one master voids those for the others.
+   * Stock candidates get that rule. Between extended sentinels only the epochs of the same master count: one vote for each
+   * master and epoch is enough for one leader.
+   */
+  private vote(master: MonitoredMaster, epoch: Epoch, candidate: NodeId): VoteAnswer {
+    const { ledger, failovers } = this.sentinel;
+    if (master.peers.get(candidate)?.protocol !== 'extended')
+      return ledger.request(master.name, epoch, candidate);
+    if (failovers.isCommittedAgainst(master, candidate)) return ledger.refuse(master.name, epoch);
+    return ledger.request(master.name, epoch, candidate, master.recordedConfiguration.epoch + 1n);
   }
 }
 

@@ -8,6 +8,8 @@ import type {
   ElectionFacts,
   OrderedMode,
 } from '../../failover/election-steps.js';
+import { NO_EPOCH } from '../../failover/epoch.js';
+import type { NodeId } from '../../failover/identity.js';
 import { Leadership } from '../../failover/leadership.js';
 import type {
   LeadershipAction,
@@ -35,6 +37,8 @@ import type { Sentinel } from '../sentinel.js';
 
 /** The exit status of a simulated crash, as in Redis Sentinel. */
 const CRASH_EXIT_CODE = 99;
+/** Masters that die together are suspected within one ping period. Their elections share an epoch for this long. */
+const EPOCH_SHARING_MS = 1000;
 
 /** The parts of the sentinel that failovers use. */
 export type FailoverContext = Pick<
@@ -46,6 +50,7 @@ export type FailoverContext = Pick<
   | 'ledger'
   | 'log'
   | 'masterSwitcher'
+  | 'masters'
   | 'nowMs'
   | 'options'
   | 'periods'
@@ -62,6 +67,8 @@ export type FailoverContext = Pick<
 export class Failovers {
   /** The failovers that replace a master which has come back empty. */
   readonly #replacingEmpty = new WeakSet<Leadership>();
+  /** The last epoch that this sentinel has opened. */
+  #opened = { epoch: NO_EPOCH, atMs: -Infinity };
 
   constructor(private readonly sentinel: FailoverContext) {}
 
@@ -81,6 +88,11 @@ export class Failovers {
 
   order(master: MonitoredMaster, mode: OrderedMode): void {
     this.step(master, { kind: 'order', mode });
+  }
+
+  /** As `Election.isCommittedAgainst`, at this moment. */
+  isCommittedAgainst(master: MonitoredMaster, candidate: NodeId): boolean {
+    return master.election.isCommittedAgainst(candidate, this.sentinel.nowMs(), this.#electionFacts(master));
   }
 
   /** As {@link rankGroup}, at this moment. */
@@ -112,8 +124,11 @@ export class Failovers {
   }
 
   #electionFacts(master: MonitoredMaster): ElectionFacts {
-    const { tilt, periods } = this.sentinel;
-    return new GroupFacts(master, !tilt.isActive, periods.electionTimeoutMs, this.sentinel.nowMs());
+    const { tilt, periods, masters } = this.sentinel;
+    const nowMs = this.sentinel.nowMs();
+    const { epoch, atMs } = this.#opened;
+    const sharedEpoch = nowMs < atMs + EPOCH_SHARING_MS && epoch > master.configEpoch ? epoch : null;
+    return new GroupFacts(master, !tilt.isActive, periods.electionTimeoutMs, sharedEpoch, masters, nowMs);
   }
 
   #performElection(master: MonitoredMaster, action: ElectionAction): void {
@@ -143,9 +158,13 @@ export class Failovers {
   }
 
   #tell(master: MonitoredMaster, report: Extract<ElectionAction, { do: 'report' }>['occurrence']): void {
-    const { events } = this.sentinel;
-    if (report.kind === 'epoch-advanced') events.publishFailover(report);
-    else events.publishFailover({ ...report, master: master.reference });
+    const { events, ledger } = this.sentinel;
+    if (report.kind !== 'epoch-advanced') {
+      events.publishFailover({ ...report, master: master.reference });
+      return;
+    }
+    this.#opened = { epoch: ledger.currentEpoch, atMs: this.sentinel.nowMs() };
+    events.publishFailover(report);
   }
 
   #lead(master: MonitoredMaster, { epoch, mode }: Extract<ElectionAction, { do: 'lead' }>): void {

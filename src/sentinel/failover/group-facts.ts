@@ -1,5 +1,6 @@
 /** A sentinel's knowledge of a group, as facts for the decisions in src/failover/. */
 import type { ElectionFacts, ElectionMode, Elector } from '../../failover/election-steps.js';
+import type { Epoch } from '../../failover/epoch.js';
 import type { NamedRefusal } from '../../failover/events.js';
 import type { LeadershipFacts, Succession } from '../../failover/leadership-steps.js';
 import { rankReplicas, type Ranking } from '../../failover/replica-ranking.js';
@@ -20,6 +21,8 @@ export class GroupFacts implements ElectionFacts {
     private readonly master: MonitoredMaster,
     readonly acting: boolean,
     readonly electionTimeoutMs: number,
+    readonly sharedEpoch: Epoch | null,
+    private readonly masters: ReadonlyMap<string, MonitoredMaster>,
     private readonly nowMs: number,
   ) {
     this.confirmed = master.agreement.holds;
@@ -31,6 +34,15 @@ export class GroupFacts implements ElectionFacts {
 
   get peers(): readonly Elector[] {
     return (this.#peers ??= Array.from(this.master.peers.values(), ({ elector }) => elector));
+  }
+
+  /** Masters that die together are not suspected at the same moment, so half of the silence is enough. */
+  get otherFailures(): number {
+    let count = 0;
+    for (const other of this.masters.values()) {
+      if (other !== this.master && other.link.suspicion.isOverdue(this.nowMs, other.downAfterMs / 2)) count++;
+    }
+    return count;
   }
 
   get eligibleReplicas(): number {

@@ -4,19 +4,24 @@
  * The link reconnects, sends PING and records the suspicion of the instance. Its owners decide what follows. A sentinel
  * that is known under several masters has one link with several owners. The link has no timer: the caller runs
  * {@link InstanceLink.runDue} at the time that {@link InstanceLink.nextDueMs} returns.
+ *
+ * A link that has an IP address never waits for a look-up. It connects at once, and again if the name turns out to have moved.
  */
 import { CommandLink, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import type { PeerRole } from '../../failover/identity.js';
 import { Suspicion } from '../../failover/suspicion.js';
 import type { Logger } from '../../log/logger.js';
-import type { Network } from '../../platform/platform.js';
+import type { Network, Timers } from '../../platform/platform.js';
+import { isNumericAddress } from '../../platform/numeric-address.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../hello.js';
-import { pingGapMs, type Periods } from '../periods.js';
+import { PING_GAP_PER_MASTER_MS, pingGapMs, type Periods } from '../periods.js';
 
 /** An instance that uses the link. */
 export interface InstanceLinkOwner {
+  readonly role: PeerRole;
   /** The silence after which this owner suspects the instance. */
   readonly downAfterMs: number;
   /** The host was resolved. The IP address may differ from the last one. */
@@ -39,6 +44,7 @@ export type PingAnswer =
 export interface LinkParts {
   readonly network: Network;
   readonly clock: { monotonicMs(): number };
+  readonly timers: Timers;
   readonly periods: Periods;
   readonly log: Logger;
   /** Resolves the host of an address. Calls back with null if that fails. */
@@ -55,13 +61,15 @@ export interface LinkParts {
   readonly subscribes: boolean;
   /** Each connection costs the instance milliseconds of its time. */
   readonly usesTls: () => boolean;
+  /** The number of monitored masters. */
+  readonly masterCount: () => number;
 }
 
 /** The limit of commands without a reply, for each owner. */
 const MAX_PENDING_PER_OWNER = 100;
 /** A connection attempt that takes longer is given up and repeated. */
 const CONNECT_TIMEOUT_MS = 2000;
-/** The wait before the second attempt. It doubles up to the ping period. */
+/** The wait before the second attempt, unless many masters make PINGs rare. It doubles up to the ping period. */
 const FIRST_RETRY_MS = 50;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
@@ -69,7 +77,6 @@ const SILENT_PUBLISH_PERIODS = 3;
 /** The state of one of the two connections. */
 interface Channel {
   link: CommandLink | null;
-  resolving: boolean;
   /** When the connection attempt began, or when the connection was established. */
   sinceMs: number;
   nextAttemptMs: number;
@@ -78,7 +85,11 @@ interface Channel {
 }
 
 function newChannel(): Channel {
-  return { link: null, resolving: false, sinceMs: 0, nextAttemptMs: 0, failures: 0 };
+  return { link: null, sinceMs: 0, nextAttemptMs: 0, failures: 0 };
+}
+
+function isAttemptDue({ link, nextAttemptMs }: Channel, nowMs: number): boolean {
+  return link === null && nowMs >= nextAttemptMs;
 }
 
 export class InstanceLink {
@@ -89,9 +100,14 @@ export class InstanceLink {
   readonly #command = newChannel();
   readonly #subscription = newChannel();
   #closed = false;
+  /** `fresh`: the address comes from a look-up after the last attempt, so the next attempt needs none. */
+  #lookUp: 'none' | 'under way' | 'fresh' = 'none';
   /** The instance has confirmed the subscription. */
   #subscribed = false;
+  #corked: CommandLink | null = null;
   #pingsPending = 0;
+  /** The last reply to PING was acceptable. */
+  #isPingAccepted = false;
   #lastPingMs: number;
   #lastReplyMs: number;
   #lastMessageMs: number;
@@ -110,6 +126,19 @@ export class InstanceLink {
 
   get address(): InstanceAddress {
     return this.#address;
+  }
+
+  /** Whether this owner runs the work of the link. One does it for all, because there can be hundreds. */
+  isRunBy(owner: InstanceLinkOwner): boolean {
+    return this.owners.values().next().value === owner;
+  }
+
+  /** Removes an owner. A link without owners is closed. */
+  release(owner: InstanceLinkOwner): void {
+    const wasRunning = this.isRunBy(owner);
+    this.owners.delete(owner);
+    if (this.owners.size === 0) this.close();
+    else if (wasRunning) this.owners.values().next().value?.linkChanged();
   }
 
   /** Whether the command connection is established. */
@@ -157,18 +186,47 @@ export class InstanceLink {
   ): boolean {
     if (!this.isUp) return false;
     this.#parts.whenOnDisk(discloses, () => {
-      if (this.isUp) this.#command.link?.send([this.#parts.commandName(name), ...args], callback);
+      const { link } = this.#command;
+      if (link?.connected !== true) return;
+      if (this.#parts.masterCount() > 1) this.#corkForThisTurn(link);
+      const isShared = this.owners.size > 1;
+      link.send([this.#parts.commandName(name), ...args], isShared ? this.#noting(callback) : callback);
     });
     return true;
   }
 
+  /** With many masters the system calls for single commands would take most of a failover's time. */
+  #corkForThisTurn(link: CommandLink): void {
+    if (this.#corked === link) return;
+    this.#corked = link;
+    link.cork();
+    this.#parts.timers.endOfTurn(() => {
+      if (this.#corked === link) this.#corked = null;
+      link.uncork();
+    });
+  }
+
+  /** On a shared link a PING can wait behind hundreds of commands. Their replies show meanwhile that the sentinel is alive. */
+  #noting(callback: ReplyCallback | null): ReplyCallback {
+    return (reply) => {
+      if (this.#isPingAccepted && !(reply instanceof ReplyError))
+        this.suspicion.heard(this.#parts.clock.monotonicMs());
+      callback?.(reply);
+    };
+  }
+
   /** Closes the connections and opens new ones after `delayMs`, for other credentials or another address. */
   reconnect(delayMs: number): void {
+    this.#command.failures = 0;
+    this.#subscription.failures = 0;
+    this.#disconnect(delayMs);
+  }
+
+  #disconnect(delayMs: number): void {
     const nowMs = this.#parts.clock.monotonicMs();
     for (const channel of [this.#command, this.#subscription]) {
       channel.link?.close();
       channel.link = null;
-      channel.failures = 0;
       channel.nextAttemptMs = nowMs + delayMs;
     }
     this.#subscribed = false;
@@ -196,10 +254,8 @@ export class InstanceLink {
   runDue(nowMs: number): void {
     if (this.#closed || this.#address.port === 0) return;
     this.#giveUpDeadConnections(nowMs);
-    this.#connectIfDue(this.#command, nowMs, () => this.#openCommandLink());
-    if (this.#parts.subscribes) {
-      this.#connectIfDue(this.#subscription, nowMs, () => this.#openSubscription());
-    }
+    if (isAttemptDue(this.#command, nowMs) && this.#findAddress()) this.#openCommandLink();
+    if (this.#needsSubscription && isAttemptDue(this.#subscription, nowMs)) this.#openSubscription();
     if (this.isUp && this.#pingsPending === 0 && nowMs >= this.#lastPingMs + this.#pingGapMs()) this.#ping();
   }
 
@@ -207,7 +263,7 @@ export class InstanceLink {
   nextDueMs(): number | null {
     if (this.#closed || this.#address.port === 0) return null;
     let dueMs = this.#channelDueMs(this.#command, this.#commandDeadMs());
-    if (this.#parts.subscribes) {
+    if (this.#needsSubscription) {
       dueMs = Math.min(dueMs, this.#channelDueMs(this.#subscription, this.#subscriptionDeadMs()));
     }
     if (this.isUp && this.#pingsPending === 0) dueMs = Math.min(dueMs, this.#lastPingMs + this.#pingGapMs());
@@ -215,7 +271,15 @@ export class InstanceLink {
   }
 
   #pingGapMs(): number {
-    return pingGapMs(this.#parts.periods, this.#shortestDownAfterMs());
+    const { periods, masterCount } = this.#parts;
+    const role = this.owners.values().next().value?.role ?? 'master';
+    return pingGapMs(periods, this.#shortestDownAfterMs(), masterCount() * PING_GAP_PER_MASTER_MS[role]);
+  }
+
+  /** While connections to a server fail, attempts for one of the two are enough. */
+  get #needsSubscription(): boolean {
+    if (!this.#parts.subscribes || this.#address.ip === '') return false;
+    return this.#subscription.link !== null || this.isUp || this.#command.failures <= 1;
   }
 
   #shortestDownAfterMs(): number {
@@ -226,7 +290,7 @@ export class InstanceLink {
 
   /** When a connection needs an action. `deadMs` is when an established one counts as dead. */
   #channelDueMs(channel: Channel, deadMs: number): number {
-    if (channel.resolving) return Infinity;
+    if (this.#address.ip === '' && this.#lookUp === 'under way') return Infinity;
     if (channel.link === null) return channel.nextAttemptMs;
     return channel.link.connected ? deadMs : channel.sinceMs + CONNECT_TIMEOUT_MS;
   }
@@ -262,21 +326,29 @@ export class InstanceLink {
     this.#lost(channel, null);
   }
 
-  #connectIfDue(channel: Channel, nowMs: number, open: () => void): void {
-    if (channel.link !== null || channel.resolving || nowMs < channel.nextAttemptMs) return;
-    channel.resolving = true;
-    this.#parts.resolve(this.#address, (resolved) => {
-      channel.resolving = false;
-      if (this.#closed || channel.link !== null) return;
-      channel.sinceMs = this.#parts.clock.monotonicMs();
-      if (resolved === null) {
-        this.#planAttempt(channel);
-        return;
-      }
+  /** Begins a look-up of the name for a connection attempt. Returns whether there is an IP address to connect to. */
+  #findAddress(): boolean {
+    if (this.#lookUp === 'fresh') this.#lookUp = 'none';
+    else if (this.#lookUp === 'none' && !isNumericAddress(this.#address.host)) {
+      this.#lookUp = 'under way';
+      this.#parts.resolve(this.#address, (resolved) => this.#takeAddress(resolved));
+    }
+    return this.#address.ip !== '';
+  }
+
+  #takeAddress(resolved: InstanceAddress | null): void {
+    this.#lookUp = 'none';
+    if (this.#closed) return;
+    if (resolved !== null && resolved.ip !== this.#address.ip) {
+      this.#lookUp = 'fresh';
       this.#address = resolved;
-      for (const owner of this.owners) owner.resolved(resolved);
-      open();
-    });
+      this.#disconnect(0);
+      for (const owner of [...this.owners]) owner.resolved(resolved);
+    } else if (this.#address.ip === '') {
+      this.#command.sinceMs = this.#parts.clock.monotonicMs();
+      this.#planAttempt(this.#command);
+      this.#notifyOwners();
+    }
   }
 
   #openCommandLink(): void {
@@ -312,6 +384,7 @@ export class InstanceLink {
     const options = sourceAddress === undefined ? {} : { sourceAddress };
     const link = new CommandLink(this.#parts.network, { host: ip, port }, options, owner);
     channel.link = link;
+    channel.sinceMs = this.#parts.clock.monotonicMs();
     return link;
   }
 
@@ -339,7 +412,8 @@ export class InstanceLink {
     this.#command.failures = 0;
     this.#loggedFailure = '';
     const answer = pingAnswer(reply);
-    if (answer.kind !== 'unacceptable') this.suspicion.alive(nowMs);
+    this.#isPingAccepted = answer.kind !== 'unacceptable';
+    if (this.#isPingAccepted) this.suspicion.alive(nowMs);
     for (const owner of this.owners) owner.pinged(answer);
   }
 
@@ -382,8 +456,9 @@ export class InstanceLink {
 
   /** The waits grow up to the ping period. */
   #planAttempt(channel: Channel): void {
+    const secondWaitMs = Math.max(FIRST_RETRY_MS, this.#pingGapMs() / 2);
     const waitMs =
-      channel.failures === 0 ? this.#firstWaitMs() : FIRST_RETRY_MS * 2 ** Math.min(channel.failures - 1, 10);
+      channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
     channel.failures++;
     channel.nextAttemptMs = channel.sinceMs + Math.min(waitMs, this.#parts.periods.pingMs);
   }

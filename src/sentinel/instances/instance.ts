@@ -19,6 +19,7 @@ export type WatchedInstance = MonitoredMaster | Replica | Peer;
 /** Receives the events of all instances. */
 export interface InstanceWatcher {
   readonly options: SentinelOptions;
+  resolved(instance: WatchedInstance): void;
   linkUp(instance: WatchedInstance): void;
   linkChanged(instance: WatchedInstance): void;
   pinged(instance: WatchedInstance, answer: PingAnswer): void;
@@ -92,8 +93,7 @@ export abstract class Instance implements InstanceLinkOwner {
 
   /** Gives up the link, because the instance is no longer watched. */
   releaseLink(): void {
-    this.link.owners.delete(this);
-    if (this.link.owners.size === 0) this.link.close();
+    this.link.release(this);
   }
 
   /** When the instance becomes suspected if nothing happens; null for never. */
@@ -103,6 +103,7 @@ export abstract class Instance implements InstanceLinkOwner {
 
   resolved(address: InstanceAddress): void {
     this.address = address;
+    this.watcher.resolved(this.self);
   }
 
   linkUp(): void {

@@ -66,6 +66,7 @@ export class Links {
       ...kind,
       network,
       clock: platform.clock,
+      timers: platform.timers,
       periods,
       log,
       whenOnDisk: (discloses, send) => store.whenOnDisk(discloses, send),
@@ -73,6 +74,7 @@ export class Links {
       sourceAddress: () => config.values['bind-source-addr'] || undefined,
       commandName: (name) => settings.renamedCommands.get(toLowerAscii(name)) ?? name,
       usesTls: () => config.values['tls-replication'],
+      masterCount: () => this.sentinel.masters.size,
       clientName: `sentinel-${myId.slice(0, CLIENT_NAME_ID_LENGTH)}`,
     });
   }

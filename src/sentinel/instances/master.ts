@@ -195,6 +195,11 @@ export class MonitoredMaster extends ServerInstance {
     return this.connected.some(({ host, port }) => isAddress(address, host, port));
   }
 
+  /** As {@link lists}, but only if the master gives the same host, and not the IP address of a name. */
+  listsByName(address: InstanceAddress): boolean {
+    return this.connected.some(({ host, port }) => host === address.host && port === address.port);
+  }
+
   findReplica(address: InstanceAddress): Replica | null {
     for (const replica of this.replicas.values()) if (sameAddress(replica.address, address)) return replica;
     return null;
@@ -221,7 +226,18 @@ export class MonitoredMaster extends ServerInstance {
   /** When the master becomes suspected: by silence, by a wrong role, after a restart, or at once if it has lost its data. */
   override suspicionDueMs(): number | null {
     if (this.hasLostData) return 0;
+    if (this.isOnlyUnresolved) return null;
     return earlier(super.suspicionDueMs(), earlier(this.wrongRoleDueMs(), this.rebootDueMs()));
+  }
+
+  /** This sentinel has no IP address of the master, but a replica has its link to it. So only the name service is down. */
+  get isOnlyUnresolved(): boolean {
+    if (this.address.ip !== '') return false;
+    for (const replica of this.replicas.values()) {
+      if (replica.link.isUp && !replica.suspected && replica.masterLinkUp && replica.follows(this.address))
+        return true;
+    }
+    return false;
   }
 
   private wrongRoleDueMs(): number | null {

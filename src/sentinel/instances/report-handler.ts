@@ -3,7 +3,7 @@
  * replicas that follow the wrong master.
  */
 import type { Reply } from '../../client/reply.js';
-import { addressOf, isAddress } from './address.js';
+import { isAddress } from './address.js';
 import {
   correctionFor,
   durableStanding,
@@ -35,11 +35,13 @@ export type ReportContext = Pick<
   | 'failovers'
   | 'isWatched'
   | 'log'
+  | 'lostInstances'
   | 'myId'
   | 'nowMs'
   | 'options'
   | 'periods'
   | 'rearm'
+  | 'resolver'
   | 'tilt'
 >;
 
@@ -107,6 +109,7 @@ export class ReportHandler {
     const urgent =
       master.agreement.holds ||
       master.failoverInProgress ||
+      master.address.ip === '' ||
       server.masterLinkDownMs !== 0 ||
       server.reportedRole === 'master';
     return urgent ? Math.min(URGENT_INFO_MS, infoMs) : infoMs;
@@ -125,6 +128,8 @@ export class ReportHandler {
     server.take(report, reply, askedMs, nowMs);
     if (server instanceof Replica) {
       if (server.refusesMaster !== hadRefused) this.#noteRefusal(server);
+      // Without a connection of its own, the sentinel judges the master by its replicas.
+      if (server.master.address.ip === '') this.sentinel.checkNow(server.master);
       this.#takeFromReplica(server, nowMs, roleBefore);
     } else this.#takeFromMaster(server, report, roleBefore);
     this.sentinel.checkNow(server);
@@ -151,8 +156,9 @@ export class ReportHandler {
   ): void {
     if (report.role === 'master') {
       for (const { host, port } of report.replicas)
-        this.sentinel.addReplica(master, addressOf(host, port), true);
+        this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
+    this.sentinel.lostInstances.forgetAliases(master);
     if (this.sentinel.tilt.isActive) return;
     this.#publishRole(master, roleBefore);
     this.sentinel.failovers.look(master);
@@ -192,7 +198,7 @@ export class ReportHandler {
     if (!master.suspected || durable === null || !replica.follows(master.address)) return;
     for (const { host, port } of durable.replicas) {
       if (!isAddress(master.address, host, port))
-        this.sentinel.addReplica(master, addressOf(host, port), true);
+        this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
   }
 

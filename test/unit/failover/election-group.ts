@@ -113,6 +113,8 @@ export class ElectionGroup {
       quorum: this.quorum,
       failoverTimeoutMs: 200,
       electionTimeoutMs: 100,
+      sharedEpoch: null,
+      otherFailures: 0,
       eligibleReplicas: 1,
       isDurable: false,
       hasSuccessor: false,

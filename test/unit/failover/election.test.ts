@@ -26,6 +26,8 @@ const CALM: ElectionFacts = {
   quorum: 2,
   failoverTimeoutMs: 10_000,
   electionTimeoutMs: 10_000,
+  sharedEpoch: null,
+  otherFailures: 0,
   eligibleReplicas: 1,
   isDurable: false,
   hasSuccessor: false,

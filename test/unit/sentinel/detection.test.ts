@@ -117,8 +117,8 @@ describe('a lost connection', () => {
       return connect(...args);
     };
     group.advance(10_000);
-    expect(attempts).toBeGreaterThanOrEqual(18);
-    expect(attempts).toBeLessThanOrEqual(22);
+    expect(attempts).toBeGreaterThanOrEqual(9);
+    expect(attempts).toBeLessThanOrEqual(11);
     expect(group.linesOf('sentinel-1').filter((line) => line.includes('connection:'))).toHaveLength(1);
   });
 

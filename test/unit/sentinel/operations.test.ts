@@ -255,14 +255,14 @@ describe('host names', () => {
         .linesOf('sentinel-1')
         .filter((line) => line.includes("Failed to resolve hostname 'redis.example'")),
     ).toHaveLength(1);
-    group.virtualWorld.network.setName('redis.example', group.address('server-1'));
+    group.virtualWorld.network.names.set('redis.example', group.address('server-1'));
     group.until(() => group.map('sentinel-1', 'MASTER', 'named').flags === 'master');
     expect(group.call('sentinel-1', 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'named')).toEqual([
       'redis.example',
       '6379',
     ]);
     group.startServer('server-2', null);
-    group.virtualWorld.network.setName('redis.example', group.address('server-2'));
+    group.virtualWorld.network.names.set('redis.example', group.address('server-2'));
     group.kill('server-1');
     group.until(
       () =>

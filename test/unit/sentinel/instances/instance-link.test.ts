@@ -16,6 +16,7 @@ const SILENT: Logger = {
 };
 
 const ownerWith = (downAfterMs: number) => ({
+  role: 'master' as const,
   downAfterMs,
   resolved: ignore,
   linkUp: ignore,
@@ -38,12 +39,13 @@ it.each([
       6379,
       serverScript(() => ''),
     );
-    const { network, clock } = world.createProcess('sentinel');
+    const { network, clock, timers } = world.createProcess('sentinel');
     const link = new InstanceLink(
       { host: server.host, ip: server.host, port: 6379 },
       {
         network,
         clock,
+        timers,
         periods: defaultPeriods(),
         log: SILENT,
         resolve: (address, callback) => callback(address),
@@ -54,6 +56,7 @@ it.each([
         clientName: 'sentinel',
         subscribes,
         usesTls: () => usesTls,
+        masterCount: () => 1,
       },
     );
     link.owners.add(ownerWith(1000));
