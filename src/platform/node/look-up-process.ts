@@ -11,19 +11,19 @@ import { soon } from './event-loop.js';
 
 /**
  * The first line of output says that the threads have started. The process kills itself, because an exit would wait for
- * the threads.
+ * the threads. With `-e` Node provides its modules as variables.
  */
 const PROGRAM = `
 process.title = 'vedette-names';
 const end = () => process.kill(process.pid, 'SIGKILL');
 const say = (answer) => process.stdout.write(JSON.stringify(answer) + '\\n');
 process.stdout.on('error', end);
-require('node:fs').stat('.', () => {
+fs.stat('.', () => {
   say(null);
-  require('node:readline').createInterface({ input: process.stdin }).on('close', end).on('line', (line) => {
+  readline.createInterface({ input: process.stdin }).on('close', end).on('line', (line) => {
     const [id, name] = JSON.parse(line);
     try {
-      require('node:dns').lookup(name, { all: true, verbatim: true }, (error, found) =>
+      dns.lookup(name, { all: true, verbatim: true }, (error, found) =>
         say(error ? [id, error.code, []] : [id, null, found.map(({ address }) => address)]));
     } catch {
       say([id, 'EINVAL', []]);
