@@ -92,6 +92,7 @@ export class OperatorActions implements ClusterActions {
 
   replicate(master: KnownNode): void {
     this.parts.role.follow(master);
+    this.parts.role.synchroniseAgain();
     this.saveBinding();
     // The other nodes must know the new shard to send this node its messages.
     this.parts.messenger.broadcastPong();

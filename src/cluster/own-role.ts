@@ -63,6 +63,11 @@ export class OwnRole {
     return true;
   }
 
+  /** An operator has named this node's master again. A replica that has stopped at a command goes on. */
+  synchroniseAgain(): void {
+    this.parts.replication.role?.synchroniseAgain();
+  }
+
   /** Makes replication follow this node's master at its present address. */
   connectReplication(): void {
     const { context, replication, lineage } = this.parts;

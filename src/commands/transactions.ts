@@ -53,6 +53,7 @@ function exec(client: Client): void {
 function executeFrom(client: Client, queue: readonly QueuedCommand[], from: number): void {
   const { server, reply } = client;
   for (let i = from; i < queue.length; i++) {
+    if (client.replay !== null && client.replay.failure !== null) return;
     const { command, args } = queue[i];
     const isExempt = client.isTrusted || client.user.allowsEverything;
     const denial = isExempt ? null : server.acl.denialFor(client, command, args, 'multi');

@@ -71,7 +71,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
       persistence.temporaries.removeAll();
     },
     start(done) {
-      removeLeftoversAtStart(server, persistence.temporaries.prefixes);
+      removeLeftoversAtStart(server, persistence.temporaryPrefixes);
       server.start();
       persistence.loadAtStart((problem, facts) => {
         if (problem === null) replication.start(facts);

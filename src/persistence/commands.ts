@@ -9,6 +9,7 @@ import type { Client } from '../server/client.js';
 import { keyAt, type CommandHandler, type CommandSpec, type LongArgumentFinder } from '../server/command.js';
 import { EventClass } from '../server/notifications.js';
 import { markFor } from './access-marks.js';
+import { DATASET_LOST } from './dataset-loss.js';
 import { LargePayloads } from './large-payloads.js';
 import { loadFileSync } from './loading/file-load.js';
 import type { Persistence } from './persistence.js';
@@ -127,7 +128,8 @@ export function persistenceDebugSubcommands(persistence: Persistence): [string, 
   ];
 }
 
-function save({ saving, aof }: Persistence, { reply }: Client): void {
+function save({ saving, aof }: Persistence, { reply, server }: Client): void {
+  if (server.persistenceStatus.isDatasetLost) return reply.error(`ERR ${DATASET_LOST}`);
   if (!saving.isRunning && aof.rewrites.isRunning) aof.postponeRewrite();
   if (saving.isBusy) reply.error(IN_PROGRESS);
   else if (saving.save() === null) reply.ok();
@@ -138,6 +140,8 @@ function backgroundSave({ saving, aof }: Persistence, client: Client, args: read
   const { reply, server } = client;
   if (args.length > 2 || (args.length === 2 && !isWord(args[1], 'schedule'))) {
     reply.error(SYNTAX_ERROR);
+  } else if (server.persistenceStatus.isDatasetLost) {
+    reply.error(`ERR ${DATASET_LOST}`);
   } else if (saving.isRunning) {
     reply.error(IN_PROGRESS);
   } else if (aof.rewrites.isRunning) {

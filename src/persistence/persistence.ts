@@ -3,10 +3,12 @@
  * Replication uses the same parts to send datasets to replicas and to load those of masters.
  */
 
+import { replacementPrefix } from '../platform/temporary-paths.js';
 import type { Server } from '../server/server.js';
 import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
 import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
+import { DatasetLoss } from './dataset-loss.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
 import { decodeFunctionsPayload, encodeFunctionsPayload } from './rdb/dump-payload.js';
@@ -22,6 +24,7 @@ export class Persistence {
   readonly loading: Loading;
   readonly aof: Aof;
   readonly temporaries: TemporaryFiles;
+  readonly datasetLoss: DatasetLoss;
   /** Makes the snapshots that replication sends. */
   readonly replicaSnapshots: ReplicaSnapshots;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
@@ -34,6 +37,7 @@ export class Persistence {
     // The log is created before Saving, so that a shutdown makes the log durable before it takes a last snapshot.
     this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries);
     this.saving = new Saving(server, this.snapshots, this.temporaries);
+    this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     server.functionPayloads = {
       encode: encodeFunctionsPayload,
@@ -51,6 +55,11 @@ export class Persistence {
 
   /** The server has started with a log that it had written before. An empty log means that the data were deleted. */
   hasFoundLog = false;
+
+  /** The beginnings of the paths of all temporary files. */
+  get temporaryPrefixes(): string[] {
+    return [...this.temporaries.prefixes, replacementPrefix(this.datasetLoss.path)];
+  }
 
   /** Clients get MISCONF for writes, because the disk does not take the data. */
   get refusesWrites(): boolean {

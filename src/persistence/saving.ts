@@ -7,6 +7,7 @@ import { textFromBytes } from '../resp/ascii.js';
 import { GateRank, type Gate } from '../server/gates.js';
 import type { Server } from '../server/server.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
+import { DATASET_LOST } from './dataset-loss.js';
 import { dueSave, type DueSave } from './due-save.js';
 import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
@@ -37,8 +38,6 @@ export class Saving {
   readonly idleListeners: (() => void)[] = [];
   private running: RunningSave | null = null;
   private isScheduled = false;
-  /** Whether a replica's full synchronisation is about to replace the file, see {@link reserveFile}. */
-  private isFileReserved = false;
   /** Both times are on the server's steady clock, because saving must go on when the wall clock is set back. */
   private lastAttemptAtMs = 0;
   private lastSuccessAtMs: number;
@@ -73,27 +72,14 @@ export class Saving {
 
   /** Whether SAVE and BGSAVE have to wait. */
   get isBusy(): boolean {
-    return this.running !== null || this.snapshots.isRunning || this.isFileReserved;
-  }
-
-  /**
-   * Reserves the file for another dataset that is written to it and loaded from it. A running save is aborted, and none
-   * begins until {@link releaseFile}, because it would overwrite the new dataset with the old one.
-   */
-  reserveFile(reason: string): void {
-    this.abort(reason);
-    this.isFileReserved = true;
-  }
-
-  releaseFile(): void {
-    this.isFileReserved = false;
-    for (const listener of this.idleListeners) listener();
+    return this.running !== null || this.snapshots.isRunning;
   }
 
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
   save(): Error | null {
     const { server, snapshots } = this;
     const { processes } = server.platform;
+    if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
     const file = new SynchronousSnapshotFile(this.target(), snapshots.newFrame(snapshots.streamPosition()));
     if (file.error === null) {
       const walk = snapshots.begin(file);
@@ -207,7 +193,8 @@ export class Saving {
     const { server } = this;
     // The directives that decide about refusing writes may have changed since the save failed.
     if (this.refusesWrites) server.gates.add(this.misconfigured);
-    if (this.isBusy || server.persistenceStatus.loading !== null) return;
+    const { loading, isDatasetLost } = server.persistenceStatus;
+    if (this.isBusy || loading !== null || isDatasetLost) return;
     const due = this.dueNow();
     if (due === null) return;
     const cause = causeOf(due);

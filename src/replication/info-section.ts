@@ -6,6 +6,9 @@ import { NO_REPLICATION_ID } from './identity.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';
+import type { DatasetDefect } from './server-role.js';
+
+const LONGEST_REASON = 400;
 
 export function replicationSection(server: Server, replication: Replication): InfoSection {
   return {
@@ -16,7 +19,7 @@ export function replicationSection(server: Server, replication: Replication): In
     write: (info) => {
       const { role } = replication;
       info.field('role', role === null ? 'master' : 'slave');
-      if (role !== null) writeReplicaFields(info, server, role);
+      if (role !== null) writeReplicaFields(info, server, role, replication.datasetDefect);
       // Sentinels replace a master that its replicas refuse.
       if (role !== null && replication.guard.isOn) {
         info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
@@ -31,7 +34,12 @@ export function replicationSection(server: Server, replication: Replication): In
   };
 }
 
-function writeReplicaFields(info: InfoWriter, server: Server, role: ReplicaRole): void {
+function writeReplicaFields(
+  info: InfoWriter,
+  server: Server,
+  role: ReplicaRole,
+  defect: DatasetDefect | null,
+): void {
   const { link, offsets, progress } = role;
   const nowMs = server.steadyNowMs;
   info.field('master_host', link.host);
@@ -54,8 +62,14 @@ function writeReplicaFields(info: InfoWriter, server: Server, role: ReplicaRole)
     const brokenMs = link.brokenSinceMs;
     info.field('master_link_down_since_seconds', brokenMs === 0 ? -1 : secondsSince(brokenMs, nowMs));
   }
+  if (link.problem !== null) {
+    info.field('master_link_problem', link.problem.kind);
+    info.field('master_link_problem_reason', printable(link.problem.reason));
+  }
+  if (defect !== null) info.field('replica_dataset', defect);
   const { values } = server.config;
-  info.field('slave_priority', values['replica-priority']);
+  // No sentinel promotes a replica with priority 0, those of Redis included.
+  info.field('slave_priority', defect === null ? values['replica-priority'] : 0);
   info.field('slave_read_only', values['replica-read-only']);
   info.field('replica_announced', values['replica-announced']);
 }
@@ -93,6 +107,11 @@ function writeHistory(info: InfoWriter, server: Server, { history }: Replication
   info.field('repl_backlog_size', backlog?.sizeBytes ?? server.config.values['repl-backlog-size']);
   info.field('repl_backlog_first_byte_offset', backlog?.first ?? 0);
   info.field('repl_backlog_histlen', backlog?.length ?? 0);
+}
+
+/** A reason may quote keys and arguments of any length and with any bytes. */
+function printable(reason: string): string {
+  return reason.slice(0, LONGEST_REASON).replace(/[^ -~]/g, '?');
 }
 
 function secondsSince(sinceMs: number, nowMs: number): number {

@@ -35,7 +35,7 @@ import { replicationSection } from './info-section.js';
 import { MasterGuard } from './replica/master-guard.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { Replicas } from './master/replicas.js';
-import { ServerRole, type DatasetEvent } from './server-role.js';
+import { ServerRole, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { SyncService } from './master/sync-service.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TurnEndWork } from './turn-end-work.js';
@@ -152,6 +152,11 @@ export class Replication {
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */
   get processedOffset(): number {
     return this.ownRole.processedOffset;
+  }
+
+  /** Why this replica must not be promoted; null without such a reason. */
+  get datasetDefect(): DatasetDefect | null {
+    return this.ownRole.datasetDefect;
   }
 
   /** The age of a replica's dataset; see {@link ServerRole.dataAgeMs}. */

@@ -24,9 +24,15 @@ import { RoleEffects } from './role-effects.js';
 
 /**
  * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a
- * snapshot of the master that is not complete yet.
+ * snapshot of the master that is not complete yet, or has applied a part of a transaction and stopped.
  */
 export type DatasetEvent = 'synchronised' | 'given-up';
+
+/**
+ * Why a replica must not be promoted. `lost`: it has discarded its keys and has not loaded new ones. `missing`: it has no keys,
+ * and cannot load the snapshot of its master. `partial`: it has a part of a transaction or a script.
+ */
+export type DatasetDefect = 'lost' | 'missing' | 'partial';
 
 /**
  * If another server has become master in the meantime, a restarted master is told so within this time, by Redis Sentinel
@@ -52,6 +58,7 @@ export class ServerRole {
   readonly formerClients: FormerClients;
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
+  private isPartlyApplied = false;
 
   constructor(private readonly context: ServerRoleContext) {
     const { server, persistence, history, replicas } = context;
@@ -62,11 +69,20 @@ export class ServerRole {
       persistence,
       detachReplicas: () => this.detachReplicas(),
     });
+    server.config.onChange('propagation-error-behavior', () => this.replicaRole?.onErrorBehaviorChanged());
   }
 
   /** The role as a replica; null for a master. */
   get asReplica(): ReplicaRole | null {
     return this.replicaRole;
+  }
+
+  /** Null for a master, and for a replica whose dataset is whole, although it may be old. */
+  get datasetDefect(): DatasetDefect | null {
+    const { persistenceStatus, keyspace } = this.context.server;
+    if (persistenceStatus.isDatasetLost) return 'lost';
+    if (this.replicaRole?.link.problem?.kind === 'snapshot-refused' && keyspace.size === 0) return 'missing';
+    return this.isPartlyApplied ? 'partial' : null;
   }
 
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
@@ -142,6 +158,7 @@ export class ServerRole {
     this.replicaRole.close();
     this.replicaRole = null;
     this.context.guard.end();
+    this.acceptDataset();
     history.promote();
     const { replid, previous } = history.identity;
     server.log.notice(
@@ -176,6 +193,7 @@ export class ServerRole {
   begin(facts: SnapshotFacts | null): number {
     const { history, server } = this.context;
     const target = server.config.values.replicaof;
+    this.context.persistence.datasetLoss.restore();
     this.context.guard.begin(target !== null);
     const saved = facts?.replication ?? null;
     const replid = saved === null ? null : parseReplicationId(saved.id);
@@ -218,6 +236,19 @@ export class ServerRole {
     propagation.addSink(watch);
   }
 
+  /** The log is closed without the part, so a restart loads the dataset from before the transaction and its position. */
+  private notePartlyApplied(): void {
+    this.isPartlyApplied = true;
+    this.context.persistence.aof.suspend();
+    this.detachReplicas();
+  }
+
+  /** The present dataset counts as whole from now on. */
+  private acceptDataset(): void {
+    this.isPartlyApplied = false;
+    this.context.persistence.datasetLoss.end();
+  }
+
   /** The dataset is about to be replaced, so this server's own replicas must synchronise again. */
   private detachReplicas(): void {
     this.context.replicas.disconnectAll();
@@ -239,7 +270,11 @@ export class ServerRole {
         isHandingOver: () => failover().isHandingOver,
         onAnswered: (accepted) => failover().onAnswered(accepted),
         resumeLog: () => persistence.aof.resume(),
-        onSynchronised: () => onDatasetEvent('synchronised'),
+        onSynchronised: () => {
+          this.acceptDataset();
+          onDatasetEvent('synchronised');
+        },
+        onPartlyApplied: () => this.notePartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,
         group: () => groupIntroduction(group()),
         onAcknowledge: () => group().knowledge.noteAcknowledgement(),

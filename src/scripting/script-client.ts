@@ -66,6 +66,7 @@ export class ScriptClient {
       if (command !== undefined) command.rejectedCalls++;
       const text = refusal ?? 'ERR Unknown Redis command called from script';
       server.statistics.countError(text);
+      run.client.replay?.noteScriptError(command ?? null, text);
       collector.error(text);
       return collector.takeValue();
     }

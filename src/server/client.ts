@@ -14,6 +14,7 @@ import type { User } from './acl/user.js';
 import type { BlockedState } from './blocking.js';
 import type { Command } from './command.js';
 import { prefetchKeys } from './prefetch.js';
+import type { ReplayWatch } from './replay-watch.js';
 import type { Server } from './server.js';
 import type { TrackingState } from './tracking.js';
 import type { Transaction } from './transaction.js';
@@ -133,6 +134,8 @@ export class Client implements ConnectionHandler {
    * True if its changes are propagated. False while a file is loaded, because its commands are in the log already.
    */
   propagates = true;
+  /** Set for the client of a master's stream and for that of a log. */
+  replay: ReplayWatch | null = null;
   /** The position of the append-only log after this client's last write. WAITAOF waits for it. */
   lastLogPosition = 0;
   /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */

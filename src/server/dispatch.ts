@@ -352,6 +352,8 @@ export class Dispatcher {
       if (!this.isErrorCounted) statistics.countError(client.reply.lastError);
       this.isErrorCounted = false;
       this.accountedErrors = errorCount;
+      client.replay?.noteError(command, client.reply.lastError);
+      client.caller?.replay?.noteScriptError(command, client.reply.lastError);
     }
     if (this.depth === 0) this.accountedErrors = -1;
   }
@@ -384,6 +386,7 @@ export class Dispatcher {
   private endUnitOf(client: Client, separate: boolean): void {
     const { server } = this;
     if (this.depth > 0 || server.propagation.isEmpty) return;
+    if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
     server.propagation.endUnit(separate);
     this.notePositions(client);
   }
@@ -482,6 +485,7 @@ export class Dispatcher {
       client.command = command;
     }
     statistics.countError(text);
+    client.replay?.noteError(command, text);
     const { reply, transaction } = client;
     const before = reply.pendingBytes;
     if (transaction !== null && command?.name === 'exec') {

@@ -14,6 +14,8 @@ export interface LoadingProgress {
 
 export class PersistenceStatus {
   loading: LoadingProgress | null = null;
+  /** A replica has discarded its keys and has not loaded new ones. Its files must not be replaced. */
+  isDatasetLost = false;
   /** Number of keys that the running save has written, and their total. */
   saveKeysProcessed = 0;
   saveKeysTotal = 0;

@@ -83,16 +83,18 @@ export class Propagation {
   endUnit(separate = false): void {
     const { sinks, narrowed, commands } = this;
     if (commands.length === 0) return;
-    if (narrowed === null) {
-      this.sendAll(sinks, separate);
-    } else {
-      for (const sink of sinks) this.sendSome(sink, narrowed, separate);
-      this.narrowed = null;
-    }
-    this.commands = [];
-    this.databaseIndexes = [];
+    if (narrowed === null) this.sendAll(sinks, separate);
+    else for (const sink of sinks) this.sendSome(sink, narrowed, separate);
+    this.discardUnit();
     if (this.scratch.length > SCRATCH_LIMIT_BYTES)
       this.scratch = Buffer.allocUnsafeSlow(INITIAL_SCRATCH_BYTES);
+  }
+
+  /** Forgets the collected commands. */
+  discardUnit(): void {
+    this.commands = [];
+    this.databaseIndexes = [];
+    this.narrowed = null;
   }
 
   private sendAll(sinks: readonly PropagationSink[], separate: boolean): void {

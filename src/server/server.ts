@@ -223,7 +223,10 @@ export class Server {
       nowMs: () => this.platform.clock.nowMs(),
       timeoutMs: () => this.config.values['shutdown-timeout'] * 1000,
       mustWait: () => this.cronPaused || this.isCommandIncomplete,
-      mustNotSave: () => this.mode === 'sentinel' || this.persistenceStatus.loading !== null,
+      mustNotSave: () =>
+        this.mode === 'sentinel' ||
+        this.persistenceStatus.loading !== null ||
+        this.persistenceStatus.isDatasetLost,
       name: this.mode === 'sentinel' ? 'Sentinel' : 'Redis',
     });
     this.clients = new Clients(this);

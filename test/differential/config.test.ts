@@ -79,6 +79,8 @@ describe('CONFIG, compared with a stock server', () => {
     for (const name of OWN_PLACE) for (const values of [mine, theirs]) values.delete(name);
     // Hidden since 7.2.
     theirs.delete('aof-disable-auto-gc');
+    // A command that cannot be applied is not skipped by default.
+    theirs.set('propagation-error-behavior', 'stop');
     expect([...mine.keys()].filter((name) => !theirs.has(name)).sort()).toEqual([...NOT_IN_STOCK].sort());
     const expected = Object.fromEntries([...theirs].sort());
     const shared = [...mine].filter(([name]) => !NOT_IN_STOCK.has(name));
@@ -107,6 +109,7 @@ describe('CONFIG, compared with a stock server', () => {
     ['appendonly', 'starts to write files'],
     ['watchdog-period', 'a signal handler of stock'],
     ['use-exit-on-panic', 'not in stock 7.0'],
+    ['propagation-error-behavior', "the value 'stop' is our own, and the error text shows it"],
     ['rdb-version', 'our own'],
     ['min-replicas-to-acknowledge', 'our own'],
     ['min-replicas-acknowledge-timeout', 'our own'],

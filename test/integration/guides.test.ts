@@ -1,5 +1,5 @@
 /**
- * Commands of the guides without a test file of their own (docs/sentinel.md, docs/persistence.md), and the client
+ * Commands of the guides without a test file of their own (docs/sentinel.md), and the client
  * options in docs/testing.md.
  */
 import { execFile } from 'node:child_process';
@@ -56,18 +56,6 @@ test('docs/sentinel.md: a sentinel starts from the sample configuration and repl
     started.kill('SIGKILL');
     await master.stop();
   }
-});
-
-test('docs/persistence.md: the checkers accept the files of a server', async () => {
-  const { directory } = project;
-  const server = await RunningServer.startIn(directory, OUR_SERVER, '--appendonly', 'yes');
-  const client = await server.connect();
-  await client.pipeline([['set', 'key', 'value'], ['save']]);
-  client.close();
-  await server.stop();
-  const lines = shellBlocks('docs/persistence.md').flatMap((block) => block.trim().split('\n'));
-  expect(lines).toHaveLength(4);
-  for (const line of lines) expect(await shell(line)).toMatch(/ok|valid|truncated/i);
 });
 
 describe('docs/testing.md: the options of every client', () => {

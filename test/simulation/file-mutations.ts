@@ -1,10 +1,17 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
+import { Eligibility } from '../../src/cluster/eligibility.js';
+import { DatasetLoss } from '../../src/persistence/dataset-loss.js';
 import { TemporaryFile, TemporaryFiles, type TemporaryKind } from '../../src/persistence/temporary-files.js';
 import type { Disk } from '../../src/platform/platform.js';
 import type { Server } from '../../src/server/server.js';
 import { SNAPSHOTTING } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
-import { at, replicationScenario } from '../../src/simulator/scenarios/scenarios.js';
+import {
+  at,
+  clusterScenario,
+  replicationScenario,
+  sentinelScenario,
+} from '../../src/simulator/scenarios/scenarios.js';
 import { patch, type Mutation } from './mutation.js';
 
 /** All attempts use one name for each kind of file, and an aborted attempt removes its file in the background. */
@@ -35,6 +42,23 @@ function stoppedDuringSave(seed: string): Plan {
   return { ...replicationScenario(seed, faults, { persistence: 'rdb' }), keySaveDelayMicroseconds: 1000 };
 }
 
+/** The replica that the sentinels prefer loses its dataset, and the master dies. */
+function preferredLosesData(seed: string): Plan {
+  return sentinelScenario(seed, [
+    at(500, 0, { kind: 'command', target: 'server-2', args: ['CONFIG', 'SET', 'replica-priority', '1'] }),
+    at(1000, 5000, { kind: 'failed-load', target: 'server-2' }),
+    at(2000, 4000, { kind: 'kill', target: 'server-1' }),
+  ]);
+}
+
+/** The only replica of a shard loses its dataset, and its master dies. */
+function onlyReplicaLosesData(seed: string): Plan {
+  return clusterScenario(seed, [
+    at(1000, 5000, { kind: 'failed-load', target: 'r1-1' }),
+    at(2000, 4000, { kind: 'kill', target: 'm1' }),
+  ]);
+}
+
 export const fileMutations: readonly Mutation[] = [
   {
     name: 'the last save at a shutdown has the temporary name of the save that it aborts',
@@ -42,5 +66,19 @@ export const fileMutations: readonly Mutation[] = [
     plan: stoppedDuringSave,
     seeds: 1,
     rules: ['one-writer'],
+  },
+  {
+    name: 'a replica does not say that it has lost its dataset',
+    apply: () => patch(DatasetLoss, 'begin', () => () => undefined),
+    plan: preferredLosesData,
+    seeds: 1,
+    rules: ['lost-replica'],
+  },
+  {
+    name: 'a cluster replica that has lost its dataset stands for election',
+    apply: () => patch(Eligibility, 'obstacle', () => () => null),
+    plan: onlyReplicaLosesData,
+    seeds: 1,
+    rules: ['lost-replica'],
   },
 ];

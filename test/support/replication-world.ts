@@ -14,6 +14,7 @@ import { Persistence } from '../../src/persistence/persistence.js';
 import type { Connection, ConnectionHandler, Platform } from '../../src/platform/platform.js';
 import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../src/platform/virtual/index.js';
 import { Replication } from '../../src/replication/replication.js';
+import { Scripting } from '../../src/scripting/scripting.js';
 import { Server } from '../../src/server/server.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
@@ -65,7 +66,7 @@ export class ReplicationWorld {
   }
 
   /** Makes a server a replica of another and waits until its link is up. Returns how many milliseconds that took. */
-  follow(replica: ReplicatedServer, master: ReplicatedServer): number {
+  follow(replica: ReplicatedServer, master: { readonly host: string }): number {
     replica.call('REPLICAOF', master.host, PORT);
     return this.until(() => replica.isUp);
   }
@@ -122,6 +123,24 @@ export class ReplicatedServer {
 
   get host(): string {
     return this.process.host.address;
+  }
+
+  /** Lets the server run scripts and functions. */
+  withScripting(): this {
+    new Scripting(this.server);
+    return this;
+  }
+
+  /** Loads the server's files and begins its configured role, as the executable does. */
+  load(): this {
+    let isLoaded = false;
+    this.persistence.loadAtStart((problem, facts) => {
+      if (problem !== null) throw new Error(problem);
+      this.replication.start(facts);
+      isLoaded = true;
+    });
+    this.owner.until(() => isLoaded);
+    return this;
   }
 
   /** Sends a command and returns its reply. The time does not advance. */

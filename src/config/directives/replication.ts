@@ -20,7 +20,7 @@ export const replicationDirectives = {
   'replica-ignore-maxmemory': yesNo(true, { alias: 'slave-ignore-maxmemory' }),
   'replica-lazy-flush': yesNo(false, { alias: 'slave-lazy-flush', effect: 'none' }),
   'replica-ignore-disk-write-errors': yesNo(false),
-  'propagation-error-behavior': choice(['ignore', 'panic', 'panic-on-replicas'], 'ignore'),
+  'propagation-error-behavior': choice(['ignore', 'panic', 'panic-on-replicas', 'stop'], 'stop'),
   'min-replicas-to-write': integer({ default: 0, min: 0, max: INT_MAX, alias: 'min-slaves-to-write' }),
   'min-replicas-max-lag': integer({ default: 10, min: 0, max: INT_MAX, alias: 'min-slaves-max-lag' }),
   'min-replicas-to-acknowledge': integer({ default: 0, min: 0, max: 100, hidden: true }),

@@ -175,7 +175,7 @@ export class Aof implements RewrittenLog {
 
   /** Switches the log off, because the dataset is about to be replaced. */
   suspend(): void {
-    if (this.state !== 'off') this.turnOff();
+    if (this.state !== 'off' || this.rewrites.isRunning) this.turnOff();
   }
 
   /** Switches the log on again after the dataset was replaced. The log begins with the new dataset. */
@@ -219,6 +219,8 @@ export class Aof implements RewrittenLog {
   private turnOn(): boolean {
     const { server, rewrites } = this;
     const { log } = server;
+    // The log begins with the next dataset, when `resume` is called.
+    if (server.persistenceStatus.isDatasetLost) return true;
     this.state = 'starting';
     this.setProblem(null);
     if (rewrites.isBusyElsewhere) {

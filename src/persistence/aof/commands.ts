@@ -3,6 +3,7 @@
 import { integerArgument } from '../../commands/arguments.js';
 import type { Client } from '../../server/client.js';
 import type { CommandHandler, CommandSpec } from '../../server/command.js';
+import { DATASET_LOST } from '../dataset-loss.js';
 import type { Aof } from './aof.js';
 
 export function aofCommands(aof: Aof): CommandSpec[] {
@@ -28,8 +29,10 @@ export function aofDebugSubcommands(aof: Aof): [string, CommandHandler][] {
   ];
 }
 
-function backgroundRewrite({ rewrites }: Aof, { reply }: Client): void {
-  if (rewrites.isRunning) {
+function backgroundRewrite({ rewrites }: Aof, { reply, server }: Client): void {
+  if (server.persistenceStatus.isDatasetLost) {
+    reply.error(`ERR ${DATASET_LOST}`);
+  } else if (rewrites.isRunning) {
     reply.error('ERR Background append only file rewriting already in progress');
   } else if (rewrites.mustWait) {
     rewrites.request();

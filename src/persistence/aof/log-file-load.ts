@@ -7,6 +7,7 @@
  */
 import type { FileHandle, Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { ReplayError } from '../../server/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
 import type { KeyspaceLoader } from '../loading/keyspace-loader.js';
@@ -23,7 +24,9 @@ export type FileOutcome =
   /** The file ends inside a command or a transaction. It is valid up to `wholeBytes`. */
   | { readonly kind: 'torn'; readonly wholeBytes: number; readonly inTransaction: boolean }
   | { readonly kind: 'malformed'; readonly offset: number; readonly reason: string }
-  | { readonly kind: 'unknown command'; readonly name: string }
+  | { readonly kind: 'unknown command'; readonly offset: number; readonly name: string }
+  /** `offset` is the beginning of the command, or of its transaction. */
+  | { readonly kind: 'failed command'; readonly offset: number; readonly error: ReplayError }
   | { readonly kind: 'bad snapshot'; readonly reason: string }
   | { readonly kind: 'unreadable'; readonly reason: string };
 
@@ -51,7 +54,8 @@ export class LogFileLoad {
   private commands: CommandReader | null = null;
   /** The first bytes, kept until they show whether the file begins with a snapshot. */
   private beginning = NOTHING;
-  private transactionStart = 0;
+  /** Bytes of the file before the last command that was executed, or before its transaction. */
+  private unitStart = 0;
   private readonly unmarked = new UnmarkedCommands();
   /**
    * Set when only zeros have followed the last whole command so far. After a power failure some file systems leave zeros
@@ -163,7 +167,7 @@ export class LogFileLoad {
     const { commands, delay, unmarked } = this;
     const { replay, position } = this.parts;
     if (commands === null) return null;
-    while (!delay.isDue && !replay.isSuspended) {
+    while (!delay.isDue && !replay.isSuspended && replay.failure === null) {
       const waiting = unmarked.next();
       if (waiting !== null) {
         this.execute(waiting);
@@ -186,7 +190,7 @@ export class LogFileLoad {
           break;
         case 'command': {
           const { args } = commands;
-          if (!replay.isKnown(args[0])) return { kind: 'unknown command', name: args[0] };
+          if (!replay.isKnown(args[0])) return { kind: 'unknown command', offset: start, name: args[0] };
           const mayWait = this.parts.server.role === 'replica' && position.current !== null;
           position.leave();
           if (mayWait || unmarked.count > 0) unmarked.add({ args, start });
@@ -194,14 +198,14 @@ export class LogFileLoad {
         }
       }
     }
-    return null;
+    const error = replay.isSuspended ? null : replay.failure;
+    return error === null ? null : { kind: 'failed command', offset: this.unitStart, error };
   }
 
   private execute({ args, start }: LoggedCommand): void {
     const { replay } = this.parts;
-    const wasInTransaction = replay.isInTransaction;
+    if (!replay.isInTransaction) this.unitStart = start;
     replay.execute(args);
-    if (!wasInTransaction && replay.isInTransaction) this.transactionStart = start;
     this.delay.add();
   }
 
@@ -223,7 +227,7 @@ export class LogFileLoad {
     }
     if (parts.replay.isInTransaction) {
       parts.replay.discardTransaction();
-      return { kind: 'torn', wholeBytes: this.transactionStart, inTransaction: true };
+      return { kind: 'torn', wholeBytes: this.unitStart, inTransaction: true };
     }
     return this.commands.isInsideItem
       ? { kind: 'torn', wholeBytes: this.commands.wholeBytes, inTransaction: false }

@@ -162,7 +162,13 @@ function failureText(
         './redis-check-aof --fix <filename.manifest>'
       );
     case 'unknown command':
-      return `Unknown command '${outcome.name}' reading the append only file ${name}`;
+      return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}`;
+    case 'failed command':
+      return (
+        `Can't execute the command '${outcome.error.commandName}' reading the append only file ${name}, ` +
+        `at byte ${outcome.offset}: ${outcome.error.text}\n` +
+        'Start the server that wrote the file, or start with --propagation-error-behavior ignore to load it without this write.'
+      );
     case 'bad snapshot': {
       const what = isBase && !name.endsWith('.base.rdb') ? 'RDB preamble of the AOF file' : 'RDB base file';
       return `${outcome.reason}\nError reading the ${what} ${name}, AOF loading aborted`;

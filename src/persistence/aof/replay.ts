@@ -3,14 +3,26 @@
  * and access rules do not apply. Expired keys stay visible until the log deletes them.
  */
 import type { Client } from '../../server/client.js';
+import { ReplayWatch, type ReplayError } from '../../server/replay-watch.js';
 import type { Server } from '../../server/server.js';
 
 export class Replay {
   private readonly client: Client;
+  private readonly watch: ReplayWatch;
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
     this.client.propagates = false;
+    // A log lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
+    this.watch = new ReplayWatch(this.client, {
+      mayDiffer: () => true,
+      onError: (error) => this.logError(error),
+    });
+  }
+
+  /** The error after which the load must not go on; null without one. */
+  get failure(): ReplayError | null {
+    return this.watch.failure;
   }
 
   /** Whether MULTI has been read and EXEC has not. */
@@ -56,15 +68,10 @@ export class Replay {
   /** Executes a command, or adds it to the transaction that is being read. */
   execute(args: string[]): void {
     const { server, client } = this;
-    const { reply } = client;
-    const errorsBefore = reply.errorCount;
+    this.watch.beginCommand();
     server.dispatcher.process(client, args);
-    const examine = (): void => {
-      if (reply.errorCount !== errorsBefore) this.failed(reply.lastError, args[0]);
-      reply.clear();
-    };
-    if (this.isSuspended) this.afterwards(examine);
-    else examine();
+    if (this.isSuspended) this.afterwards(() => client.reply.clear());
+    else client.reply.clear();
   }
 
   /** Discards a transaction that the file ends in. */
@@ -72,12 +79,11 @@ export class Replay {
     this.server.discardTransaction(this.client);
   }
 
-  private failed(text: string, name: string): void {
-    const { log, statistics, config, platform } = this.server;
-    statistics.unexpectedErrorReplies++;
+  private logError({ text, commandName }: ReplayError): void {
+    const { log, config, platform } = this.server;
     log.warning(
       `== CRITICAL == This AOF-loading-client is sending an error to its server: '${text}' ` +
-        `after processing the command '${name}'`,
+        `after processing the command '${commandName}'`,
     );
     if (config.values['propagation-error-behavior'] === 'panic') platform.processes.exit(1);
   }

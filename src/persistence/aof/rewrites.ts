@@ -97,7 +97,7 @@ export class Rewrites {
   /** Begins a rewrite if one is scheduled or the log has grown enough. */
   beginIfDue(): void {
     const { persistenceStatus: status, config, log, steadyNowMs: nowMs } = this.server;
-    if (this.isRunning || this.isBusyElsewhere || status.loading !== null) return;
+    if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
       if (!this.limit.holds(failures, nowMs)) this.begin();

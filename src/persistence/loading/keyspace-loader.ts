@@ -114,15 +114,7 @@ export class KeyspaceLoader implements RdbSink {
   }
 
   onSelectDatabase(index: number): void {
-    const database = this.keyspace.databases[index];
-    if (database === undefined) {
-      const count = this.keyspace.databases.length;
-      this.reader.fail(
-        'unsupported',
-        `FATAL: Data file was created with a Redis server configured to handle more than ${count} databases`,
-      );
-    }
-    this.database = database;
+    this.database = databaseOf(this.keyspace, index, this.reader);
   }
 
   onSizeHint(): void {
@@ -172,4 +164,15 @@ export class KeyspaceLoader implements RdbSink {
     this.delay.add();
     if (this.delay.isDue) this.reader.pause();
   }
+}
+
+/** The database that a snapshot selects. Makes the reader fail if this server has none with that number. */
+export function databaseOf({ databases }: Keyspace, index: number, reader: RdbReader): Database {
+  return (
+    databases[index] ??
+    reader.fail(
+      'unsupported',
+      `FATAL: Data file was created with a Redis server configured to handle more than ${databases.length} databases`,
+    )
+  );
 }

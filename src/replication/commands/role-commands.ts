@@ -71,6 +71,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   if (Number.isNaN(port)) return;
   const link = replication.role?.link;
   if (link !== undefined && toLowerAscii(link.host) === toLowerAscii(host) && link.port === port) {
+    if (replication.role?.synchroniseAgain() === true) return reply.ok();
     server.log.notice(
       'REPLICAOF would result into synchronization with the master we are already connected with. ' +
         'No operation performed.',
@@ -90,6 +91,13 @@ function becomeMaster(replication: Replication, client: Client): void {
   const { reply, server } = client;
   if (replication.role === null) {
     reply.ok();
+    return;
+  }
+  // Sentinels promote in a transaction. They may have chosen this replica before it lost its data.
+  if (replication.datasetDefect === 'lost' && server.dispatcher.deniesBlocking) {
+    reply.error(
+      'NOTSAFE This replica has lost its dataset. Send REPLICAOF NO ONE outside a transaction to promote it.',
+    );
     return;
   }
   let isAnswered = false;

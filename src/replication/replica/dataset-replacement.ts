@@ -1,4 +1,4 @@
-/** Steps that disk load and diskless load share: discarding the old dataset, and announcing the new one. */
+/** The steps of a load that concern the rest of the server: discarding the old dataset, and announcing the new one. */
 import type { Persistence } from '../../persistence/persistence.js';
 import type { Server } from '../../server/server.js';
 
@@ -10,14 +10,13 @@ export interface SnapshotLoadContext {
   readonly detachReplicas: () => void;
 }
 
-/** Empties the dataset. The caller has the complete snapshot, or the dataset was empty already. */
-export function discardDataset({
-  server,
-  persistence,
-  detachReplicas: detachFollowers,
-}: SnapshotLoadContext): void {
-  detachFollowers();
+/** Empties the dataset. The caller has a complete snapshot that has passed its check. The files stay as they are. */
+export function discardDataset({ server, persistence, detachReplicas }: SnapshotLoadContext): void {
+  persistence.saving.abort('a replica is about to load the snapshot of its master');
+  // The log is closed first, so that it ends with the position of the old dataset.
   persistence.aof.suspend();
+  detachReplicas();
+  if (server.keyspace.size > 0) persistence.datasetLoss.begin();
   server.log.notice('MASTER <-> REPLICA sync: Flushing old data');
   for (const database of server.keyspace.databases) database.flush();
   server.tracking.flushed();
@@ -31,6 +30,7 @@ export function announceDataset({ server, persistence }: SnapshotLoadContext): v
   }
   // The log is opened again when the offset in the master's stream is known.
   persistence.aof.suspend();
+  persistence.datasetLoss.end();
   server.keyspace.dirty++;
   server.blocking.serveReadyKeys();
 }

@@ -1,14 +1,14 @@
 /**
- * Loads a snapshot without the disk: parses the bytes as they arrive, into a second dataset. With `swapdb` the old dataset
- * is kept until the new one is complete, and is served meanwhile if both have the same replication id. With `on-empty-db`
- * the old dataset is empty.
+ * Loads a snapshot without the disk: parses the bytes as they arrive, into a second dataset. The old dataset and the log
+ * are kept until the new dataset is complete. With `swapdb` the old one is served meanwhile if both have the same replication
+ * id. With `on-empty-db` it is empty.
  */
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
 import { RdbError } from '../../persistence/rdb/errors.js';
 import type { Timer } from '../../platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import { discardDataset, announceDataset, type SnapshotLoadContext } from './dataset-replacement.js';
+import { announceDataset, type SnapshotLoadContext } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
   private readonly built: Keyspace;
@@ -23,16 +23,14 @@ export class DisklessLoad implements SnapshotLoad {
     private readonly context: SnapshotLoadContext,
     private readonly listener: SnapshotLoadListener,
     { frame, isSameHistory }: AnnouncedPayload,
-    /** `swapdb`: the old dataset is kept until the new one is complete. */
-    private readonly keepsOld: boolean,
+    private readonly isSwapDb: boolean,
   ) {
     const { server, persistence } = context;
     const { keyspace } = server;
-    if (!keepsOld) discardDataset(context);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
     this.built = keyspace.emptyCopy();
     this.loader = persistence.loading.newLoader(this.built, false);
-    persistence.loading.begin(frame.kind === 'length' ? frame.bytes : 0, keepsOld && isSameHistory);
+    persistence.loading.begin(frame.kind === 'length' ? frame.bytes : 0, isSwapDb && isSameHistory);
   }
 
   push(bytes: Buffer): void {
@@ -58,10 +56,10 @@ export class DisklessLoad implements SnapshotLoad {
     log.warning(problem);
     log.warning('Failed trying to load the MASTER synchronization DB from socket, check server logs.');
     this.stop();
-    if (this.keepsOld) {
+    if (this.isSwapDb) {
       log.notice('MASTER <-> REPLICA sync: Discarding temporary DB in background');
     }
-    if (tells) this.listener.onFailed(problem);
+    if (tells) this.listener.onRefused(`${reason} (at byte ${offset})`);
   }
 
   private read(step: () => void): void {
@@ -94,10 +92,9 @@ export class DisklessLoad implements SnapshotLoad {
     const problem = persistence.snapshots.takeFunctions(loader.facts.functions);
     if (problem !== null) return this.fail({ offset: loader.reader.offset, reason: problem });
     this.stop();
-    if (this.keepsOld) {
-      context.detachReplicas();
-      server.log.notice('MASTER <-> REPLICA sync: Swapping active DB with loaded DB');
-    }
+    context.detachReplicas();
+    if (this.isSwapDb) server.log.notice('MASTER <-> REPLICA sync: Swapping active DB with loaded DB');
+    server.tracking.flushed();
     persistence.loading.recordResult(loader);
     server.keyspace.databases.forEach((database, index) => {
       database.replaceContents(this.built.databases[index].entries);

@@ -1,6 +1,6 @@
 /**
  * A replica's link to its master: connects, performs the handshake, receives the snapshot if one is needed, then the
- * stream. After every failure it connects again.
+ * stream. After a failure it connects again, unless the replica has stopped at a command.
  *
  * A link exists from REPLICAOF until the next change of role. It owns the connection and the timers. handshake.ts decides
  * about the handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No
@@ -13,7 +13,7 @@ import { encodeCommands } from '../command-bytes.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../payload-framing.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
-import { retryDelayMs } from './retry-schedule.js';
+import { delayAfterRefusalMs, retryDelayMs } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';
@@ -43,6 +43,12 @@ export interface LinkOwner {
   onAcknowledge(): void;
   /** The connection broke while the stream was up. */
   onStreamLost(applier: StreamApplier): void;
+}
+
+/** Why the replica cannot follow a master that it reaches. */
+export interface LinkProblem {
+  readonly kind: 'snapshot-refused' | 'command-failed';
+  readonly reason: string;
 }
 
 type LinkState =
@@ -77,6 +83,8 @@ const STATE_NAMES = {
 export class MasterLink {
   private state: LinkState = { kind: 'waiting', timer: null };
   private failures = 0;
+  private refusedSnapshots = 0;
+  private lastProblem: LinkProblem | null = null;
   private lastWarning = '';
   private lastIoMs: number;
   /** The offsets of the last acknowledgement. */
@@ -113,6 +121,11 @@ export class MasterLink {
     return this.state.kind === 'transfer' ? this.state.transfer.progress : null;
   }
 
+  /** Null when the stream has been up since the last problem. */
+  get problem(): LinkProblem | null {
+    return this.lastProblem;
+  }
+
   /** When bytes last arrived from the master. */
   get lastHeardMs(): number {
     return this.lastIoMs;
@@ -141,12 +154,29 @@ export class MasterLink {
     this.disconnect(null);
   }
 
+  /** Closes the connection at a command that cannot be applied. The link connects again only with {@link retryNow}. */
+  stop(reason: string): void {
+    const { state } = this;
+    if (state.kind !== 'connected') return;
+    this.lastProblem = { kind: 'command-failed', reason };
+    this.leave(state);
+  }
+
+  /** Ends the wait for the next attempt. */
+  retryNow(): void {
+    const { state } = this;
+    if (state.kind !== 'waiting') return;
+    state.timer?.cancel();
+    this.refusedSnapshots = 0;
+    this.state = { kind: 'waiting', timer: this.server.platform.timers.after(0, () => this.retry()) };
+  }
+
   /** Sends the applied offset to the master, if the stream is up and the master supports acknowledgements. */
   acknowledge(diskOffset: Offset | null): void {
     const { state } = this;
     if (state.kind !== 'connected' || !state.acknowledges) return;
     this.owner.onAcknowledge();
-    const { appliedOffset } = state.applier;
+    const appliedOffset = state.applier.offsetToAcknowledge;
     this.saidApplied = appliedOffset;
     this.saidDurable = diskOffset;
     const command = ['REPLCONF', 'ACK', String(appliedOffset)];
@@ -157,7 +187,7 @@ export class MasterLink {
   /** The replica has applied more than it has told the master. */
   get hasAppliedMore(): boolean {
     const { state } = this;
-    return state.kind === 'connected' && state.applier.appliedOffset !== this.saidApplied;
+    return state.kind === 'connected' && state.applier.offsetToAcknowledge !== this.saidApplied;
   }
 
   /** Checks `repl-timeout`, and sends a keepalive while the snapshot is being loaded. */
@@ -254,9 +284,10 @@ export class MasterLink {
         }
         return;
       case 'transfer':
-        if (state.transfer.connection === connection) {
-          this.disconnect(`I/O error trying to sync with MASTER: ${describe(error)}`);
-        }
+        if (state.transfer.connection !== connection) return;
+        // A complete snapshot is loaded to its end, because it may be the last copy of a master that has died.
+        if (state.transfer.isLoading) state.transfer.isConnectionLost = true;
+        else this.disconnect(`I/O error trying to sync with MASTER: ${describe(error)}`);
         return;
       case 'connected':
         if (state.connection !== connection) return;
@@ -321,8 +352,15 @@ export class MasterLink {
       beginLoad: (frame, listener) => this.owner.beginLoad(frame, position, listener),
       onLoaded: (result) => this.finishTransfer(transfer, result),
       onFailed: (reason) => this.disconnect(reason),
+      onRefused: (reason) => this.refuseSnapshot(reason),
     });
     this.state = { kind: 'transfer', transfer };
+  }
+
+  private refuseSnapshot(reason: string): void {
+    this.lastProblem = { kind: 'snapshot-refused', reason };
+    const delayMs = delayAfterRefusalMs(++this.refusedSnapshots);
+    this.disconnect(`The snapshot of the master cannot be loaded: ${reason}`, delayMs);
   }
 
   private finishTransfer(transfer: SnapshotTransfer, result: SnapshotLoadResult): void {
@@ -333,19 +371,22 @@ export class MasterLink {
     this.logNotice('MASTER <-> REPLICA sync: Finished with success');
     connection.resume();
     for (const chunk of transfer.earlyStream) if (this.applier === applier) applier.feed(chunk);
+    if (transfer.isConnectionLost) this.onClosed(connection, null);
   }
 
   /** The stream is up. The replica acknowledges at once, because the master may wait for that before it sends the stream. */
   private startStream(connection: Connection, applier: StreamApplier, acknowledges: boolean): void {
     this.state = { kind: 'connected', connection, applier, acknowledges };
     this.failures = 0;
+    this.refusedSnapshots = 0;
+    this.lastProblem = null;
     this.lastWarning = '';
     this.downSinceMs = 0;
     this.acknowledge(null);
   }
 
   /** Logs the reason, closes the connection, and connects again at once or after a delay. */
-  private disconnect(reason: string | null): void {
+  private disconnect(reason: string | null, leastDelayMs = 0): void {
     const { state } = this;
     if (state.kind === 'closed' || state.kind === 'waiting') return;
     if (reason !== null) this.logWarning(reason);
@@ -354,20 +395,25 @@ export class MasterLink {
       // The commands that were applied last may have closed the link themselves.
       if (this.state !== state) return;
     }
-    this.state = { kind: 'waiting', timer: null };
-    if (state.kind === 'connected') {
-      this.downSinceMs = this.server.steadyClock.nowMs();
-      this.owner.onStreamLost(state.applier);
-    }
-    this.release(state);
+    this.leave(state);
     if (this.state.kind !== 'waiting') return;
-    const delayMs = state.kind === 'connected' ? 0 : retryDelayMs(++this.failures);
+    const delayMs = state.kind === 'connected' ? 0 : Math.max(leastDelayMs, retryDelayMs(++this.failures));
     if (delayMs === 0) {
       this.server.log.notice(`Reconnecting to MASTER ${this.host}:${this.port}`);
       this.connect();
     } else {
       this.state = { kind: 'waiting', timer: this.server.platform.timers.after(delayMs, () => this.retry()) };
     }
+  }
+
+  /** Closes the connection of the present state. */
+  private leave(state: LinkState): void {
+    this.state = { kind: 'waiting', timer: null };
+    if (state.kind === 'connected') {
+      this.downSinceMs = this.server.steadyClock.nowMs();
+      this.owner.onStreamLost(state.applier);
+    }
+    this.release(state);
   }
 
   private retry(): void {

@@ -7,6 +7,7 @@
  */
 import { replicationPort } from '../../config/client-port.js';
 import type { Connection } from '../../platform/platform.js';
+import type { ReplayError } from '../../server/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import type {
   BeginSnapshotLoad,
@@ -26,7 +27,7 @@ import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
 import type { PayloadFrame } from '../payload-framing.js';
-import { StreamApplier } from './stream-applier.js';
+import { StreamApplier, type StreamOwner } from './stream-applier.js';
 
 /** The stream can be resumed from the offset of the history, with this database selected. */
 export interface ResumePoint {
@@ -57,6 +58,8 @@ export interface ReplicaRoleContext {
   readonly resumeLog: () => void;
   /** The dataset is that of the master now, after a full or a partial resynchronisation. */
   readonly onSynchronised: () => void;
+  /** The replica has stopped inside a transaction or a script, of which it has applied a part. */
+  readonly onPartlyApplied: () => void;
   /** The offset up to which the append-only log of this server is on disk; null without a log. */
   readonly localDiskOffset: () => Offset | null;
   /** This server as a member of a durable group; null without durable mode. */
@@ -68,6 +71,8 @@ export interface ReplicaRoleContext {
 
 export class ReplicaRole implements LinkOwner {
   readonly link: MasterLink;
+  /** The stream cannot be continued from the resume point. The dataset still belongs to that point. */
+  private needsSnapshot = false;
 
   constructor(
     private readonly context: ReplicaRoleContext,
@@ -116,6 +121,29 @@ export class ReplicaRole implements LinkOwner {
     if (link.hasAppliedMore || diskOffset !== link.saidDurable) link.acknowledge(diskOffset);
   }
 
+  /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */
+  requestSnapshot(): void {
+    this.needsSnapshot = true;
+    this.link.reconnect();
+  }
+
+  /**
+   * An operator has ordered this replica again to follow its master. After a problem it asks for a snapshot at once, which
+   * also leads past a command that has failed. Returns false, and does nothing, without a problem.
+   */
+  synchroniseAgain(): boolean {
+    const { link } = this;
+    if (link.problem === null) return false;
+    if (link.problem.kind === 'command-failed') this.needsSnapshot = true;
+    link.retryNow();
+    return true;
+  }
+
+  /** `propagation-error-behavior` has changed. A replica that has stopped meets the command again under the new setting. */
+  onErrorBehaviorChanged(): void {
+    if (this.link.problem?.kind === 'command-failed') this.link.retryNow();
+  }
+
   /** Closes the link to the master. The dataset and the history do not change. */
   close(): void {
     this.link.applier?.finish();
@@ -134,7 +162,9 @@ export class ReplicaRole implements LinkOwner {
       listeningPort: announcedPort === 0 ? replicationPort(values) : announcedPort,
       announcedAddress: nullIfEmpty(values['replica-announce-ip']),
       resumeFrom:
-        this.resumePoint === null ? null : { replid: history.identity.replid, offset: history.offset },
+        this.resumePoint === null || this.needsSnapshot
+          ? null
+          : { replid: history.identity.replid, offset: history.offset },
       // The new master leads only after this server has asked it to take over, so what it says before is no reason against it.
       group: group !== null && isHandingOver() ? { ...group, refusal: () => null } : group,
       check: isHandingOver() ? null : this.context.check(),
@@ -203,37 +233,47 @@ export class ReplicaRole implements LinkOwner {
       databaseIndex,
     });
     this.resumePoint = { databaseIndex };
+    this.needsSnapshot = false;
     this.context.onSynchronised();
     return applier;
   }
 
-  private streamOwner(): {
-    onCommandError(text: string, commandName: string): void;
-    onProtocolError(text: string): void;
-  } {
+  private streamOwner(): StreamOwner {
     const { server } = this.context;
     return {
-      onCommandError: (text, commandName) => {
-        server.statistics.unexpectedErrorReplies++;
+      mayDiffer: () => !server.config.values['replica-read-only'],
+      onError: ({ text, commandName }) => {
         server.log.warning(
           `== CRITICAL == This replica is sending an error to its master: '${text}' after processing the command '${commandName}'`,
         );
         this.panicIfWanted(commandName);
       },
+      onStopped: (error, isPartial) => this.stop(error, isPartial),
       onProtocolError: (text) => {
         server.log.warning(`Protocol error in the master's stream: ${text}`);
-        this.link.reconnect();
-        // A partial resynchronisation would repeat the same bytes, so a snapshot is needed.
-        this.forgetResumePoint();
+        // A partial resynchronisation would repeat the same bytes.
+        this.requestSnapshot();
       },
     };
+  }
+
+  private stop({ commandName, text }: ReplayError, isPartial: boolean): void {
+    const { server, history, onPartlyApplied } = this.context;
+    const reason = `the command '${commandName}' after offset ${history.offset} has failed: ${text}`;
+    server.log.warning(
+      `Replication has stopped, because ${reason}. This replica keeps its data` +
+        `${isPartial ? ', with a part of that transaction or script' : ''}. To go on, repeat REPLICAOF or ` +
+        'CLUSTER REPLICATE for a full resynchronisation, or set propagation-error-behavior to ignore.',
+    );
+    this.link.stop(reason);
+    if (isPartial) onPartlyApplied();
   }
 
   /** `propagation-error-behavior`: ends the process, because the dataset may differ from that of the master. */
   private panicIfWanted(commandName: string): void {
     const { config, log, platform } = this.context.server;
-    if (config.values['propagation-error-behavior'] === 'ignore' || !config.values['replica-read-only'])
-      return;
+    const behavior = config.values['propagation-error-behavior'];
+    if (behavior === 'ignore' || behavior === 'stop' || !config.values['replica-read-only']) return;
     log.warning(
       `This replica panicked sending an error to its master after processing the command '${commandName}'`,
     );

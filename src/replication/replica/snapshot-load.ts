@@ -23,8 +23,10 @@ export interface SnapshotLoad {
 export interface SnapshotLoadListener {
   /** The snapshot is the dataset now. */
   onLoaded(result: SnapshotLoadResult): void;
-  /** The snapshot is invalid or could not be stored. */
+  /** The snapshot could not be stored or read. */
   onFailed(reason: string): void;
+  /** The snapshot is damaged, or has something that this server cannot hold. */
+  onRefused(reason: string): void;
   /** Pauses or resumes reading from the master, because the load is slower than the network. */
   onBackpressure(paused: boolean): void;
 }

@@ -17,18 +17,16 @@ export interface TransferProgress {
   readonly receivedBytes: number;
 }
 
-export interface TransferListener {
+export interface TransferListener extends Omit<SnapshotLoadListener, 'onBackpressure'> {
   /** The frame of the payload is known, so the load can begin. */
   beginLoad(frame: PayloadFrame, listener: SnapshotLoadListener): SnapshotLoad;
-  /** The snapshot is the dataset now. */
-  onLoaded(result: SnapshotLoadResult): void;
-  /** The payload is invalid, or could not be loaded. */
-  onFailed(reason: string): void;
 }
 
 export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
   /** The payload is complete, and the dataset is being loaded. */
   isLoading = false;
+  /** The connection has ended during the load. */
+  isConnectionLost = false;
   /** Bytes of the stream that arrived after the payload. */
   readonly earlyStream: Buffer[] = [];
   private readonly framing = new PayloadFraming(this);
@@ -90,6 +88,10 @@ export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
 
   onFailed(reason: string): void {
     if (!this.isOver) this.listener.onFailed(reason);
+  }
+
+  onRefused(reason: string): void {
+    if (!this.isOver) this.listener.onRefused(reason);
   }
 
   onBackpressure(paused: boolean): void {

@@ -4,12 +4,13 @@
  * The applied offset increases after each command, and after EXEC for a transaction. Applied bytes are appended unchanged
  * to this replica's own backlog, so that offsets are the same along a chain of replicas. The stream waits while a script is
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
- * replica send an acknowledgement.
+ * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-watch.ts).
  */
 import type { Connection } from '../../platform/platform.js';
 import { Decoded } from '../../resp/request-decoder.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Client } from '../../server/client.js';
+import { ReplayWatch, type ReplayError, type ReplayOwner } from '../../server/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import { advance, type Offset } from '../identity.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
@@ -17,9 +18,12 @@ import { UnpersistedWrites } from './unpersisted-writes.js';
 
 const NOTHING = Buffer.alloc(0);
 
-export interface StreamOwner {
-  /** A command of the stream failed, so the dataset may differ from that of the master. */
-  onCommandError(text: string, commandName: string): void;
+export interface StreamOwner extends ReplayOwner {
+  /**
+   * The stream cannot be applied beyond the applied offset. The owner closes it.
+   * @param isPartial a transaction or a script was applied in part, so the dataset belongs to no offset
+   */
+  onStopped(error: ReplayError, isPartial: boolean): void;
   /** The stream has bytes that are no command, or a command that is too large. The replica cannot continue it. */
   onProtocolError(text: string): void;
 }
@@ -36,6 +40,9 @@ export class StreamApplier {
   private waitsForSuspended = false;
   private readonly stopWaiting: () => void;
   private readonly unpersisted: UnpersistedWrites;
+  private readonly watch: ReplayWatch;
+  /** The applied offset before the command of the stream that is suspended; null without one. */
+  private beforeSuspended: Offset | null = null;
 
   constructor(
     private readonly server: Server,
@@ -52,6 +59,7 @@ export class StreamApplier {
     this.client.decoder.maxBulkBytes = LONGEST_STRING_BYTES;
     this.client.onResume = () => this.resume();
     server.clients.register(this.client);
+    this.watch = new ReplayWatch(this.client, owner);
     this.unpersisted = new UnpersistedWrites(server);
     // The stream continues in a separate turn, because its commands must not join the unit of the command that ends the pause.
     this.stopWaiting = server.pause.onRelease(() => {
@@ -62,6 +70,11 @@ export class StreamApplier {
   /** The offset of the last byte whose command was executed. */
   get appliedOffset(): Offset {
     return this.applied;
+  }
+
+  /** The same without a script that is suspended, because that may still fail. */
+  get offsetToAcknowledge(): Offset {
+    return this.beforeSuspended ?? this.applied;
   }
 
   /** The offset of the last byte received. */
@@ -89,6 +102,7 @@ export class StreamApplier {
     client.decoder.retain();
     // Executed commands belong to the history, even if one of them has closed this stream.
     this.forward(chunk, this.applied - appliedBefore);
+    this.stopIfFailed();
   }
 
   /** Applies the bytes that arrived while clients were paused or while a large value was read. */
@@ -99,6 +113,7 @@ export class StreamApplier {
     this.execute();
     this.client.decoder.retain();
     this.forward(NOTHING, this.applied - appliedBefore);
+    this.stopIfFailed();
     this.server.scheduleTurnEnd();
   }
 
@@ -128,20 +143,19 @@ export class StreamApplier {
   }
 
   private execute(): void {
-    const { server, client } = this;
+    const { server, client, watch } = this;
     const { decoder, reply } = client;
     const { keyspace } = server;
     const expiryModeForClients = keyspace.expiryMode;
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
     while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
-      const errorsBefore = reply.errorCount;
-      const name = this.executeRequest() ? client.lastName : this.executeCommand();
-      if (name === null) break;
-      if (reply.errorCount !== errorsBefore) {
-        this.owner.onCommandError(reply.lastError, client.command?.fullName ?? name);
-      }
+      if (watch.failure !== null) break;
+      watch.beginCommand();
+      if (!this.executeRequest() && !this.executeCommand()) break;
       reply.clear();
+      if (watch.failure !== null) break;
+      if (server.suspension.isActive) this.beforeSuspended = this.applied;
       if (client.transaction === null && !this.closed) {
         this.applied = advance(this.startOffset, decoder.consumedBytes);
       }
@@ -153,9 +167,19 @@ export class StreamApplier {
       this.waitsForSuspended = true;
       server.suspension.afterwards(() => {
         this.waitsForSuspended = false;
+        if (watch.failure === null) this.beforeSuspended = null;
         this.feed(NOTHING);
       });
     }
+  }
+
+  /** Tells the owner of a failure, when the bytes before it have been passed on. */
+  private stopIfFailed(): void {
+    const { watch, server } = this;
+    if (watch.failure === null || this.closed || server.suspension.isActive) return;
+    watch.restoreDatabase();
+    // The applied offset includes a suspended command.
+    this.owner.onStopped(watch.failure, watch.hasChangedData || this.beforeSuspended !== null);
   }
 
   /** Executes the next command on its bytes. Returns false, and does nothing, if it needs strings. */
@@ -170,15 +194,15 @@ export class StreamApplier {
     return true;
   }
 
-  /** Executes the next command, and returns its name. Returns null if there is none, or if it has to wait. */
-  private executeCommand(): string | null {
+  /** Executes the next command. Returns false if there is none, or if it has to wait. */
+  private executeCommand(): boolean {
     const { client } = this;
     const args = this.nextCommand();
-    if (args === null) return null;
-    if (args.length === 0) return '';
-    if (!this.unpersisted.mayApply(client, args)) return null;
+    if (args === null) return false;
+    if (args.length === 0) return true;
+    if (!this.unpersisted.mayApply(client, args)) return false;
     this.server.dispatcher.process(client, args);
-    return client.postponed === null ? args[0] : null;
+    return client.postponed === null;
   }
 
   /** The postponed command, or else the next one; null when no complete command is left. */

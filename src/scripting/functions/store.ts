@@ -113,6 +113,10 @@ export class FunctionStore implements FunctionLibraries {
     return null;
   }
 
+  check(sources: readonly string[]): string | null {
+    return new FunctionStore(this.scripting).restore(sources, 'flush');
+  }
+
   private remove(library: Library): void {
     this.libraries.delete(library.name);
     const { roots } = this.engine.machine;

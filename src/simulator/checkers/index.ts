@@ -12,6 +12,7 @@ import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
+import { checkLostReplica } from './lost-replica.js';
 import { checkImportedSlots } from './imported-slots.js';
 import { checkMigratedKeys } from './migrated-keys.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
@@ -36,6 +37,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkOneLeaderPerEpoch(scene);
   checkAgreementQuorum(scene);
   checkBestReplica(scene);
+  checkLostReplica(scene);
   checkBestPlaced(scene);
   checkConfigEpochs(scene);
   checkSlotOwners(scene);

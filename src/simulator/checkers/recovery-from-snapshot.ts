@@ -2,7 +2,7 @@
  * A server without a log restores a dataset that existed at the moment when a snapshot began, complete and without
  * later changes. The snapshot is never older than the last save that the server reported.
  *
- * The moment may be that of another server, because a replica stores its master's snapshot before it loads it. Keys
+ * The moment may be that of another server, because a replica keeps the file of its master's snapshot. Keys
  * that expire are left out, because a master does not load expired ones.
  */
 import type { DataService } from '../../launch/data-server.js';

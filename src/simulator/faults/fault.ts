@@ -73,6 +73,8 @@ export type FaultDetail =
       /** Only for paths that contain this text; absent: for all. */
       readonly path?: string;
     }
+  /** A replica needs a full synchronisation, and cannot read the snapshots that it has stored. So it loses its dataset. */
+  | { readonly kind: 'failed-load'; readonly target: string }
   /** The target's configuration files are mount points, so a rename onto them fails. */
   | { readonly kind: 'mount'; readonly target: string }
   /** The wall clock is set forward or back. */
@@ -109,6 +111,7 @@ export function losersOf(fault: FaultDetail): readonly string[] {
     case 'power-loss':
     case 'replacement':
     case 'relocation':
+    case 'failed-load':
     // Empty servers that only know each other would begin a group of their own.
     case 'guest':
       return [fault.target];

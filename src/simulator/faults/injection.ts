@@ -6,6 +6,7 @@ import type { Ending, Scene } from '../run/scene.js';
 import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { failLoads } from './failed-load.js';
 import { describeFault, losersOf, type Fault, type Undo } from './fault.js';
 import { Relocations } from './relocations.js';
 import { Settings } from './settings.js';
@@ -202,6 +203,8 @@ export class Injection {
       }
       case 'disk':
         return this.onMember(fault.target, (member) => this.failDisk(member, fault));
+      case 'failed-load':
+        return this.onMember(fault.target, failLoads);
       case 'mount':
         return this.onMember(fault.target, ({ name }) =>
           world.virtualWorld

@@ -108,7 +108,7 @@ describe('a log that is switched on in the directory of an earlier log', () => {
 
 describe('the temporary files of a killed server', () => {
   function cleanUp(server: LoggedServer): void {
-    removeLeftoversAtStart(server.test.server, server.persistence.temporaries.prefixes);
+    removeLeftoversAtStart(server.test.server, server.persistence.temporaryPrefixes);
   }
 
   it.each([

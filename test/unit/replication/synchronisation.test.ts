@@ -51,6 +51,7 @@ describe('full resynchronisation', () => {
     replica.server.functions = {
       sources: () => [],
       restore: () => (++attempts <= 1 ? 'ERR no such engine' : null),
+      check: () => null,
       clear: () => undefined,
     };
     replica.call('REPLICAOF', master.host, PORT);

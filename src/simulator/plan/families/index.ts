@@ -3,6 +3,7 @@ import { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Plan } from '../plan.js';
 import { relocations, sharedAddresses } from './addresses.js';
 import { durableDisks } from './durable-disks.js';
+import { failedLoads } from './failed-loads.js';
 import type { Family } from './family.js';
 import { partialCuts, trials } from './partial-cuts.js';
 import { modeChanges, settings } from './settings.js';
@@ -11,6 +12,7 @@ import { shutdowns, snapshotRaces } from './shutdowns.js';
 const FAMILIES: readonly Family[] = [
   shutdowns,
   snapshotRaces,
+  failedLoads,
   settings,
   modeChanges,
   relocations,

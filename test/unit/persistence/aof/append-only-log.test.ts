@@ -7,7 +7,12 @@ import { LOG_DIRECTORY, LoggedServer } from '../../../support/logged-server.js';
 import { encodeRequest, ErrorReply } from '../../../support/resp.js';
 
 const SYNC_MS = 10;
-const NO_FUNCTIONS: FunctionLibraries = { sources: () => [], restore: () => null, clear: () => undefined };
+const NO_FUNCTIONS: FunctionLibraries = {
+  sources: () => [],
+  restore: () => null,
+  check: () => null,
+  clear: () => undefined,
+};
 
 let world: VirtualWorld;
 

@@ -1,70 +1,8 @@
 /** The replica's link over a network that fails, and with masters that send invalid data. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Connection } from '../../../../src/platform/platform.js';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../../support/replication-world.js';
-
-const REPLID = 'abcdef0123456789abcdef0123456789abcdef01';
-
-/** A peer that completes the handshake and then sends the bytes that a test gives it. */
-class ScriptedMaster {
-  readonly host: string;
-  connections = 0;
-  received = '';
-  current: Connection | null = null;
-
-  constructor(
-    world: ReplicationWorld,
-    /** The reply to PSYNC, by the number of the connection. */
-    private readonly answer: (attempt: number) => Buffer | string,
-    name = 'scripted',
-  ) {
-    const process = world.world.createProcess(name);
-    this.host = process.host.address;
-    process.network.listen(
-      { host: '0.0.0.0', port: PORT },
-      {},
-      (connection) => this.serve(connection),
-      () => undefined,
-    );
-  }
-
-  private serve(connection: Connection): void {
-    this.connections++;
-    this.current = connection;
-    let input = '';
-    connection.handler = {
-      onConnect: () => undefined,
-      onDrain: () => undefined,
-      onEnd: () => connection.destroy(),
-      onClose: () => undefined,
-      onData: (chunk) => {
-        input += chunk.latin1Slice();
-        this.received += chunk.latin1Slice();
-        for (const [word, reply] of [
-          ['PING', '+PONG\r\n'],
-          ['listening-port', '+OK\r\n'],
-          ['capa\r\n$3\r\neof', '+OK\r\n'],
-          ['PSYNC', null],
-        ] as const) {
-          const at = input.indexOf(word);
-          if (at === -1) continue;
-          input = input.slice(at + word.length);
-          const text = reply ?? this.answer(this.connections);
-          connection.write(typeof text === 'string' ? Buffer.from(text, 'latin1') : text);
-        }
-      },
-    };
-  }
-}
-
-function fullResync(payload: Buffer, framing: 'length' | 'mark', offset = 100): Buffer {
-  const mark = 'e'.repeat(40);
-  const head = `+FULLRESYNC ${REPLID} ${offset}\r\n`;
-  return framing === 'length'
-    ? Buffer.concat([Buffer.from(`${head}\n$${payload.length}\r\n`), payload])
-    : Buffer.concat([Buffer.from(`${head}$EOF:${mark}\r\n`), payload, Buffer.from(mark)]);
-}
+import { fullResync, REPLID, ScriptedMaster } from '../../../support/scripted-master.js';
 
 /** A snapshot of 51 keys. */
 function somePayload(world: ReplicationWorld): Buffer {
@@ -316,7 +254,7 @@ describe('a replica whose master sends invalid data', () => {
     );
   });
 
-  it('logs each command of the stream that fails, because the datasets may differ', () => {
+  it('logs and skips each command of the stream that fails, with propagation-error-behavior ignore', () => {
     const world = new ReplicationWorld();
     const stream =
       '*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\nx\r\n*2\r\n$4\r\nINCR\r\n$1\r\na\r\n*1\r\n$4\r\nNOPE\r\n';
@@ -324,7 +262,7 @@ describe('a replica whose master sends invalid data', () => {
     const master = new ScriptedMaster(world, () =>
       Buffer.concat([fullResync(payload, 'length'), Buffer.from(stream)]),
     );
-    const replica = world.start('replica');
+    const replica = world.start('replica', { 'propagation-error-behavior': 'ignore' });
     replica.call('REPLICAOF', master.host, PORT);
     world.until(() => replica.offset === 100 + stream.length);
     const errors = replica.logged('== CRITICAL == This replica is sending an error to its master');

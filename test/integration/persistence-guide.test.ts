@@ -1,0 +1,198 @@
+/** Runs the procedures of docs/persistence.md as they are written, while a client writes. */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Redis } from 'ioredis';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { codeBlocks, GuideProject } from '../support/documentation.js';
+import { freePort } from '../support/ports.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+
+const BLOCKS = codeBlocks('docs/persistence.md').filter(({ language }) => language === 'sh');
+const PATIENCE = { timeout: 60_000, interval: 20 };
+const project = new GuideProject();
+const run = promisify(execFile);
+let site: Site;
+let running: Site | null = null;
+
+/** The server of the page, in a directory of its own, with a client that counts up all the time. */
+class Site {
+  readonly root = mkdtempSync(join(project.directory, 'site-'));
+  readonly data = join(this.root, 'data');
+  readonly client: Redis;
+  /** The last value of the counter that the server has replied with. */
+  acknowledged = 0;
+  private writing: Promise<void> | null = null;
+  private isWriting = false;
+
+  private constructor(readonly port: number) {
+    const options = { lazyConnect: true, retryStrategy: () => 20, maxRetriesPerRequest: null };
+    // The server is down between the steps, and the client connects again.
+    this.client = new Redis(port, '127.0.0.1', options).on('error', () => undefined);
+  }
+
+  static async start(...lines: string[]): Promise<Site> {
+    const started = new Site(await freePort());
+    running = started;
+    const { root, data, port } = started;
+    for (const name of ['data', 'backup']) mkdirSync(join(root, name));
+    const own = [`port ${port}`, 'bind 127.0.0.1', `dir ${data}`, `pidfile ${root}/pid`, 'daemonize yes'];
+    const quick = ['repl-diskless-sync-delay 0', 'enable-debug-command yes'];
+    writeFileSync(join(root, 'redis.conf'), `${[...own, ...quick, ...lines].join('\n')}\n`);
+    await started.shell('vedette-server /etc/vedette/redis.conf');
+    await started.client.call('DEBUG', 'POPULATE', 5000);
+    await started.write();
+    return started;
+  }
+
+  /** Runs the block with this name. */
+  async follow(name: string, replacements: Readonly<Record<string, string>> = {}): Promise<void> {
+    await this.shell(BLOCKS.find((block) => block.name === name)!.text, replacements);
+  }
+
+  async shell(text: string, further: Readonly<Record<string, string>> = {}): Promise<void> {
+    const { root, data, port } = this;
+    const places: Record<string, string> = {
+      '/var/lib/vedette': data,
+      '/etc/vedette': root,
+      '/backup': `${root}/backup`,
+      '6379': String(port),
+      ...further,
+    };
+    const script = text.replace(new RegExp(Object.keys(places).join('|'), 'g'), (found) => places[found]!);
+    await run('sh', ['-ec', script], { cwd: root, env: project.environment() });
+  }
+
+  /** Begins to write, and waits for the first replies. */
+  async write(): Promise<void> {
+    this.isWriting = true;
+    let count = 0;
+    this.writing ??= (async () => {
+      while (this.isWriting) {
+        this.acknowledged = await this.client.incr('counter');
+        count++;
+        await new Promise((resolve) => setTimeout(resolve, 2));
+      }
+    })();
+    await vi.waitUntil(() => count >= 5, PATIENCE);
+  }
+
+  async stopWriting(): Promise<void> {
+    this.isWriting = false;
+    await this.writing;
+    this.writing = null;
+  }
+
+  async counter(): Promise<number> {
+    return Number(await this.client.get('counter'));
+  }
+
+  async kill(): Promise<void> {
+    const closed = new Promise((resolve) => this.client.once('close', resolve));
+    await this.client.ping();
+    process.kill(Number(readFileSync(join(this.root, 'pid'), 'latin1')), 'SIGKILL');
+    await closed;
+  }
+
+  async end(): Promise<void> {
+    this.isWriting = false;
+    this.writing?.catch(() => undefined);
+    this.client.disconnect();
+    await this.shell('vedette-cli -p 6379 SHUTDOWN NOSAVE NOW FORCE || true');
+  }
+}
+
+afterEach(async () => {
+  await running?.end();
+  running = null;
+});
+afterAll(() => project.remove());
+
+/** Makes a backup under writes, writes more, and restores it. The counter is then that of a moment during the backup. */
+async function backUpAndRestore(what: string): Promise<void> {
+  const least = site.acknowledged;
+  await site.follow(`back up ${what}`);
+  await site.stopWriting();
+  const most = site.acknowledged;
+  await site.client.incrby('counter', 1_000_000);
+  await site.follow(`restore ${what}`);
+  expect(await site.counter()).toBeGreaterThanOrEqual(least);
+  expect(await site.counter()).toBeLessThanOrEqual(most);
+  expect(await site.client.dbsize()).toBe(5001);
+}
+
+test('a snapshot is backed up and restored, the log is switched on, and that is backed up and restored', async () => {
+  site = await Site.start('appendonly yes');
+  await backUpAndRestore('a snapshot');
+  await site.write();
+  await site.follow('switch on');
+  await site.stopWriting();
+  await site.kill();
+  await site.shell('vedette-server /etc/vedette/redis.conf');
+  expect(await site.counter()).toBe(site.acknowledged);
+  await site.write();
+  await site.client.bgrewriteaof();
+  await backUpAndRestore('the log');
+});
+
+test('a log goes back to a time, and a damaged one is repaired', async () => {
+  site = await Site.start('appendonly yes', 'aof-timestamp-enabled yes');
+  const least = site.acknowledged;
+  const second = Number((await site.client.time())[0]);
+  await vi.waitUntil(async () => Number((await site.client.time())[0]) > second, PATIENCE);
+  await site.client.flushall();
+  await site.stopWriting();
+  await site.follow('go back', { '1700000000': String(second) });
+  expect(await site.counter()).toBeGreaterThanOrEqual(least);
+
+  const beforeDamage = await site.counter();
+  await site.client.set('damaged', 'here');
+  await site.write();
+  await site.stopWriting();
+  await site.kill();
+  const log = join(site.data, 'appendonlydir');
+  const path = join(
+    log,
+    readdirSync(log).find((name) => name.endsWith('.incr.aof'))!,
+  );
+  writeFileSync(path, readFileSync(path, 'latin1').replace('$7\r\ndamaged', '?7\r\ndamaged'), 'latin1');
+  await expect(site.shell('vedette-server /etc/vedette/redis.conf --daemonize no')).rejects.toThrow();
+  await site.follow('repair');
+  expect(await site.counter()).toBe(beforeDamage);
+});
+
+test('a replica that has stopped at a command goes on in both ways', async () => {
+  site = await Site.start();
+  const replica = await RunningServer.start(OUR_SERVER, '--replicaof', '127.0.0.1', String(site.port));
+  try {
+    const client = replica.connectRedis();
+    await vi.waitUntil(async () => (await client.info('replication')).includes('link_status:up'), PATIENCE);
+    for (const procedure of ['synchronise again', 'skip']) {
+      await site.client.call('DEBUG', 'REPLICATE', 'NEWER', 'command');
+      await vi.waitUntil(async () => (await client.info('replication')).includes('command-failed'), PATIENCE);
+      await site.client.set(procedure, 'done');
+      expect(await site.client.call('WAIT', 1, 50)).toBe(0);
+      await site.follow(procedure, { '6380': String(replica.port) });
+      expect(await site.client.call('WAIT', 1, PATIENCE.timeout)).toBe(1);
+      expect(await client.get(procedure)).toBe('done');
+    }
+    expect(await site.client.info('stats')).toContain('sync_full:2');
+  } finally {
+    await replica.stop();
+  }
+});
+
+test('the page has no procedure that is not run above', () => {
+  expect(BLOCKS.map(({ name }) => name).sort()).toEqual([
+    'back up a snapshot',
+    'back up the log',
+    'go back',
+    'repair',
+    'restore a snapshot',
+    'restore the log',
+    'skip',
+    'switch on',
+    'synchronise again',
+  ]);
+});
