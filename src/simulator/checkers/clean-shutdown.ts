@@ -10,6 +10,11 @@ import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Scene } from '../run/scene.js';
 import { digestOfLasting } from './dataset-digest.js';
 
+interface Order extends ShutdownOptions {
+  /** Whether the server was a replica without a link when the final work began. */
+  readonly wasSynchronising: boolean;
+}
+
 interface Expectation {
   readonly digest: string;
   /** Whether the dataset is in the log. Otherwise it is in the snapshot file. */
@@ -17,17 +22,20 @@ interface Expectation {
 }
 
 export function checkCleanShutdown(scene: Scene): void {
-  /** By member: the options of its latest shutdown. */
-  const orders = new Map<string, ShutdownOptions>();
+  /** By member: its latest shutdown. */
+  const orders = new Map<string, Order>();
   const expected = new Map<string, Expectation>();
   scene.on('composed', ({ name, dataService }) => {
-    dataService?.server.shutdown.addParticipant({ report: (options) => void orders.set(name, options) });
+    const report = (options: ShutdownOptions): void => {
+      orders.set(name, { ...options, wasSynchronising: dataService?.replication.role?.link.isUp === false });
+    };
+    dataService?.server.shutdown.addParticipant({ report });
   });
   scene.on('ending', ({ name, dataService }, how) => {
     expected.delete(name);
-    const options = orders.get(name);
-    if (how !== 'shutdown' || dataService === null || options === undefined) return;
-    if (!keepsDataset(dataService, options)) return;
+    const order = orders.get(name);
+    if (how !== 'shutdown' || dataService === null || order === undefined) return;
+    if (!keepsDataset(dataService, order)) return;
     const { keyspace, config } = dataService.server;
     expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
   });
@@ -44,9 +52,14 @@ export function checkCleanShutdown(scene: Scene): void {
   });
 }
 
-function keepsDataset({ server }: DataService, { force, save }: ShutdownOptions): boolean {
+function keepsDataset(
+  { server, persistence }: DataService,
+  { force, save, wasSynchronising }: Order,
+): boolean {
   const { config, persistenceStatus } = server;
   if (force || persistenceStatus.loading !== null) return false;
+  // A snapshot that arrives during the last fsync comes too late. The former log stays, as if the server had exited at once.
+  if (wasSynchronising && config.values.appendonly && !persistence.aof.isComplete) return false;
   // As in Redis, a log that cannot be written does not stop a shutdown.
   if (config.values.appendonly) return persistenceStatus.aofLastWriteOk;
   return save === 'save' || (save === 'default' && config.values.save.length > 0);

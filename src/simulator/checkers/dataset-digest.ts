@@ -5,7 +5,7 @@
 import { Digest, digestOfEntry } from '../../commands/debug/digest.js';
 import type { Database } from '../../keyspace/database.js';
 import type { Entry } from '../../keyspace/store/entry.js';
-import { isStringValue, typeOf, type Value } from '../../keyspace/values/value.js';
+import { bytesOfString, isStringValue, typeOf, type Value } from '../../keyspace/values/value.js';
 import { NodeHashing } from '../../platform/node/hashing.js';
 import type { Hashing } from '../../platform/platform.js';
 
@@ -51,7 +51,9 @@ function digestOf(databases: readonly Database[], counts: (entry: Entry) => bool
 
 function textOf(entry: Entry, hash: Hashing): string {
   const { value, expiresAtMs } = entry;
-  return `${typeOf(value)} ${digestOfEntry(entry, hash)} ${expiresAtMs ?? 'lasting'} ${textOfGroups(value)}`;
+  // Most values are short strings, and their bytes are cheaper than their digest.
+  const content = isStringValue(value) ? bytesOfString(value) : digestOfEntry(entry, hash);
+  return `${typeOf(value)} ${content} ${expiresAtMs ?? 'lasting'} ${textOfGroups(value)}`;
 }
 
 /**
