@@ -38,6 +38,11 @@ async function writeBundle(entry, path) {
  * time. In servers this would cost more than it saves.
  */
 function loadingWhenUsed(code) {
-  const whenUsed = 'const whenUsed = (name) => new Proxy({}, { get: (_, key) => require(name)[key] });\n';
-  return whenUsed + code.replace(/^let (\w+) = require\(("node:[\w/]+")\);$/gm, 'const $1 = whenUsed($2);');
+  const whenUsed = `const whenUsed = (name) => new Proxy({}, {
+  get: (_, key) => (key === 'default' ? require(name) : require(name)[key]),
+});
+`;
+  // The bundler adds a second line for a module with a default import.
+  const loading = /^let (\w+) = require\(("node:[\w/]+")\);(?:\n\1 = __toESM\(\1, 1\);)?$/gm;
+  return whenUsed + code.replace(loading, 'const $1 = whenUsed($2);');
 }
