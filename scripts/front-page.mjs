@@ -1,27 +1,31 @@
 /**
- * Makes the terminal output and the picture in README.md from real runs:
+ * Makes the terminal output, the failover times and the picture in README.md from real runs, on a built checkout:
  *
- *   node scripts/front-page.mjs capture               `npm start`, a kill and the failover, written into README.md
- *   node scripts/front-page.mjs picture results.json  the report of `vedette compare --json results.json`, as
- *                                                     docs/images/compare.png
+ *   node scripts/front-page.mjs capture                 `npm start`, a kill and the failover, written into README.md
+ *   node scripts/front-page.mjs figures [results.json]  runs `vedette compare`, or takes the results of an earlier run. Writes
+ *                                                       the table in docs/sentinel-vs-cluster.md, its summary in README.md,
+ *                                                       and docs/images/compare.png
  *
- * The capture needs script(1) and the ports 6379 to 6381 and 26379 to 26381; the picture needs Chromium, and is smaller
- * with ImageMagick's convert.
+ * The capture needs script(1) and the ports 6379 to 6381 and 26379 to 26381. The figures need Redis, Chromium and an idle
+ * machine. The picture is smaller with ImageMagick's convert.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { parseResults } from '../dist/tool/compare/results-file.js';
+import { headlineOf, summaryOf, tableOf, withComment } from './failover-figures.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const LIMIT_MS = 60_000;
 const SIZE = '1280,1010';
 const [what, file] = process.argv.slice(2);
-if (what === 'capture') writeCapture(excerptOf(await capture()));
-else if (what === 'picture' && file !== undefined) takePicture(file);
-else throw new Error('Usage: front-page.mjs capture | picture results.json');
+if (what === 'capture')
+  writePart('README.md', 'capture', `\`\`\`text\n$ npm start\n${excerptOf(await capture())}\n\`\`\``);
+else if (what === 'figures') writeFigures(file);
+else throw new Error('Usage: front-page.mjs capture | figures [results.json]');
 
 /** Returns the terminal output of a run in which the master is killed. */
 async function capture() {
@@ -55,23 +59,39 @@ function excerptOf(output) {
   return [...lines.slice(ready, files), '', ...steps].join('\n');
 }
 
-function writeCapture(text) {
-  const path = join(root, 'README.md');
-  const readme = readFileSync(path, 'utf8');
-  const [before, rest] = readme.split('<!-- capture -->');
-  const after = rest?.split('<!-- /capture -->')[1];
-  if (after === undefined) throw new Error('README.md has no place for the capture');
-  const block = `\`\`\`text\n$ npm start\n${text}\n\`\`\``;
-  writeFileSync(path, `${before}<!-- capture -->\n\n${block}\n\n<!-- /capture -->${after}`);
+/** Replaces the text between `<!-- name -->` and `<!-- /name -->`. */
+function writePart(page, name, text) {
+  const path = join(root, page);
+  const [before, rest] = readFileSync(path, 'utf8').split(`<!-- ${name} -->`);
+  const after = rest?.split(`<!-- /${name} -->`)[1];
+  if (after === undefined) throw new Error(`${page} has no place for the ${name}`);
+  writeFileSync(path, `${before}<!-- ${name} -->\n\n${text}\n\n<!-- /${name} -->${after}`);
 }
 
-function takePicture(resultsFile) {
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-picture-'));
+function writeFigures(givenFile) {
+  const directory = mkdtempSync(join(tmpdir(), 'vedette-figures-'));
+  try {
+    const resultsFile = givenFile ?? join(directory, 'results.json');
+    if (givenFile === undefined) compare('--trials', '3', '--engine', 'vedette,stock', '--json', resultsFile);
+    const table = tableOf(parseResults(readFileSync(resultsFile, 'utf8')));
+    const picture = withComment(takePicture(resultsFile, directory), headlineOf(table));
+    writeFileSync(join(root, 'docs', 'images', 'compare.png'), picture);
+    writePart('docs/sentinel-vs-cluster.md', 'figures', table);
+    writePart('README.md', 'figures', summaryOf(table));
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+function compare(...args) {
+  execFileSync(process.execPath, [join(root, 'bin', 'vedette'), 'compare', ...args], { stdio: 'inherit' });
+}
+
+/** Returns the upper part of the report as a PNG file. */
+function takePicture(resultsFile, directory) {
   const report = join(directory, 'report.html');
-  const picture = join(root, 'docs', 'images', 'compare.png');
-  mkdirSync(join(root, 'docs', 'images'), { recursive: true });
-  const vedette = join(root, 'bin', 'vedette');
-  execFileSync(process.execPath, [vedette, 'compare', '--from', resultsFile, '--out', report]);
+  const picture = join(directory, 'report.png');
+  compare('--from', resultsFile, '--out', report);
   const flags = [
     ...['--headless', '--no-sandbox', '--disable-gpu', '--hide-scrollbars', `--window-size=${SIZE}`],
     ...[`--user-data-dir=${join(directory, 'browser')}`, '--virtual-time-budget=5000'],
@@ -79,5 +99,5 @@ function takePicture(resultsFile) {
   ];
   execFileSync('chromium', flags, { stdio: 'ignore' });
   spawnSync('convert', [picture, '-strip', '-colors', '128', `png8:${picture}`]);
-  rmSync(directory, { recursive: true });
+  return readFileSync(picture);
 }
