@@ -1,24 +1,31 @@
-/** Runs every command of docs/cli.md as written, except for the port and the directory. */
+/** Runs every command of docs/cli.md as written, except for the port and the directory, while another client writes. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parseCommandLine } from '../../src/cli/options.js';
 import { shellBlocks } from '../support/documentation.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { SteadyWriter } from '../support/steady-writer.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const [START, ...BLOCKS] = shellBlocks('docs/cli.md') as [string, ...string[]];
 const directory = mkdtempSync(join(tmpdir(), 'vedette-cli-guide-'));
 let server: RunningServer;
+let writer: SteadyWriter;
 
 beforeAll(async () => {
   const options = ['--maxmemory-policy', 'allkeys-lfu', '--repl-diskless-sync-delay', '0'];
   server = await RunningServer.start(OUR_SERVER, ...options);
+  // In a database of its own, so that the page's commands see only their own keys.
+  writer = new SteadyWriter(new Redis({ host: '127.0.0.1', port: server.port, db: 9 }));
+  await writer.progress();
 });
 
 afterAll(async () => {
+  writer.close();
   await server.stop();
   rmSync(directory, { recursive: true });
 });
@@ -54,7 +61,7 @@ const OUTPUTS: Readonly<Record<string, RegExp>> = {
   "vedette-cli --scan --pattern 'count*'": /^counter\n$/,
   'vedette-cli --bigkeys': /Sampled 3 keys in the keyspace!/,
   'vedette-cli --hotkeys': /keyname: "counter"/,
-  'vedette-cli --stat -i 0.1 | head -3': /^-+ data .*\nkeys .*\n3 .*\n$/,
+  'vedette-cli --stat -i 0.1 | head -3': /^-+ data .*\nkeys .*\n7 .*\n$/,
   'vedette-cli --eval script.lua key , argument': /^key\nargument\n$/,
 };
 
@@ -73,8 +80,17 @@ test.each(LINES)('%s', async (line) => {
   expect(await shell(line)).toMatch(OUTPUTS[line] ?? /(?:)/);
 });
 
-test('the saved snapshot is valid', () => {
-  expect(readFileSync(join(directory, 'copy.rdb')).latin1Slice(0, 5)).toBe('REDIS');
+test('the commands have not disturbed the other client', async () => {
+  expect(await writer.lostWrites()).toEqual([]);
+  expect(writer.errors).toEqual([]);
+});
+
+test('a server starts from the saved snapshot', async () => {
+  const restored = await RunningServer.startIn(directory, OUR_SERVER, '--dbfilename', 'copy.rdb');
+  onTestFinished(() => restored.stop());
+  const client = restored.connectRedis();
+  expect(await client.get('greeting')).toBe('hello');
+  expect(await client.info('keyspace')).toContain('db9:keys=4');
 });
 
 test('every option on the page exists', () => {

@@ -3,9 +3,13 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
-import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { Redis } from 'ioredis';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
+import { freePort } from '../support/ports.js';
+import { needs } from '../support/programs.js';
+import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { SteadyWriter } from '../support/steady-writer.js';
 
 const PATIENCE_MS = 20_000;
 
@@ -40,7 +44,7 @@ function superviseIn(
   const notifier = project.write('systemd-notify', `#!/bin/sh\nprintf '%s\\n' "$*" >> "${sent}"\n`);
   chmodSync(notifier, 0o755);
   const environment = project.environment({ NOTIFY_SOCKET: '@nobody' });
-  const child = spawn(join(ROOT, 'bin', program), args, {
+  const child = spawn(program, args, {
     cwd: directory,
     env: { ...environment, PATH: `${directory}:${environment['PATH']}` },
   });
@@ -99,8 +103,71 @@ test('docs/service.md: the health check fails unless the server answers', async 
     expect((await run('sh', ['-c', command], options)).stdout).toBe('PONG\n');
     const wrong = { ...options, env: project.environment({ REDISCLI_AUTH: 'wrong' }) };
     await expect(run('sh', ['-c', command], wrong)).rejects.toMatchObject({ code: 1 });
+    process.kill(server.pid, 'SIGSTOP');
+    const impatient = command.replace('-t 5', '-t 0.2');
+    await expect(run('sh', ['-c', impatient], options)).rejects.toMatchObject({
+      code: 1,
+      stderr: 'Error: Connection timed out\n',
+    });
   } finally {
     await server.stop();
   }
   await expect(run('sh', ['-c', command], options)).rejects.toMatchObject({ code: 1 });
+});
+
+describe('docs/service.md: no acknowledged write is lost', () => {
+  const [unit, override, image] = codeBlocks('docs/service.md')
+    .filter(({ language }) => language === 'text')
+    .map(({ text }) => text) as [string, string, string];
+  let port: number;
+  let writer: SteadyWriter;
+
+  beforeEach(async () => {
+    port = await freePort();
+    // Like Debian's file, with the default save points.
+    project.write('redis.conf', `bind 127.0.0.1\nport ${port}\ndaemonize yes\ndir ${project.directory}\n`);
+  });
+
+  function startWriting(): void {
+    writer = new SteadyWriter(
+      new Redis({ host: '127.0.0.1', port, retryStrategy: () => 20, maxRetriesPerRequest: null }),
+    );
+    onTestFinished(() => writer.close());
+  }
+
+  function execStartOf(text: string): string[] {
+    const line = /^ExecStart=\/usr\/bin\/(.+)$/m.exec(text)![1]!;
+    return line.replace(/\/etc\/\w+\//, '').split(' ');
+  }
+
+  /** Runs each command until the writer has used it, and stops it as a supervisor does. The last one stays. */
+  async function runInTurn(...commands: readonly (readonly string[])[]): Promise<void> {
+    startWriting();
+    for (const [index, [program, ...args]] of commands.entries()) {
+      const { child } = superviseIn(project, program!, args);
+      await writer.progress();
+      if (index === commands.length - 1) break;
+      child.kill('SIGTERM');
+      await until(() => child.exitCode === 0);
+    }
+    expect(await writer.lostWrites()).toEqual([]);
+  }
+
+  test('when the unit restarts', () => runInTurn(execStartOf(unit), execStartOf(unit)));
+
+  test("when Debian's unit changes from Redis to Vedette, and back", () => {
+    needs('redis');
+    const stock = [STOCK_SERVER, 'redis.conf', '--daemonize', 'no'];
+    return runInTurn(stock, execStartOf(override), stock);
+  });
+
+  test('when the container restarts, and its health check passes', async () => {
+    const words = JSON.parse(/^CMD (.*)$/m.exec(image)![1]!.replace('/data', '.')) as string[];
+    const command = [...words, '--bind', '127.0.0.1', '--port', String(port)];
+    await runInTurn(command, command);
+    const check = /^HEALTHCHECK CMD (.*)$/m.exec(image)![1]!.replace('vedette-cli', `vedette-cli -p ${port}`);
+    expect((await promisify(execFile)('sh', ['-c', check], { env: project.environment() })).stdout).toBe(
+      'PONG\n',
+    );
+  });
 });

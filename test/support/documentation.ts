@@ -23,7 +23,7 @@ export interface CodeBlock {
 /** All blocks of code of a page, in order. */
 export function codeBlocks(page: string): CodeBlock[] {
   const text = readFileSync(resolve(ROOT, page), 'utf8');
-  const blocks = text.matchAll(/(?:^<!-- example: ([^\n]+) -->\n\n)?^ *```(\S*)\n(.*?)^ *```$/gms);
+  const blocks = text.matchAll(/(?:^ *<!-- example: ([^\n]+) -->\n\n)?^ *```(\S*)\n(.*?)^ *```$/gms);
   return [...blocks].map(([, name, language, code]) => ({
     language: language!,
     name: name ?? null,
