@@ -72,6 +72,7 @@ export class Candidate {
   runDue(nowMs: number): number {
     const { context, election, manualFailover, placement } = this.parts;
     const { master, isMaster } = context.view.myself;
+    this.parts.fitness.observe(master);
     if (isMaster || master === null || !this.isNeeded(master)) {
       this.rest(isMaster ? null : master);
       return Infinity;
@@ -159,7 +160,7 @@ export class Candidate {
         // A master that is still asking its group is not disturbed before the end of the delay. Nor are other replicas
         // that have more data, if this one knows of them.
         if (!isManual && !this.parts.fitness.isUnable(master) && !this.isFast(master))
-          this.parts.consent.ask(isManual);
+          this.parts.consent.ask('master-failed');
         return null;
       case 'postponed':
         log.notice(`Replica rank updated to #${step.rank}, added ${step.addedMs} milliseconds of delay.`);
@@ -202,7 +203,11 @@ export class Candidate {
       election.candidacy.holdBack(againMs);
       return againMs;
     }
-    switch (manualFailover.acceptsLoss ? 'given' : consent.get(isManual)) {
+    switch (
+      manualFailover.acceptsLoss
+        ? 'given'
+        : consent.get(isManual ? 'ordered' : this.parts.fitness.campaignCause(master))
+    ) {
       case 'given':
         if (!manualFailover.isTakeover) return this.requestVotes(master, openEpoch) ? null : Infinity;
         this.takeOver();

@@ -5,6 +5,7 @@
  * The first question is sent while the replica waits for its election. It makes the group stop acknowledging the old
  * master. Another candidate may ask the group later, so the answer must be new when the votes are asked for.
  */
+import type { CampaignCause } from '../failover/durable/steps.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { NodeContext } from './node-context.js';
 import type { WorkScheduler } from './work-scheduler.js';
@@ -27,27 +28,24 @@ export class GroupConsent {
     private readonly scheduler: WorkScheduler,
   ) {}
 
-  /**
-   * Asks the group. The scheduler runs when the answer is there.
-   * @param isManual an operator has chosen this replica, so it does not give way to another one
-   */
-  ask(isManual: boolean): void {
+  /** Asks the group. The scheduler runs when the answer is there. */
+  ask(cause: CampaignCause): void {
     if (!this.group.isEnabled) return;
     const question = {};
     this.question = question;
-    this.group.stand((refusal) => {
+    this.group.campaign(cause, (refusal) => {
       if (this.question !== question) return;
       this.question = null;
       this.refusal = refusal;
       this.answeredAtMs = this.context.nowMs;
       this.scheduler.wake();
-    }, !isManual);
+    });
   }
 
   /** The present answer. If there is none, the group is asked. */
-  get(isManual: boolean): Consent {
+  get(cause: CampaignCause): Consent {
     if (!this.group.isEnabled) return 'given';
-    if (this.question === null && !this.isNew) this.ask(isManual);
+    if (this.question === null && !this.isNew) this.ask(cause);
     if (this.question !== null) return 'awaited';
     return this.refusal === null ? 'given' : 'refused';
   }

@@ -103,7 +103,7 @@ export class HandOver {
     for (const node of context.view.myself.replicas) {
       const session = replication.replicas.find(node.host, replicationPortOf(node, context.view));
       if (asked.has(node) || !node.isUsable || node.neverFailsOver || session?.isOnline !== true) continue;
-      const isMember = members.some(({ host, port }) => host === session.address && port === session.port);
+      const isMember = members.some(({ id }) => id === session.memberId);
       if (!isMember || session.ackOffset <= bestOffset) continue;
       best = node;
       bestOffset = session.ackOffset;

@@ -2,6 +2,7 @@
  * Whether this replica's master is of no use although it answers. The replica then asks for votes although no majority holds
  * the master to have failed.
  */
+import type { CampaignCause } from '../failover/durable/steps.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterGuard } from '../replication/replica/master-guard.js';
@@ -10,8 +11,13 @@ import type { KnownNode } from './view/node.js';
 
 /** A master that says for longer that it does not lead its durable group is replaced. It may be asking its group. */
 const NOT_LEADING_MS = 1000;
+/** A replica that suspects the master of its durable group gives the other masters this time to agree on the failure. */
+const AGREEMENT_MS = 1000;
 
 export class MasterFitness {
+  /** Since when this replica has suspected its master. */
+  private suspicion: { readonly master: KnownNode; readonly sinceMs: number } | null = null;
+
   constructor(
     private readonly context: NodeContext,
     private readonly group: DurableGroup,
@@ -19,12 +25,42 @@ export class MasterFitness {
     private readonly persistence: Pick<Persistence, 'worksOnDisk'>,
   ) {}
 
+  /** The master of this durable shard does not answer this replica, or says that it cannot acknowledge writes. */
+  get hasLostMaster(): boolean {
+    const { master } = this.context.view.myself;
+    return master !== null && (master.health !== 'alive' || master.unwritableSinceMs !== 0);
+  }
+
+  /** Notes the health of this node's master. Called before the other methods. */
+  observe(master: KnownNode | null): void {
+    if (master?.health !== 'suspected') this.suspicion = null;
+    else if (this.suspicion?.master !== master) this.suspicion = { master, sinceMs: this.context.nowMs };
+  }
+
   isUnable(master: KnownNode): boolean {
-    if (master.health === 'failed') return false;
+    return master.health !== 'failed' && (this.isUnfit(master) || this.isCutOff(master));
+  }
+
+  /** One replica alone that is cut off from a working master must not replace it. So the group checks that cause. */
+  campaignCause(master: KnownNode): CampaignCause {
+    return master.health === 'failed' || this.isUnfit(master) ? 'master-failed' : 'master-lost';
+  }
+
+  private isUnfit(master: KnownNode): boolean {
     return (
       this.guard.isRefusing ||
       this.group.masterUnableForMs >= NOT_LEADING_MS ||
       this.isUnwritable(master.unwritableSinceMs)
+    );
+  }
+
+  /** The other masters may still reach the master of a durable shard, although it serves nobody without its replicas. */
+  private isCutOff({ unwritableSinceMs }: KnownNode): boolean {
+    if (this.group.record === null) return false;
+    const { nowMs, nodeTimeoutMs } = this.context;
+    if (this.suspicion !== null && nowMs - this.suspicion.sinceMs >= AGREEMENT_MS) return true;
+    return (
+      unwritableSinceMs !== 0 && nowMs - unwritableSinceMs >= nodeTimeoutMs && this.persistence.worksOnDisk
     );
   }
 

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../failover/identity.js';
 import type { Persistence } from '../persistence/persistence.js';
+import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Randomness } from '../platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import { encodeMessage } from './bus/encoder.js';
@@ -47,6 +48,7 @@ export interface MessengerParts {
   readonly bus: Bus;
   readonly suspicions: NodeSuspicions;
   readonly lineage: Lineage;
+  readonly group: Pick<DurableGroup, 'asksToBeReplaced'>;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
   readonly forgottenNodes: ForgottenNodes;
   readonly scheduler: WorkScheduler;
@@ -241,7 +243,9 @@ export class Messenger {
       flags: flagBits(myself, true),
       isServing: view.isServing,
       isInPreferredZone: myself.isInPreferredZone,
-      cannotWrite: values['cluster-replace-unwritable-master'] && this.parts.persistence.refusesWrites,
+      cannotWrite:
+        (values['cluster-replace-unwritable-master'] && this.parts.persistence.refusesWrites) ||
+        this.parts.group.asksToBeReplaced,
       isPaused: view.isPausedForFailover,
       isForced,
       knowsExtensions: 'extensions' in body,

@@ -78,6 +78,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const election = new ElectionAttempt(random);
   const messenger = new Messenger({
     context,
+    group: replication.group,
     bus,
     suspicions,
     lineage,
@@ -119,6 +120,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const voter = new Voter(context, messenger, events);
+  const fitness = new MasterFitness(context, group, replication.guard, persistence);
+  group.hasLostMaster = () => fitness.hasLostMaster;
   const candidate = new Candidate({
     context,
     election,
@@ -129,7 +132,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     role,
     ownership,
     group,
-    fitness: new MasterFitness(context, group, replication.guard, persistence),
+    fitness,
     consent: new GroupConsent(context, group, scheduler),
     eligibility: new Eligibility(context, lineage, group, replication.guard),
     placement: new Placement(context, messenger, lineage),

@@ -29,7 +29,7 @@ export function replicationSection(server: Server, replication: Replication): In
       writeHistory(info, server, replication);
       const zone = server.config.values['availability-zone'];
       if (zone !== '') info.field('availability_zone', zone);
-      writeGroupFields(info, replication.group);
+      writeGroupFields(info, replication.group, replication.role === null);
     },
   };
 }

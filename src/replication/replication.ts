@@ -131,7 +131,7 @@ export class Replication {
         turnEnd.onStreamAppended();
       },
     });
-    this.group = this.createGroup();
+    this.group = this.createGroup(persistence);
     this.acknowledged.group = this.group;
     persistence.snapshots.streamPosition = () => this.streamPosition;
     this.register();
@@ -222,11 +222,12 @@ export class Replication {
       : null;
   }
 
-  private createGroup(): DurableGroup {
+  private createGroup({ aof }: Persistence): DurableGroup {
     const { server, history, replicas, turnEnd } = this;
     return new DurableGroup({
       server,
-      sessions: () => replicas.all(),
+      sessions: () => replicas.list,
+      hasLog: () => aof.hasSynced(0),
       master: () => this.role?.link ?? null,
       isLinkUp: () => this.role?.link.isUp === true,
       offset: () => this.processedOffset,
@@ -241,7 +242,7 @@ export class Replication {
         history.stream.appendGroupRecord(text);
         return history.offset;
       },
-      mayWriteRecords: () => !this.failover.isActive && !server.pause.purposes.includes('failover'),
+      mayAppend: () => !this.failover.isActive && !server.pause.purposes.includes('failover'),
       onMaster: () => this.acknowledged.update(),
       onReplaced: () => this.acknowledged.stop(),
       onChange: () => {

@@ -94,7 +94,7 @@ export class ServerRole {
     if (replicaRole === null) {
       if (history.stream.backlog === null) return null;
       if (history.unchangedPosition !== null) return history.unchangedPosition;
-      if (this.context.group().knowledge.isDatasetApart) return null;
+      if (this.context.group().mayHaveDiverged) return null;
       return { replid, offset, streamDatabase: history.stream.selectedDatabase };
     }
     const streamDatabase = replicaRole.streamDatabase;
@@ -276,8 +276,8 @@ export class ServerRole {
         },
         onPartlyApplied: () => this.notePartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,
-        group: () => groupIntroduction(group()),
-        onAcknowledge: () => group().knowledge.noteAcknowledgement(),
+        group: (localHost) => groupIntroduction(group(), server, localHost),
+        onAcknowledge: () => group().onAcknowledge(),
         check: () => guard.check,
       },
       target.host,

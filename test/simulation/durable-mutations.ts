@@ -1,12 +1,18 @@
 /** Deliberate faults in durable groups. Each one breaks a rule that keeps acknowledged writes and reads correct. */
-import { NO_TERM, type MemberId } from '../../src/failover/durable/term.js';
+import { MasterFitness } from '../../src/cluster/master-fitness.js';
+import { isSameAddress } from '../../src/failover/durable/addresses.js';
+import { GroupMachine } from '../../src/failover/durable/group-machine.js';
+import { allMembers } from '../../src/failover/durable/group-record.js';
+import { Leader } from '../../src/failover/durable/leader.js';
+import { MemberState } from '../../src/failover/durable/member-state.js';
+import { ReplicaTracker } from '../../src/failover/durable/replica-tracker.js';
+import { SaveProgress } from '../../src/failover/durable/save-progress.js';
+import { NO_TERM } from '../../src/failover/durable/term.js';
+import { Voter } from '../../src/failover/durable/voter.js';
 import { AcknowledgedStream } from '../../src/replication/group/acknowledged-stream.js';
 import { DurableGroup } from '../../src/replication/group/durable-group.js';
-import { GroupKnowledge } from '../../src/replication/group/group-knowledge.js';
 import { Lease } from '../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../src/replication/group/member-offsets.js';
-import { MembershipKeeper } from '../../src/replication/group/membership-keeper.js';
-import { formatAnswer } from '../../src/failover/durable/answer-text.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
 import { Replica } from '../../src/sentinel/instances/replica.js';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
@@ -16,7 +22,16 @@ import {
   LONGER_OLD_HISTORY,
   PROMISE_NEEDED,
   STRANGER_JOINS,
+  strangersScenario,
 } from '../../src/simulator/scenarios/durable-scenarios.js';
+import {
+  masterCutFromReplicas,
+  masterDiesAfterReplacement,
+  modeSwitchedOn,
+  replicasAtOneAddress,
+  shardMasterCutFromReplicas,
+  unwritableGroupFile,
+} from '../../src/simulator/scenarios/operator-scenarios.js';
 import { patch, type Mutation } from './mutation.js';
 
 const RULES = ['durable-writes', 'linearizable'];
@@ -37,6 +52,20 @@ function patchGetter<Class extends object, Name extends keyof Class>(
   return () => Object.defineProperty(prototype, name, descriptor);
 }
 
+/** Changes the description that each server gives of itself. */
+function patchAnswer(change: (answer: Description) => Description): () => void {
+  return patch(
+    MemberState,
+    'describe',
+    (original) =>
+      function (this: MemberState, facts) {
+        return change(original.call(this, facts));
+      },
+  );
+}
+
+type Description = ReturnType<MemberState['describe']>;
+
 function durable(kind: 'replication' | 'sentinel'): Mutation['plan'] {
   return (seed) => drawDurablePlan(kind, seed, 'promised');
 }
@@ -46,11 +75,11 @@ export const durableMutations: readonly Mutation[] = [
     name: 'a member of a durable group answers a candidate and goes on acknowledging',
     apply: () =>
       patch(
-        DurableGroup,
-        'prepare',
-        () =>
-          function (this: DurableGroup, _term, answer) {
-            answer(formatAnswer(this.answer));
+        Voter,
+        'takeRequest',
+        (original) =>
+          function (this: Voter, step, request) {
+            original.call(this, step, request, NO_TERM);
           },
       ),
     plan: durable('replication'),
@@ -97,14 +126,14 @@ export const durableMutations: readonly Mutation[] = [
             if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
           },
       ),
-    plan: (seed) => ({ ...drawDurablePlan('sentinel', '8835', 'promised'), seed }),
-    seeds: 20,
+    plan: strangersScenario,
+    seeds: 1,
     rules: [...RULES, 'liveness'],
   },
   {
     name: 'a candidate asks one member too few',
     apply: () =>
-      patchGetter(DurableGroup, 'answer', (answer) => {
+      patchAnswer((answer) => {
         const { record } = answer;
         if (record === null) return answer;
         return { ...answer, record: { ...record, acknowledgements: record.acknowledgements + 1 } };
@@ -117,7 +146,7 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'offsets of different histories are compared',
     apply: () =>
-      patchGetter(DurableGroup, 'answer', (answer) =>
+      patchAnswer((answer) =>
         answer.record === null
           ? answer
           : { ...answer, record: { ...answer.record, term: { number: 1, owner: NO_TERM.owner } } },
@@ -138,13 +167,13 @@ export const durableMutations: readonly Mutation[] = [
     name: 'a restarted member keeps its id and forgets whom it has promised to ignore',
     apply: () =>
       patch(
-        GroupKnowledge,
-        'load',
+        MemberState,
+        'restore',
         (original) =>
-          function (this: GroupKnowledge, datasetOffset) {
-            original.call(this, datasetOffset);
-            this['promisedTerm'] = NO_TERM;
-            if (this['formerId'] !== null) this['id'] = this['formerId'];
+          function (this: MemberState, saved, ...rest) {
+            original.call(this, { ...saved, promised: NO_TERM }, ...rest);
+            this.id = saved.id;
+            this.formerIds = [];
           },
       ),
     plan: (seed) => durableScenario(seed, PROMISE_NEEDED),
@@ -183,12 +212,13 @@ export const durableMutations: readonly Mutation[] = [
     name: 'a replica that has lost its data keeps its id',
     apply: () =>
       patch(
-        GroupKnowledge,
-        'load',
+        MemberState,
+        'restore',
         (original) =>
-          function (this: GroupKnowledge, datasetOffset) {
-            original.call(this, datasetOffset);
-            if (this['formerId'] !== null) this['id'] = this['formerId'] as MemberId;
+          function (this: MemberState, saved, ...rest) {
+            original.call(this, saved, ...rest);
+            this.id = saved.id;
+            this.formerIds = [];
           },
       ),
     plan: durable('replication'),
@@ -197,7 +227,22 @@ export const durableMutations: readonly Mutation[] = [
   },
   {
     name: 'a change of members takes effect before enough members know it',
-    apply: () => patch(MembershipKeeper, 'isRecorded' as never, () => (() => true) as never),
+    apply: () =>
+      patch(
+        Leader,
+        'advance',
+        (original) =>
+          function (this: Leader, step) {
+            // The master takes the absent members for informed.
+            const restore = patch(
+              ReplicaTracker,
+              'informed',
+              () => () => new Set(allMembers(this.record).map(({ id }) => id)),
+            );
+            original.call(this, step);
+            restore();
+          },
+      ),
     plan: (seed) => durableScenario(seed, STRANGER_JOINS),
     seeds: 5,
     rules: RULES,
@@ -216,5 +261,98 @@ export const durableMutations: readonly Mutation[] = [
     plan: durable('replication'),
     seeds: 60,
     rules: RULES,
+  },
+  {
+    name: 'members are told apart by their address',
+    apply: () =>
+      patch(
+        GroupMachine,
+        'step',
+        (original) =>
+          function (this: GroupMachine, event, nowMs, facts) {
+            // The last replica at an address claims the ids of the others.
+            const replicas = facts.replicas.map((replica, index) => {
+              const last = facts.replicas.findLastIndex(({ address }) =>
+                isSameAddress(address, replica.address),
+              );
+              const formerIds = (this.member.record?.members ?? [])
+                .filter(
+                  (each) =>
+                    index === last &&
+                    each.id !== replica.introduction.id &&
+                    isSameAddress(each, replica.address),
+                )
+                .map(({ id }) => id);
+              return { ...replica, introduction: { ...replica.introduction, formerIds } };
+            });
+            return original.call(this, event, nowMs, { ...facts, replicas });
+          },
+      ),
+    plan: replicasAtOneAddress,
+    seeds: 3,
+    rules: RULES,
+  },
+  {
+    name: 'a failed write of the group file counts',
+    apply: () =>
+      patch(
+        SaveProgress,
+        'endWrite',
+        (original) =>
+          function (this: SaveProgress, _hasSucceeded, nowMs) {
+            original.call(this, true, nowMs);
+          },
+      ),
+    plan: unwritableGroupFile,
+    seeds: 3,
+    rules: RULES,
+  },
+  {
+    name: 'a changed mode repeats no handshake',
+    apply: () =>
+      patch(
+        GroupMachine,
+        'step',
+        (original) =>
+          function (this: GroupMachine, ...args) {
+            const { persist, actions } = original.apply(this, args);
+            return {
+              persist,
+              actions: actions.filter((each) => each.do !== 'reconnect' && each.do !== 'disconnect'),
+            };
+          },
+      ),
+    plan: modeSwitchedOn,
+    seeds: 1,
+    rules: ['liveness'],
+  },
+  {
+    name: 'a replaced replica stays a member',
+    apply: () =>
+      patch(
+        MemberState,
+        'propose',
+        (original) =>
+          function (this: MemberState, record, offset) {
+            return original.call(this, { ...record, members: allMembers(record) }, offset);
+          },
+      ),
+    plan: masterDiesAfterReplacement,
+    seeds: 1,
+    rules: ['availability', 'liveness'],
+  },
+  {
+    name: 'an isolated master answers sentinels',
+    apply: () => patchGetter(DurableGroup, 'asksToBeReplaced', () => false),
+    plan: masterCutFromReplicas,
+    seeds: 1,
+    rules: ['availability'],
+  },
+  {
+    name: 'a shard keeps its isolated master',
+    apply: () => patchGetter(MasterFitness, 'hasLostMaster', () => false),
+    plan: shardMasterCutFromReplicas,
+    seeds: 1,
+    rules: ['availability'],
   },
 ];

@@ -48,6 +48,11 @@ export class DurableWorld {
       isEnabled: true,
       isLeading: true,
       isStanding: false,
+      isWithholding: false,
+      expectsReplicas: false,
+      isIsolated: false,
+      asksToBeReplaced: false,
+      disconnectsClients: false,
       servesAlone: false,
       record: recordOf(replicas, acknowledgements),
     };

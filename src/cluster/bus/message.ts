@@ -65,7 +65,7 @@ export interface MessageHeader {
   readonly isForced: boolean;
   /** The sender is in the zone that it prefers for masters. */
   readonly isInPreferredZone: boolean;
-  /** The sender refuses writes, because its disk does not take them. */
+  /** The sender refuses writes, because its disk does not take them, or its durable shard does not confirm them. */
   readonly cannotWrite: boolean;
   /** The sender understands ping extensions. */
   readonly knowsExtensions: boolean;

@@ -1,9 +1,10 @@
-/** Whether a replica may follow a master. Pure. */
-import { membershipsOf, type GroupMember } from './group-record.js';
-import type { GroupAnswer } from './succession.js';
+/** The rules for which master a member of a durable group may follow. */
+import { answersFor, type GroupAnswer } from './answer.js';
+import { allMembers, membershipsOf, type GroupMember } from './group-record.js';
+import { isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 
-/** Why a member of a durable group does not follow a master. Its data would be replaced by that of the master. */
+/** Why a member of a durable group does not follow a master. A replica that follows gives up its own data. */
 export type FollowingRefusal =
   /** The master does not know durable groups, or the mode is off there. */
   | 'no-durable-group'
@@ -11,9 +12,11 @@ export type FollowingRefusal =
   /** A later master or candidate has this server's promise. */
   | 'earlier-term'
   /** The master does not know yet whether it still is the master. */
-  | 'not-leading';
+  | 'not-leading'
+  /** This server's file still says that its log has all writes that it has acknowledged. */
+  | 'unsaved';
 
-/** @param master what the master says of itself; null if it does not know durable groups */
+/** @param master the master's introduction; null if it does not know durable groups */
 export function followingRefusal(own: GroupAnswer, master: GroupAnswer | null): FollowingRefusal | null {
   // A replica may follow another replica. It does not count as a member then.
   const isSource = master === null || master.isMaster || master.isFollowing;
@@ -34,8 +37,8 @@ export function followingRefusal(own: GroupAnswer, master: GroupAnswer | null): 
 export function masterBehind(own: GroupAnswer, upstream: GroupAnswer): GroupMember | null {
   const { record } = upstream;
   if (upstream.isMaster || record === null || record.master === upstream.id) return null;
-  const members = membershipsOf(record).flatMap((membership) => membership.members);
-  if (!members.some(({ id }) => id === own.id || id === own.formerId)) return null;
+  const members = allMembers(record);
+  if (!members.some(({ id }) => answersFor(own, id))) return null;
   const master = members.find(({ id }) => id === record.master && id !== own.id);
   return master === undefined || master.host === '' ? null : master;
 }
@@ -44,16 +47,21 @@ export function isOtherGroup(own: GroupAnswer, master: GroupAnswer): boolean {
   return own.record !== null && master.record !== null && master.record.group !== own.record.group;
 }
 
+/** Whether the master has ended the replica's group, and the replica knows of no later master in that group. */
+export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAnswer): boolean {
+  return (master.dissolved ?? []).some(
+    ({ group, term }) => group === record?.group && compareTerms(term, promised) >= 0,
+  );
+}
+
 /**
- * Whether the server was a member of a group that had enough replicas to acknowledge writes. Empty servers that find only
- * each other begin a group without that, and must be able to leave it.
+ * Whether the server was a member of a group with enough replicas to acknowledge writes. Empty servers that find only
+ * each other begin a smaller group, and must be able to leave it.
  */
-function mayHaveAcknowledged({ id, formerId, record }: GroupAnswer): boolean {
-  if (record === null) return false;
-  return membershipsOf(record).some(
-    ({ members, acknowledgements }) =>
-      members.length > acknowledgements &&
-      members.some((member) => member.id === id || member.id === formerId),
+function mayHaveAcknowledged(own: GroupAnswer): boolean {
+  if (own.record === null) return false;
+  return membershipsOf(own.record).some(
+    (membership) => isFormed(membership) && membership.members.some(({ id }) => answersFor(own, id)),
   );
 }
 
@@ -73,5 +81,7 @@ export function describeFollowingRefusal(refusal: FollowingRefusal): string {
       return "a later master or candidate has this server's promise";
     case 'not-leading':
       return 'it does not know yet whether it is still the master of its group';
+    case 'unsaved':
+      return 'this server has to write its durable-group-file first';
   }
 }

@@ -1,24 +1,28 @@
 /**
- * The agreement of a durable group's servers: the present master's term, the members, and how many replicas must have a
- * write before the master acknowledges it.
+ * The record of a durable group: the term of its master, its members, and how many replicas must have a write before the
+ * master acknowledges it. Raft calls this a configuration.
  *
- * The master writes each new record into the replication stream. So a replica that has a write also has every record
- * before it, and a server that is about to become master learns the members from the same servers that tell it about the
- * data.
+ * The master appends each record to the replication stream. So a replica that has a write also has all earlier records.
  *
- * Members change in two steps, as in Raft's joint consensus. The first record names the old and the new members, and both
- * must agree to everything. When both have that record, a second one names the new members alone. So at every moment the
- * servers that can acknowledge a write and those that can choose a master have one in common.
+ * Members change in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every
+ * decision needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
 import { isObject, parseJsonObject } from './json-object.js';
 import { compareTerms, formatTerm, parseMemberId, parseTerm, type MemberId, type Term } from './term.js';
 
-/** One of the servers that count. The address is that by which the master knows it. */
-export interface GroupMember {
-  readonly id: MemberId;
-  /** Empty for the master, which does not know by which address others reach it. */
+export interface MemberAddress {
   readonly host: string;
   readonly port: number;
+}
+
+/**
+ * A server whose copy of the data counts. Only the id identifies it, because servers behind a proxy or NAT share an
+ * address. The address is the one that the master sees. The host is empty for a master that has had no replica yet.
+ */
+export interface GroupMember extends MemberAddress {
+  readonly id: MemberId;
+  /** The address that the server itself sees, if it is another one. */
+  readonly local?: MemberAddress;
 }
 
 export interface Membership {
@@ -49,68 +53,20 @@ export function membershipsOf(record: GroupRecord): readonly Membership[] {
   return record.former === null ? [record] : [record, record.former];
 }
 
-export function isSameAddress(a: GroupMember, b: GroupMember): boolean {
-  return a.host === b.host && a.port === b.port;
+/** The members of both memberships, each one once. */
+export function allMembers(record: GroupRecord): readonly GroupMember[] {
+  return [...record.members, ...(record.former?.members ?? []).filter(({ id }) => !hasMember(record, id))];
 }
 
-/** Whether a server is at the address that a member with another id had. Masters that do not know their address have no host. */
-export function hasReplaced(server: GroupMember, member: GroupMember): boolean {
-  return server.id !== member.id && server.host !== '' && isSameAddress(server, member);
-}
-
-/**
- * How many replicas of a membership must have a write. While the members change, the master may have no place among the old or
- * among the new ones. These could choose a master without asking it, so its own copy does not count for them.
- */
-export function acknowledgementsNeeded(
-  record: GroupRecord,
-  { members, acknowledgements }: Membership,
-): number {
-  const master = membershipsOf(record)
-    .flatMap((each) => each.members)
-    .find(({ id }) => id === record.master);
-  const hasPlace =
-    master !== undefined && members.some((member) => member.id === master.id || hasReplaced(master, member));
-  return hasPlace || members.length <= acknowledgements ? acknowledgements : acknowledgements + 1;
-}
-
-/**
- * Whether a master's record is safe: no other server can become master without hearing of it.
- *
- * That holds if as many replicas have the record as must have a write (all of them in a smaller group). A replica that has
- * been replaced never answers a candidate again, so it may count as well. But it may have answered one before, for which the
- * members that do not have the record could have acknowledged writes. So there must be too few of them for that.
- *
- * @param informed the replicas that have the record
- * @param replaced members that do not exist any more
- */
-export function isRecordSafe(
-  record: GroupRecord,
-  informed: ReadonlySet<MemberId>,
-  replaced: ReadonlySet<MemberId>,
-): boolean {
-  return membershipsOf(record).every((membership) => {
-    const { members, acknowledgements } = membership;
-    const others = members.filter(({ id }) => id !== record.master);
-    const needed = Math.min(acknowledgementsNeeded(record, membership), others.length);
-    const uninformed = others.filter(({ id }) => !informed.has(id));
-    const gone = uninformed.filter(({ id }) => replaced.has(id));
-    if (others.length - uninformed.length >= needed) return true;
-    return others.length - uninformed.length + gone.length >= needed && uninformed.length <= acknowledgements;
-  });
-}
-
-/**
- * How many members must tell what they have before one of them may become master. At least one of any that many has every
- * acknowledged write.
- */
-export function answersNeeded({ members, acknowledgements }: Membership): number {
-  return Math.max(1, members.length - acknowledgements);
+export function hasMember({ members }: Membership, id: MemberId): boolean {
+  return members.some((member) => member.id === id);
 }
 
 interface WrittenMembership {
   readonly acknowledgements: number;
   readonly members: readonly string[];
+  /** The local addresses by id. They have a field of their own, because older releases must read `members`. */
+  readonly local?: Readonly<Record<string, string>>;
 }
 
 export function formatRecord(record: GroupRecord): string {
@@ -132,8 +88,8 @@ export function parseRecord(text: string): GroupRecord | null {
   const { group, term, version, master, former } = fields;
   const membership = readMembership(fields);
   const formerMembership = former === undefined ? null : readMembership(former);
-  const ids = { group: readId(group), master: readId(master) };
-  const readTerm = typeof term === 'string' ? parseTerm(term) : null;
+  const ids = { group: parseMemberId(group), master: parseMemberId(master) };
+  const readTerm = parseTerm(term);
   if (membership === null || ids.group === null || ids.master === null || readTerm === null) return null;
   if (!isCount(version) || (former !== undefined && formerMembership === null)) return null;
   return {
@@ -146,16 +102,31 @@ export function parseRecord(text: string): GroupRecord | null {
   };
 }
 
+export function formatAddress({ host, port }: MemberAddress): string {
+  return `${host}:${port}`;
+}
+
+/** Null for a value that {@link formatAddress} does not write. */
+export function parseAddress(text: unknown): MemberAddress | null {
+  if (typeof text !== 'string') return null;
+  const colon = text.lastIndexOf(':');
+  const port = Number(text.slice(colon + 1));
+  return colon === -1 || !isCount(port) || port > 65535 ? null : { host: text.slice(0, colon), port };
+}
+
 function written({ acknowledgements, members }: Membership): WrittenMembership {
-  return { acknowledgements, members: members.map(({ id, host, port }) => `${id}@${host}:${port}`) };
+  const locals = members.flatMap(({ id, local }) =>
+    local === undefined ? [] : [[id, formatAddress(local)]],
+  );
+  return {
+    acknowledgements,
+    members: members.map((member) => `${member.id}@${formatAddress(member)}`),
+    ...(locals.length === 0 ? {} : { local: Object.fromEntries(locals) as Record<string, string> }),
+  };
 }
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
-}
-
-function readId(value: unknown): MemberId | null {
-  return typeof value === 'string' ? parseMemberId(value) : null;
 }
 
 function readMembership(value: unknown): Membership | null {
@@ -164,16 +135,15 @@ function readMembership(value: unknown): Membership | null {
   for (const text of value.members as unknown[]) {
     const member = typeof text === 'string' ? parseMember(text) : null;
     if (member === null) return null;
-    members.push(member);
+    const local = isObject(value.local) ? parseAddress(value.local[member.id]) : null;
+    members.push(local === null ? member : { ...member, local });
   }
   return { acknowledgements: value.acknowledgements, members };
 }
 
 function parseMember(text: string): GroupMember | null {
   const at = text.indexOf('@');
-  const colon = text.lastIndexOf(':');
   const id = parseMemberId(text.slice(0, Math.max(at, 0)));
-  const port = Number(text.slice(colon + 1));
-  if (id === null || colon < at || !isCount(port) || port > 65535) return null;
-  return { id, host: text.slice(at + 1, colon), port };
+  const address = parseAddress(text.slice(at + 1));
+  return id === null || address === null ? null : { id, ...address };
 }

@@ -1,73 +1,90 @@
-/**
- * Which servers a master counts as members of its group. Pure: the present record and the connected replicas go in, the
- * next record comes out.
- */
-import { hasReplaced, isSameAddress, type GroupMember, type GroupRecord } from './group-record.js';
+/** Which servers the master of a durable group wants as members, and the record that comes next. */
+import { isSameLocation } from './addresses.js';
+import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { MemberId } from './term.js';
 
-/** A replica whose dataset is that of the master. */
-export interface SynchronisedReplica {
-  readonly id: MemberId;
-  readonly host: string;
-  readonly port: number;
-}
+/**
+ * After this time an absent member is removed if the group survives as many failures without it. A member that a new one
+ * replaces is removed at once.
+ */
+export const SHORT_ABSENCE_MS = 1000;
+/** After this time an absent member is removed if the connected replicas are enough to acknowledge writes. */
+export const LONG_ABSENCE_MS = 60_000;
 
 export interface MembershipFacts {
-  /** This server as master. */
+  /** The master. */
   readonly self: GroupMember;
-  /** In the order in which they have connected. */
-  readonly replicas: readonly SynchronisedReplica[];
-  /** Members that have been away for so long that the group goes on without them. */
-  readonly absentForLong: ReadonlySet<MemberId>;
+  /** The replicas that have a record of this term and respond. */
+  readonly replicas: readonly GroupMember[];
+  /** For how long each other member has been away. */
+  readonly absentMs: ReadonlyMap<MemberId, number>;
+  /** Ids that no server will use again. */
+  readonly retired: ReadonlySet<MemberId>;
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
 }
 
-/**
- * The next record, or null if nothing has to change.
- * @param record the present one, which enough members have acknowledged
- */
+/** The record after a committed one; null if nothing has to change. */
 export function nextRecord(record: GroupRecord, facts: MembershipFacts): GroupRecord | null {
   const version = record.version + 1;
   if (record.former !== null) return { ...record, version, former: null };
-  const members = membersNow(record, facts);
-  const { acknowledgements } = facts;
-  const isSame = haveSameIds(members, record.members) && !hasNewAddress(members, record.members);
-  if (acknowledgements === record.acknowledgements && isSame) return null;
-  const former = { acknowledgements: record.acknowledgements, members: record.members };
-  return { ...record, version, acknowledgements, members, former };
+  const wanted = wantedMembership(record, facts);
+  if (!isSameMembership(wanted, record)) {
+    const former = { acknowledgements: record.acknowledgements, members: record.members };
+    return { ...record, ...wanted, version, former };
+  }
+  // A new address changes no quorum, so it needs no joint record.
+  const hasMoved = (member: GroupMember): boolean =>
+    record.members.some((old) => old.id === member.id && !isSameLocation(old, member));
+  return wanted.members.some(hasMoved) ? { ...record, ...wanted, version } : null;
 }
 
-function membersNow(record: GroupRecord, facts: MembershipFacts): GroupMember[] {
-  const { self, absentForLong, acknowledgements } = facts;
-  const replicas = facts.replicas.filter(isLastAtItsAddress);
-  const connected = new Set(replicas.map(({ id }) => id));
-  const away = record.members.filter(
-    (member) =>
-      member.id !== self.id &&
-      !connected.has(member.id) &&
-      ![self, ...replicas].some((server) => hasReplaced(server, member)),
+/**
+ * The record that takes back a joint record, because the master wants other members or another setting by now; null if it
+ * still wants the same. Only the master that wrote the joint record may take it back. A later master cannot know whether
+ * the change was completed on a member that it has not heard from.
+ */
+export function revertedRecord(joint: GroupRecord, facts: MembershipFacts): GroupRecord | null {
+  const { former } = joint;
+  if (former === null || isSameMembership(wantedMembership(former, facts), joint)) return null;
+  return { ...joint, ...former, version: joint.version + 1, former: null };
+}
+
+/** Each absent member raises the number of answers that a candidate needs, so it is removed as soon as it can be spared. */
+function wantedMembership(present: Membership, facts: MembershipFacts): Membership {
+  const { replicas, retired, acknowledgements } = facts;
+  const recordedSelf = present.members.find(({ id }) => id === facts.self.id);
+  const self = facts.self.host === '' ? (recordedSelf ?? facts.self) : facts.self;
+  const connected = [self, ...replicas];
+  const absentMs = ({ id }: GroupMember): number => facts.absentMs.get(id) ?? 0;
+  // The address only chooses which absent member goes first. The change needs the same quorums as any other.
+  const isVacated = (member: GroupMember): boolean =>
+    connected.some((server) => isSameLocation(server, member));
+  const rank = (member: GroupMember): number => (retired.has(member.id) ? 2 : Number(isVacated(member)));
+  const absent = present.members
+    .filter(({ id }) => !connected.some((server) => server.id === id))
+    .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
+  const hasNewcomer = connected.some(({ id }) => !hasMember(present, id));
+  const canAcknowledge = replicas.length >= acknowledgements;
+  const kept: GroupMember[] = [];
+  let size = connected.length + absent.length;
+  for (const member of absent) {
+    const isSurplus = size > 2 * acknowledgements + 1;
+    const surplusLimitMs = hasNewcomer || isVacated(member) ? 0 : SHORT_ABSENCE_MS;
+    const limitMs = isSurplus ? surplusLimitMs : LONG_ABSENCE_MS;
+    const isSpared = retired.has(member.id)
+      ? size > acknowledgements + 1
+      : canAcknowledge && absentMs(member) >= limitMs;
+    if (isSpared) size--;
+    else kept.push(member);
+  }
+  return { acknowledgements, members: [...connected, ...kept] };
+}
+
+function isSameMembership(a: Membership, b: Membership): boolean {
+  return (
+    a.acknowledgements === b.acknowledgements &&
+    a.members.length === b.members.length &&
+    a.members.every(({ id }) => hasMember(b, id))
   );
-  // Without enough replicas the group could not acknowledge the change, and would gain nothing by it.
-  const canSpare = replicas.length >= acknowledgements;
-  const kept = away.filter(({ id }) => !canSpare || !absentForLong.has(id));
-  return [self, ...replicas, ...kept];
-}
-
-/** The connection of a server that has lost power can seem to be up when the server is back under a new id. */
-function isLastAtItsAddress(
-  replica: SynchronisedReplica,
-  index: number,
-  all: readonly SynchronisedReplica[],
-): boolean {
-  return !all.some((other, position) => position > index && isSameAddress(other, replica));
-}
-
-/** The master has learned its address. With it a server in its place can be recognised later. */
-function hasNewAddress(now: readonly GroupMember[], before: readonly GroupMember[]): boolean {
-  return before.some(({ id, host }) => host === '' && now.some((each) => each.id === id && each.host !== ''));
-}
-
-function haveSameIds(a: readonly GroupMember[], b: readonly GroupMember[]): boolean {
-  return a.length === b.length && a.every(({ id }) => b.some((other) => other.id === id));
 }

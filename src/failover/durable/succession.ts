@@ -1,43 +1,20 @@
 /**
- * Whether a server may become master of a durable group: only if no acknowledged write is lost by it.
+ * The rule of elections in a durable group: a candidate becomes master only if it has every acknowledged write.
  *
- * The candidate asks all members in a term of its own. Each one stops acknowledging every earlier master, then tells how
- * much of the group's data it has. Acknowledged writes are on the master and on `acknowledgements` replicas, so enough
- * answers together contain all of them, and the longest history among these answers has them all. If that is the
- * candidate's own, it may become master.
- *
- * Pure: the answers go in, the decision comes out.
+ * An acknowledged write is on the master and on `acknowledgements` replicas. So any {@link answersNeeded} members include
+ * one that has it. Each member stops acknowledging earlier masters before it answers. A candidate whose history is at
+ * least as long as that of so many members therefore has all acknowledged writes.
  */
+import { answersFor, type GroupAnswer } from './answer.js';
 import {
-  answersNeeded,
   compareRecords,
+  hasMember,
   membershipsOf,
   type GroupRecord,
   type Membership,
 } from './group-record.js';
+import { answersNeeded } from './quorum.js';
 import { compareTerms, type MemberId, type Term } from './term.js';
-
-/** The description that a server gives of itself to a candidate, a master or a replica. */
-export interface GroupAnswer {
-  readonly id: MemberId;
-  /** Its id before it lost a part of its data; null if it is not known to have lost any. */
-  readonly formerId: MemberId | null;
-  /** The latest term in which it follows a master, or answered a candidate. It ignores earlier masters. */
-  readonly promised: Term;
-  /** It is a master and acknowledges writes in the promised term. */
-  readonly isMaster: boolean;
-  /** It is a replica with a link to its master. */
-  readonly isFollowing: boolean;
-  /** The last record in its history; null if it was never a member. */
-  readonly record: GroupRecord | null;
-  /**
-   * How much of that master's stream it has. Comparable between servers whose records have the same term. 0 if its data are
-   * from before the record.
-   */
-  readonly offset: number;
-  /** For how long the server has promised its master not to follow another one. */
-  readonly boundForMs: number;
-}
 
 export type SuccessionRefusal =
   /** Another candidate or master has a later term. */
@@ -47,11 +24,18 @@ export type SuccessionRefusal =
   /** Another server has more of the data. */
   | { readonly kind: 'behind'; readonly best: MemberId }
   /** A write could be on the members that did not answer only. */
-  | { readonly kind: 'too-few-answers'; readonly answers: number; readonly needed: number };
+  | { readonly kind: 'too-few-answers'; readonly answers: number; readonly needed: number }
+  /** The candidate has lost its master, but too few other members have. */
+  | { readonly kind: 'master-in-contact' }
+  /** The candidate cannot write its promise to disk. */
+  | { readonly kind: 'cannot-save' }
+  /** The server's role or its setting has changed during the election. */
+  | { readonly kind: 'cancelled' };
 
 /**
- * `member`: the record names the candidate. `newcomer`: it names the other members; the candidate has restarted, or has only just
- * joined them, and has all data. `alone`: too many members have lost data, so the candidate begins as the only one.
+ * - `member`: the record names the candidate.
+ * - `newcomer`: the candidate has all data under an id that the record does not name, for example after a restart.
+ * - `alone`: too many members have lost data, so the candidate begins as the only member.
  */
 export type SuccessionManner = 'member' | 'newcomer' | 'alone';
 
@@ -61,21 +45,23 @@ export type SuccessionDecision =
       /** The latest record of the group. */
       readonly record: GroupRecord;
       readonly manner: SuccessionManner;
-      /** The candidate may become master after this time, when the promises to its predecessor have ended. */
+      /** The candidate may become master after this time, when the lease of the old master has ended. */
       readonly waitMs: number;
     }
   | { readonly kind: 'refuse'; readonly why: SuccessionRefusal };
 
 /**
- * As in Raft, a member supports the candidate if it does not have more of the data. So a write that no client saw
- * acknowledged, on the former master alone, stops nobody.
+ * As in Raft, a member supports the candidate unless its own history is longer. So an unacknowledged write that only the
+ * old master has does not stop an election.
  *
- * @param answers of all servers that have answered, with the candidate's own
+ * @param answers includes the candidate's own
+ * @param isComplete no more answers will come
  */
 export function decideSuccession(
   candidate: MemberId,
   term: Term,
   answers: readonly GroupAnswer[],
+  isComplete = true,
 ): SuccessionDecision {
   const own = answers.find(({ id }) => id === candidate);
   const record = own?.record ?? null;
@@ -93,19 +79,23 @@ export function decideSuccession(
   const comparable = answers.filter((answer) => answer.record?.group === record.group);
   const latest = latestRecord(record, comparable);
   const memberships = membershipsOf(latest);
-  const supporters = comparable.filter((answer) => compareHistories(answer, own) <= 0);
+  const best = comparable.reduce((a, b) => (compareHistories(b, a) > 0 ? b : a), own);
+  // A log can have been cut or replaced by hand. So a member that was restored from its log counts only after all
+  // reachable members have answered, and only if none of them has more than the candidate.
+  const countsRestored = isComplete && best === own;
+  const supporters = comparable.filter(
+    (answer) => compareHistories(answer, own) <= 0 && (countsRestored || answer.isRestored !== true),
+  );
   const succeed = (manner: SuccessionManner): SuccessionDecision => {
     return { kind: 'succeed', record: latest, manner, waitMs: waitMs(latest, comparable) };
   };
   if (memberships.every((membership) => hasEnough(membership, supporters))) {
-    if (memberships.some((membership) => isIn(membership, candidate))) return succeed('member');
-    // A newcomer is a change of members. Only one can be under way, and any other member can complete it.
+    if (memberships.some((membership) => hasMember(membership, candidate))) return succeed('member');
+    // A newcomer begins a change of members, and only one change can be under way. A member can complete that one.
     return latest.former === null ? succeed('newcomer') : refuse({ kind: 'no-member' });
   }
-  const best = comparable.reduce((a, b) => (compareHistories(b, a) > 0 ? b : a), own);
-  // If every member has answered, nobody else can have more, even if all of them have lost something. And too few are left to
-  // choose somebody else without the candidate.
-  if (memberships.every((membership) => haveAllAnswered(membership, comparable)) && best === own) {
+  // All members have answered, so no longer history exists. Those that have kept their ids are too few to elect another master.
+  if (best === own && memberships.every((membership) => haveAllAnswered(membership, sameTerms))) {
     return succeed('alone');
   }
   if (best !== own && memberships.every((membership) => hasEnough(membership, comparable))) {
@@ -118,22 +108,19 @@ export function decideSuccession(
   });
 }
 
-/** Greater for a server with more of the group's data. */
+/** Positive if `a` has more of the group's data. Histories are ordered by term, then by offset. */
 export function compareHistories(a: GroupAnswer, b: GroupAnswer): number {
   if (!hasRecordedData(a) || !hasRecordedData(b))
     return Number(hasRecordedData(a)) - Number(hasRecordedData(b));
   return compareTerms(a.record.term, b.record.term) || a.offset - b.offset;
 }
 
-/**
- * Whether the server's data reach up to its record. After a restart they may be older, although the record was kept. Then the
- * term of the record says nothing about them.
- */
+/** A restarted server can have loaded a dataset that is older than its record. It then reports offset 0. */
 function hasRecordedData(answer: GroupAnswer): answer is GroupAnswer & { readonly record: GroupRecord } {
   return answer.record !== null && answer.offset > 0;
 }
 
-/** How long the former master may still answer reads. If it has answered the candidate, it has stopped. */
+/** How long the old master may still answer reads. A master that has answered the candidate has stopped. */
 function waitMs({ master }: GroupRecord, answers: readonly GroupAnswer[]): number {
   if (answers.some(({ id }) => id === master)) return 0;
   return Math.max(...answers.map(({ boundForMs }) => boundForMs));
@@ -146,11 +133,7 @@ function latestRecord(own: GroupRecord, answers: readonly GroupAnswer[]): GroupR
   return latest;
 }
 
-function isIn({ members }: Membership, id: MemberId): boolean {
-  return members.some((member) => member.id === id);
-}
-
-/** How many members have answered. One that took the place of another at the same address can have answered twice. */
+/** A member that was reached at two addresses counts once. */
 function countMembers({ members }: Membership, answers: readonly GroupAnswer[]): number {
   return members.filter((member) => answers.some(({ id }) => id === member.id)).length;
 }
@@ -160,11 +143,33 @@ function hasEnough(membership: Membership, answers: readonly GroupAnswer[]): boo
 }
 
 function haveAllAnswered({ members }: Membership, answers: readonly GroupAnswer[]): boolean {
-  return members.every((member) =>
-    answers.some(({ id, formerId }) => id === member.id || formerId === member.id),
-  );
+  return members.every(({ id }) => answers.some((answer) => answersFor(answer, id)));
 }
 
 function refuse(why: SuccessionRefusal): SuccessionDecision {
   return { kind: 'refuse', why };
+}
+
+export function describeSuccessionRefusal(why: SuccessionRefusal): string {
+  switch (why.kind) {
+    case 'outbid':
+      return why.isMaster
+        ? 'the group has a later master'
+        : 'another server is asking to become master at the same time';
+    case 'no-member':
+      return 'this server is not a member of a durable group yet';
+    case 'behind':
+      return `another member (${why.best.slice(0, 8)}) has more of the data`;
+    case 'too-few-answers':
+      return (
+        `${why.answers} members have answered, and ${why.needed} are needed to be sure that no acknowledged write is ` +
+        'missing'
+      );
+    case 'master-in-contact':
+      return 'too few other members have lost the master';
+    case 'cannot-save':
+      return 'this server cannot write its durable-group-file';
+    case 'cancelled':
+      return 'the role or the settings of this server have changed meanwhile';
+  }
 }

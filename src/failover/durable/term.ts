@@ -8,8 +8,8 @@
 declare const memberIdBrand: unique symbol;
 
 /**
- * One life of a server's dataset: 40 hex digits. A server that has lost a part of its data takes a new id, so that nobody
- * counts it as a copy of what it had acknowledged before.
+ * The identity of a server in its group: 40 hex digits. A server that may have lost data takes a new id, so that it does
+ * not count as a copy of the writes that it has acknowledged under the old one.
  */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
@@ -24,9 +24,14 @@ export const NO_MEMBER = '0'.repeat(40) as MemberId;
 /** Earlier than all terms of masters. */
 export const NO_TERM: Term = { number: 0, owner: NO_MEMBER };
 
-/** Null for text that is no id. */
-export function parseMemberId(text: string): MemberId | null {
-  return MEMBER_ID.test(text) ? (text as MemberId) : null;
+/** Null for a value that is no id. */
+export function parseMemberId(text: unknown): MemberId | null {
+  return typeof text === 'string' && MEMBER_ID.test(text) ? (text as MemberId) : null;
+}
+
+/** The valid ids in a list. Empty for a value that is no list. */
+export function parseMemberIds(list: unknown): MemberId[] {
+  return Array.isArray(list) ? list.flatMap((text) => parseMemberId(text) ?? []) : [];
 }
 
 /** Negative if `a` is earlier than `b`, 0 if they are the same. */
@@ -44,10 +49,11 @@ export function formatTerm({ number, owner }: Term): string {
   return `${number}.${owner}`;
 }
 
-/** Null for text that is no term, and for numbers beyond 2^52, which no group reaches by itself. */
-export function parseTerm(text: string): Term | null {
+/** Null for a value that is no term, and for numbers beyond 2^52, which no group reaches by itself. */
+export function parseTerm(text: unknown): Term | null {
+  if (typeof text !== 'string') return null;
   const [numberText, ownerText, ...rest] = text.split('.');
-  const owner = parseMemberId(ownerText ?? '');
+  const owner = parseMemberId(ownerText);
   if (owner === null || rest.length > 0 || !/^(0|[1-9][0-9]{0,15})$/.test(numberText)) return null;
   const number = Number(numberText);
   return number < 2 ** 52 ? { number, owner } : null;

@@ -101,7 +101,7 @@ function becomeMaster(replication: Replication, client: Client): void {
     return;
   }
   let isAnswered = false;
-  replication.group.stand((refusal) => {
+  replication.group.campaign('ordered', (refusal) => {
     const user = server.clients.describe(client);
     if (refusal === null) {
       replication.promote();

@@ -7,7 +7,7 @@ import { isWord, splitWords, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/client.js';
 import type { CommandFlag, CommandSpec } from '../../server/command.js';
-import { answerCandidate, introduceMember } from '../group/introduction.js';
+import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
 import { toOffset } from '../identity.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
@@ -85,7 +85,7 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
       return;
     }
     if (option === 'group' && client.isTrusted) {
-      replication.group.applyRecord(args[i + 1]);
+      applyRecord(replication.group, args[i + 1]);
       return;
     }
     if (option === 'slot-import' && client.isTrusted) {
@@ -189,7 +189,7 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
       reply.error('ERR PSYNC FAILOVER replid must match my replid.');
       return;
     }
-    replication.group.stand((refusal) => {
+    replication.group.campaign('ordered', (refusal) => {
       if (client.closed) return;
       if (refusal !== null) {
         reply.error(`NOTSAFE This server does not become master: ${refusal}.`);

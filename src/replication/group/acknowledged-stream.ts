@@ -1,15 +1,13 @@
 /**
- * Late acknowledgement: the master of a durable group replies to clients only when enough members have the stream up to
- * the point at which the reply was made.
+ * Late acknowledgement: the master of a durable group sends a reply only when enough members have the stream up to the
+ * offset at which the reply was made. That includes reads, because they may have seen an unacknowledged write.
  *
- * This holds for reads too, because they may have seen such a write. A read must also not come from the past: a master that
- * was cut off does not know that it was replaced. So the members bind themselves for a short time with each acknowledgement
- * (see lease.ts). When that time is over, the master asks for new acknowledgements in the stream, and the replies wait for
- * them. Under traffic it asks in advance, and nobody waits.
+ * A master that was cut off does not know that it was replaced, so reads also need a lease (lease.ts). When the lease has
+ * ended, the master asks for new acknowledgements, and the replies wait for them. Under traffic it renews the lease in
+ * advance.
  *
- * With `appendfsync always` a member counts by what it has on its disk.
+ * With `appendfsync always` a member counts by the offset of its log on disk.
  */
-import type { GroupRecord } from '../../failover/durable/group-record.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Gate } from '../../server/gates.js';
 import type { ReplicaConfirmation } from '../../server/held-replies.js';
@@ -17,35 +15,41 @@ import type { Client } from '../../server/client.js';
 import type { Server } from '../../server/server.js';
 import type { History } from '../history.js';
 import type { Replicas } from '../master/replicas.js';
-import { notLeadingGate, tooFewMembersGate } from './acknowledgement-gate.js';
+import { notLeadingGate, tooFewMembersGate, type GatedGroup } from './acknowledgement-gate.js';
+import { disconnectDataClients } from './former-clients.js';
 import { Lease, USABLE_LEASE_MS } from './lease.js';
-import { MemberOffsets } from './member-offsets.js';
+import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
 
-/** The group as far as the acknowledgement of writes needs it. */
-export interface AcknowledgingGroup {
+/** The state of the group that the acknowledgement of writes depends on. */
+export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   /** `min-replicas-to-acknowledge` is above 0. */
   readonly isEnabled: boolean;
-  /** This server is the group's master and may acknowledge in the record's term. False also while it asks to lead again. */
+  /** This server is the group's master in the term of the record. */
   readonly isLeading: boolean;
-  /** It is asking the members whether it may lead. Commands are executed, and all replies that tell of data wait. */
+  /** This master campaigns. It executes commands, and their replies wait for the outcome. */
   readonly isStanding: boolean;
-  /** It answers reads with fewer replicas than the record demands. */
-  readonly servesAlone: boolean;
-  /** Null before the first record. */
-  readonly record: GroupRecord | null;
+  /** A changed setting is not in the group's file yet. No further write is acknowledged until it is. */
+  readonly isWithholding: boolean;
+  /** Durable mode was switched on at run time, and enough replicas were connected to form the group. */
+  readonly expectsReplicas: boolean;
 }
 
 const NO_GROUP: AcknowledgingGroup = {
   isEnabled: false,
   isLeading: false,
   isStanding: false,
+  isWithholding: false,
+  expectsReplicas: false,
+  isIsolated: false,
+  asksToBeReplaced: false,
+  disconnectsClients: false,
   servesAlone: false,
   record: null,
 };
 
 /** A lease of this age is renewed in advance. */
 const RENEWAL_AGE_MS = USABLE_LEASE_MS / 2;
-/** The time between two requests of which none was answered. */
+/** The time between two requests while none is answered. */
 const REQUEST_INTERVAL_MS = USABLE_LEASE_MS / 4;
 
 /**
@@ -68,8 +72,10 @@ export class AcknowledgedStream implements ReplicaConfirmation {
 
   private readonly members = new MemberOffsets();
   private readonly lease = new Lease();
-  private readonly tooFewMembers = tooFewMembersGate(this.members);
+  private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
+  private readonly notLeading = notLeadingGate(() => this.group);
   private gate: Gate | null = null;
+  private hasDisconnectedClients = false;
   private isActive = false;
   /** Since when this master has led; Infinity while it does not. */
   private leadingSinceMs = Infinity;
@@ -108,7 +114,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.appendedWallMs = server.nowMs;
   }
 
-  /** A reply that tells of data waits, or it is written under a lease that will end. */
+  /** A reply that depends on the dataset waits, or is sent under the lease. */
   noteNeed(): void {
     this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropLate());
     if (this.leaseAgeMs >= RENEWAL_AGE_MS) this.requestConfirmation();
@@ -117,9 +123,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /**
    * Appends a request for acknowledgements if replies need one. Called before the stream is written to the replicas.
    *
-   * During a failover the stream must not grow, because the new master has to reach its end. Reads are answered as long as
-   * the lease lasts, which is longer than most failovers take. The replies to later reads wait until the failover was given
-   * up, or until this server is a replica and they end with an error.
+   * During a hand-over the stream must not grow, because the new master has to reach its end. Reads are answered until the
+   * lease ends. Later reads wait until the hand-over is given up, or get an error when this server has become a replica.
    */
   appendRequest(hasNewBytes: boolean): void {
     if (!this.isRequested || this.server.pause.purposes.includes('failover')) return;
@@ -156,7 +161,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     members.measure(group, this.replicas.list, this.countsDisks);
     if (group.isLeading) {
       this.leadingSinceMs = Math.min(this.leadingSinceMs, this.nowMs);
-      this.reachedOffset = Math.max(this.reachedOffset, Math.min(members.reachedOffset, stream.offset));
+      const reachedOffset = group.isWithholding ? 0 : Math.min(members.reachedOffset, stream.offset);
+      this.reachedOffset = Math.max(this.reachedOffset, reachedOffset);
       lease.noteReached(this.reachedOffset);
     } else {
       lease.end();
@@ -199,7 +205,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.timer?.cancel();
   }
 
-  /** Replies from before the beginning of durable mode promise nothing, that of the CONFIG SET which began it included. */
+  /** Replies from before the start of durable mode do not wait. One of them is the reply to CONFIG SET. */
   private sparePendingReplies(): void {
     for (const client of this.server.clients.all()) client.plainReplyBytes = client.reply.pendingBytes;
   }
@@ -240,14 +246,14 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   }
 
   private updateGate(): void {
-    const { isLeading, isStanding } = this.group;
-    const { members } = this;
+    const { group, members } = this;
     let gate: Gate | null = null;
-    if (isLeading) {
-      const mayArrive = members.hasEnoughMembers && this.nowMs - this.leadingSinceMs < ARRIVAL_MS;
-      if (!members.canConfirmWrites && !mayArrive) gate = this.tooFewMembers;
-    } else if (!isStanding) {
-      gate = notLeadingGate;
+    if (group.isLeading) {
+      const mayArrive =
+        (members.hasEnoughMembers || group.expectsReplicas) && this.nowMs - this.leadingSinceMs < ARRIVAL_MS;
+      if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive) gate = this.tooFewMembers;
+    } else if (!group.isStanding) {
+      gate = this.notLeading;
     }
     const { pause } = this.server;
     if (gate !== null && pause.purposes.includes('failover')) {
@@ -256,6 +262,9 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       gate = null;
     }
     this.setGate(gate);
+    const disconnects = gate !== null && group.disconnectsClients;
+    if (disconnects && !this.hasDisconnectedClients) disconnectDataClients(this.server);
+    this.hasDisconnectedClients = disconnects;
   }
 
   private setGate(gate: Gate | null): void {
@@ -277,6 +286,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.knownOffset = 0;
     this.lease.end();
     this.setGate(null);
+    this.hasDisconnectedClients = false;
     this.timer?.cancel();
     this.timer = null;
     this.server.heldReplies.update(null);

@@ -1,7 +1,12 @@
 /**
- * Refuses commands that a master of a durable group could not answer. It is registered only while it may refuse something
- * (see gates.ts).
+ * Refuses the commands that a master of a durable group could not answer. The gates are registered only while they may
+ * refuse something (see gates.ts).
+ *
+ * Client libraries ask the sentinels for the master only when they connect. So a master that may have been replaced
+ * closes the connection after its refusal.
  */
+import type { Client } from '../../server/client.js';
+import type { Command } from '../../server/command.js';
 import { GateRank, type Gate } from '../../server/gates.js';
 import { tellsOfData } from '../../server/plain-replies.js';
 import { NOREPLICAS, writesKeys } from '../role-gates.js';
@@ -9,21 +14,58 @@ import type { MemberOffsets } from './member-offsets.js';
 
 const NOREPLICAS_TO_READ = 'NOREPLICAS Not enough replicas to confirm that this is still the master.';
 const NOTLEADING = 'NOTLEADING This server cannot confirm that it is still the master of its group.';
+const SUBSCRIPTIONS: ReadonlySet<string> = new Set(['subscribe', 'psubscribe', 'ssubscribe']);
+/** Stock sentinels name their connections in this way too. */
+const SENTINEL_NAME = /^sentinel-[0-9a-z]{8}-cmd$/i;
 
-/** Too few members are connected. */
-export function tooFewMembersGate(members: MemberOffsets): Gate {
+export interface GatedGroup {
+  /** The master cannot reach enough members to acknowledge anything. */
+  readonly isIsolated: boolean;
+  /** The master is isolated, and the other members are enough to go on without it. */
+  readonly asksToBeReplaced: boolean;
+  /** The master may have been replaced, and its clients learn that only on a new connection. */
+  readonly disconnectsClients: boolean;
+}
+
+/**
+ * Too few members are connected, or too few respond. Only sentinels get an error for PING. A health check that restarts
+ * the server would destroy a copy of the data just when the group is short of copies.
+ */
+export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGroup): Gate {
   return {
     rank: GateRank.NotEnoughReplicas,
     refusal: (client, command, args) => {
-      if (!members.canConfirmWrites && writesKeys(client, command)) return NOREPLICAS;
-      return !members.canConfirmReads && tellsOfData(client, command, args) ? NOREPLICAS_TO_READ : null;
+      const { isIsolated, asksToBeReplaced } = group();
+      if (command.name === 'ping') return asksToBeReplaced && isSentinel(client) ? NOREPLICAS_TO_READ : null;
+      if ((isIsolated || !members.canConfirmWrites) && writesKeys(client, command)) {
+        return refuse(group(), client, command, NOREPLICAS);
+      }
+      if ((!isIsolated && members.canConfirmReads) || !tellsOfData(client, command, args)) return null;
+      return refuse(group(), client, command, NOREPLICAS_TO_READ);
     },
   };
 }
 
-/** Only administrative commands are executed. PING is refused, so that Sentinel and clients see that this master has failed. */
-export const notLeadingGate: Gate = {
-  rank: GateRank.NotLeading,
-  refusal: (client, command, args) =>
-    command.name === 'ping' || (!command.isAdmin && tellsOfData(client, command, args)) ? NOTLEADING : null,
-};
+/** Only administrative commands are executed. PING is refused, so that sentinels and clients see a failed master. */
+export function notLeadingGate(group: () => GatedGroup): Gate {
+  return {
+    rank: GateRank.NotLeading,
+    refusal: (client, command, args) => {
+      if (command.name === 'ping') return NOTLEADING;
+      if (command.isAdmin || !tellsOfData(client, command, args)) return null;
+      return refuse(group(), client, command, NOTLEADING);
+    },
+  };
+}
+
+function refuse({ disconnectsClients }: GatedGroup, client: Client, command: Command, text: string): string {
+  if (!disconnectsClients || command.isAdmin || client.connection === null) return text;
+  // A library that renews its subscriptions by itself does not expect an error, but tries again after a closed connection.
+  if (SUBSCRIPTIONS.has(command.name)) client.close();
+  else client.closeAfterReply = true;
+  return text;
+}
+
+function isSentinel({ name }: Client): boolean {
+  return SENTINEL_NAME.test(name ?? '');
+}

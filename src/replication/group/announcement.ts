@@ -1,15 +1,15 @@
 /**
  * Waits until sentinels tell clients about a new master.
  *
- * After a hand-over the former master keeps its paused clients waiting for that. A client that it sends away then finds
- * the new master at its first attempt.
+ * After a hand-over the old master keeps its paused clients waiting for that. Each client then finds the new master at
+ * its first attempt.
  */
 import type { Timer, Timers } from '../../platform/platform.js';
 import type { PubSub } from '../../server/pubsub.js';
-import type { MemberAddress } from './inquiry.js';
+import type { MemberAddress } from '../../failover/durable/group-record.js';
 
 const CHANNEL = '__sentinel__:hello';
-/** Longer than sentinels need to agree. Without them there is nothing to wait for. */
+/** Longer than sentinels need to agree. */
 const LONGEST_WAIT_MS = 1000;
 /** A hello has the address of the sentinel, its run id and epoch, then name, host, port and epoch of the master. */
 const HELLO_FIELDS = 8;

@@ -1,6 +1,6 @@
 /**
- * Clients that connected while this server was the master of a durable group. They would go on reading here, from a replica
- * that is late, and believe that they read from the master. In a cluster they are redirected instead.
+ * Clients that connected while this server was the master of a durable group. They must connect again to find the new
+ * master. Otherwise they would read old data here. In a cluster they are redirected instead.
  */
 import type { Client } from '../../server/client.js';
 import { GateRank, type Gate } from '../../server/gates.js';
@@ -10,13 +10,27 @@ import type { Server } from '../../server/server.js';
 const READONLY = "READONLY You can't write against a read only replica.";
 const NOTLEADING = 'NOTLEADING This server is not the master any more.';
 
+/**
+ * Disconnects the clients that have used data, including subscribers and blocked clients, which send no further command.
+ * Clients whose command is postponed keep waiting. Sentinels stay connected, because they use no data.
+ */
+export function disconnectDataClients({ mode, clients }: Server): void {
+  if (mode !== 'standalone') return;
+  for (const client of clients.all()) {
+    const isUser = client.connection !== null && (client.kind === 'normal' || client.kind === 'pubsub');
+    if (!isUser || !client.usesData || client.postponed !== null || client.isReplying) continue;
+    client.closeAfterReply = true;
+    client.scheduleFlush();
+  }
+}
+
 export class FormerClients {
   /** The clients up to this id connected to the master. */
   private lastId = 0;
-  /** The client that made this server a replica knows that. */
+  /** The client that has made this server a replica. It stays connected. */
   private causeId = 0;
 
-  /** Sends away a client that asked the master for nothing but its role when it first wants data. */
+  /** A client that has only asked for the role is disconnected at its first data command. */
   private readonly gate: Gate = {
     rank: GateRank.NotLeading,
     refusal: (client, command, args) => {
@@ -29,20 +43,12 @@ export class FormerClients {
 
   constructor(private readonly server: Server) {}
 
-  /**
-   * Disconnects the clients that have read or written data. Those whose command still waits keep waiting. Others stay:
-   * sentinels, for example, which learn of the change on these connections.
-   */
   onDemoted(): void {
     const clients = this.clientsOfMaster();
     this.lastId = Math.max(0, ...clients.map(({ id }) => id));
     this.causeId = clients.find(({ isReplying }) => isReplying)?.id ?? 0;
     this.server.gates.add(this.gate);
-    for (const client of clients) {
-      if (!client.usesData || client.postponed !== null || client.isReplying) continue;
-      client.closeAfterReply = true;
-      client.scheduleFlush();
-    }
+    disconnectDataClients(this.server);
   }
 
   onPromoted(): void {

@@ -1,23 +1,25 @@
 /** The fields of a durable group in INFO's replication section. Without durable mode there are none. */
-import { answersNeeded, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import { bestAddress } from '../../failover/durable/addresses.js';
+import { formatAddress, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import { answersNeeded } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import type { InfoWriter } from '../../server/info.js';
 import type { DurableGroup } from './durable-group.js';
 
-export function writeGroupFields(info: InfoWriter, group: DurableGroup): void {
+export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
   if (!group.isEnabled) return;
-  const { record, knowledge } = group;
+  const { record } = group;
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
   info.field('durable_state', group.stateName);
   info.field('durable_group', record?.group ?? '');
-  info.field('durable_member', knowledge.memberId);
-  info.field('durable_term', knowledge.promised.number);
+  info.field('durable_member', group.memberId);
+  info.field('durable_term', group.promised.number);
   info.field('durable_history_term', record === null ? '' : formatTerm(record.term));
-  info.field('durable_is_member', knowledge.isMember);
+  info.field('durable_is_member', group.isMember);
   info.field('durable_members', record?.members.length ?? 0);
-  // A sentinel may not have heard of the newest ones from their master before it died.
+  // A master can die before it has told the sentinels of its newest replicas.
   info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
-  // Until a change is complete, the former members are needed for decisions as well.
+  // Until a change is complete, each decision also needs a quorum of the old members.
   info.field('durable_members_changing', record !== null && record.former !== null);
   info.field(
     'durable_answers_needed',
@@ -26,10 +28,13 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup): void {
   if (group.stateName === 'leading') {
     info.field('durable_members_connected', group.connectedMembers);
     info.field('durable_replicas_without_mode', group.replicasWithoutMode);
+    info.field('durable_isolated', group.isIsolated);
   }
+  if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
   info.field('durable_refusal', group.refusal);
 }
 
-function replicasIn({ members, master }: GroupRecord): string[] {
-  return members.filter(({ id }) => id !== master).map(({ host, port }) => `${host}:${port}`);
+function replicasIn(record: GroupRecord): string[] {
+  const replicas = record.members.filter(({ id }) => id !== record.master);
+  return replicas.map((member) => formatAddress(bestAddress(record, member)));
 }

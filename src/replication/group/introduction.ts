@@ -1,20 +1,32 @@
-/** The REPLCONF messages of durable groups, as texts: introductions in the handshake, and answers to candidates. */
-import { formatAnswer, parseAnswer } from '../../failover/durable/answer-text.js';
-import { describeFollowingRefusal } from '../../failover/durable/following.js';
+/** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
+import { replicationPort } from '../../config/client-port.js';
+import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
+import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
+import { parseRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { Client } from '../../server/client.js';
+import type { Server } from '../../server/server.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { GroupIntroduction } from '../replica/handshake.js';
 import type { DurableGroup } from './durable-group.js';
 
-/** How this replica introduces itself to a master; null without durable mode. */
-export function groupIntroduction(group: DurableGroup): GroupIntroduction | null {
+/**
+ * This replica's introduction for a handshake that begins; null without durable mode.
+ * @param localHost this server's address in the connection to the master
+ */
+export function groupIntroduction(
+  group: DurableGroup,
+  server: Server,
+  localHost: string,
+): GroupIntroduction | null {
+  group.onHandshake();
   if (!group.isEnabled) return null;
+  const local = { host: localHost, port: replicationPort(server.config.values) };
   return {
-    text: formatAnswer(group.introduction),
+    text: formatAnswer({ ...group.answer, local }),
     refusal: (reply) => {
-      const refusal = group.mayFollow(reply === null ? null : parseAnswer(reply));
+      const refusal = group.onMasterIntroduced(reply === null ? null : parseAnswer(reply));
       return refusal === null ? null : describeFollowingRefusal(refusal);
     },
   };
@@ -23,43 +35,48 @@ export function groupIntroduction(group: DurableGroup): GroupIntroduction | null
 /** REPLCONF GROUP-MEMBER: a replica in durable mode introduces itself. */
 export function introduceMember(
   group: DurableGroup,
-  client: Client,
+  { reply, server }: Client,
   options: ReplconfOptions,
   text: string,
 ): void {
   const replica = parseAnswer(text);
   if (replica === null) {
-    client.reply.error('ERR Invalid description of a group member');
-  } else if (!group.isEnabled) {
-    client.reply.ok();
-  } else if (client.server.persistenceStatus.loading !== null) {
-    // It does not know yet what it has.
-    client.reply.error(LOADING);
-  } else {
-    options.memberId = replica.id;
-    options.formerMemberId = replica.formerId;
-    group.noteReplica(replica);
-    client.reply.simple(`GROUP ${formatAnswer(group.answer)}`);
+    reply.error('ERR Invalid description of a group member');
+    return;
   }
+  if (group.isEnabled && (!group.hasStarted || server.persistenceStatus.loading !== null)) {
+    reply.error(LOADING);
+    return;
+  }
+  options.introduction = replica;
+  if (group.isEnabled) {
+    options.memberId = replica.id;
+    group.onReplicaIntroduced(replica);
+  }
+  const { answer } = group;
+  if (group.isEnabled || hasDissolved(answer, replica)) reply.simple(`GROUP ${formatAnswer(answer)}`);
+  else reply.ok();
+}
+
+/** REPLCONF GROUP: a record in the master's stream. */
+export function applyRecord(group: DurableGroup, text: string): void {
+  const record = parseRecord(text);
+  if (record !== null) group.onRecord(record);
 }
 
 /** REPLCONF PREPARE: the reply comes when the promise is on disk. */
 export function answerCandidate(group: DurableGroup, client: Client, text: string): void {
   const { reply, server } = client;
   const term = parseTerm(text);
-  if (term === null) {
-    reply.error('ERR Invalid term');
-    return;
-  }
-  if (!group.isEnabled) {
-    reply.error('ERR This server is not in durable mode');
-    return;
-  }
+  if (term === null) return reply.error('ERR Invalid term');
+  if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
+  if (!group.hasStarted) return reply.error(LOADING);
   let isAnswered = false;
-  group.prepare(term, (answer) => {
-    if (client.closed) return;
+  group.requestVote(term, (answer) => {
     isAnswered = true;
-    reply.bulk(answer);
+    if (client.closed) return;
+    if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
+    else reply.bulk(formatAnswer(answer));
     if (client.blocked !== null) server.blocking.release(client);
   });
   if (!isAnswered) server.blocking.block(client, 0, null, () => undefined);

@@ -1,15 +1,14 @@
 /**
  * How long the master of a durable group may assume that it has not been replaced.
  *
- * With each acknowledgement a replica promises to follow nobody else for {@link LEASE_MS}. The master does not know when an
- * acknowledgement was sent. It knows that this was after it had appended the bytes that are acknowledged, so it counts
- * from then on.
+ * With each acknowledgement a replica promises that no other master begins for {@link LEASE_MS}. The master does not know
+ * when the acknowledgement was sent. So it counts from the time at which it appended the acknowledged bytes.
  *
  * Pure: times and offsets go in.
  */
 import { Deque } from '../../keyspace/values/deque.js';
 
-/** For how long a replica binds itself with each acknowledgement. */
+/** The length of the lease that a replica gives with each acknowledgement. */
 export const LEASE_MS = 250;
 /** The clocks of two machines may differ in speed by this part of the lease. */
 const DRIFT_MARGIN = 0.1;
@@ -62,12 +61,12 @@ export class Lease {
     }
   }
 
-  /** How much of the lease is used, by the clock that says more. The master may rely on it below {@link USABLE_LEASE_MS}. */
+  /** The age of the lease, by the clock that has advanced more. The lease is valid below {@link USABLE_LEASE_MS}. */
   ageMs(monotonicMs: number, wallMs: number): number {
     return Math.max(monotonicMs - this.confirmed.monotonicMs, wallMs - this.confirmed.wallMs);
   }
 
-  /** The promises do not hold any more. */
+  /** Gives up the lease. */
   end(): void {
     this.confirmed = NEVER;
     while (this.samples.length > 0) this.samples.popFront();

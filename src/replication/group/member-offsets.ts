@@ -2,14 +2,10 @@
  * The acknowledgements of a durable group's members: up to which offset enough of them have the stream, and whether
  * enough of them are connected.
  *
- * While the members change, those before and those after the change must both agree. This class works in every turn, so it
- * creates no objects there.
+ * Both memberships of a joint record must agree. This class runs in every turn, so it allocates only for a new record.
  */
-import {
-  acknowledgementsNeeded,
-  membershipsOf,
-  type GroupRecord,
-} from '../../failover/durable/group-record.js';
+import { membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import { acknowledgementsNeeded } from '../../failover/durable/quorum.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 
@@ -18,7 +14,7 @@ interface CountedMembership {
   readonly replicas: ReadonlySet<MemberId>;
   /** How many of them must have a write before it is acknowledged. */
   readonly acknowledgements: number;
-  /** So many confirm that the master is still the master. A master that serves alone needs only those that there are. */
+  /** How many of them must confirm a read. A master that serves alone needs no more replicas than it has. */
   readonly needed: number;
   /** The greatest offsets, in descending order. */
   readonly greatest: number[];
@@ -27,6 +23,8 @@ interface CountedMembership {
 export interface MeasuredGroup {
   readonly record: GroupRecord | null;
   readonly servesAlone: boolean;
+  /** The ids that the master has given up. */
+  readonly formerIds?: readonly MemberId[];
 }
 
 export class MemberOffsets {
@@ -40,15 +38,12 @@ export class MemberOffsets {
   private record: GroupRecord | null = null;
   private memberships: readonly CountedMembership[] = [];
 
-  /** @param onDisk only what the replicas have on their disks counts */
-  measure(
-    { record, servesAlone }: MeasuredGroup,
-    sessions: readonly ReplicaSession[],
-    onDisk: boolean,
-  ): void {
+  /** @param onDisk a replica counts by the offset of its log on disk */
+  measure(group: MeasuredGroup, sessions: readonly ReplicaSession[], onDisk: boolean): void {
+    const { record } = group;
     if (record !== this.record) {
       this.record = record;
-      this.memberships = record === null ? [] : countedMemberships(record, servesAlone);
+      this.memberships = record === null ? [] : countedMemberships(record, group);
       this.hasEnoughMembers =
         record !== null && this.memberships.every((each) => each.replicas.size >= each.acknowledgements);
     }
@@ -80,16 +75,19 @@ export class MemberOffsets {
   }
 }
 
-function countedMemberships(record: GroupRecord, servesAlone: boolean): CountedMembership[] {
+function countedMemberships(
+  record: GroupRecord,
+  { servesAlone, formerIds = [] }: MeasuredGroup,
+): CountedMembership[] {
   return membershipsOf(record).map((membership) => {
-    const acknowledgements = acknowledgementsNeeded(record, membership);
+    const acknowledgements = acknowledgementsNeeded(record, membership, formerIds);
     const replicas = new Set(membership.members.map(({ id }) => id).filter((id) => id !== record.master));
     const needed = servesAlone ? Math.min(acknowledgements, replicas.size) : acknowledgements;
     return { replicas, acknowledgements, needed, greatest: new Array<number>(needed).fill(-1) };
   });
 }
 
-/** Whether the replica has connected again while this session's connection seems to be up still. */
+/** Whether the same replica has a newer session. The end of the older connection may be unnoticed. */
 function hasLaterSession(sessions: readonly ReplicaSession[], index: number): boolean {
   for (let i = index + 1; i < sessions.length; i++) {
     if (sessions[i].memberId === sessions[index].memberId) return true;

@@ -8,6 +8,7 @@
 import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import type { Client } from '../../server/client.js';
+import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { BacklogCursor } from '../backlog.js';
 import { START, type Offset } from '../identity.js';
@@ -22,10 +23,10 @@ export class ReplconfOptions {
   announcedAddress: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
-  /** The id under which the replica belongs to a durable group; null if it is not in durable mode. */
+  /** The introduction of a replica in durable mode; null for any other. */
+  introduction: GroupAnswer | null = null;
+  /** The id in that introduction, if this server was in durable mode too. */
   memberId: MemberId | null = null;
-  /** The id that it had in the group before it lost data, and that it never uses again. */
-  formerMemberId: MemberId | null = null;
   /** `rdb-only`: the connection is closed after the snapshot. */
   snapshotOnly = false;
   /** The parts of the dataset that the snapshot is to contain. */
@@ -66,7 +67,7 @@ export class ReplicaSession implements ConnectionHandler {
   /** The highest acknowledged offsets: applied by the replica, and durable on its disk. */
   ackOffset: Offset = START;
   diskAckOffset: Offset = START;
-  /** Set once the acknowledgements of this replica count in a durable group (group/membership-keeper.ts). */
+  /** Set once the acknowledgements of this replica count in a durable group (failover/durable/replica-tracker.ts). */
   memberId: MemberId | null = null;
   /** How much of the stream the replica had at a partial resynchronisation; null after a snapshot. */
   resumedOffset: number | null = null;

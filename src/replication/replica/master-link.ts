@@ -26,8 +26,8 @@ const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
 /** Keeps the replication id and the offset of the dataset up to date with the events of the link. */
 export interface LinkOwner {
-  /** The options for the next handshake. */
-  handshakeOptions(): HandshakeOptions;
+  /** The options for the next handshake. `localHost` is this server's address in the connection. */
+  handshakeOptions(localHost: string): HandshakeOptions;
   /**
    * The master has replied to PSYNC; the link has not acted on the reply yet.
    * @returns false when the link has been closed in the meantime
@@ -241,8 +241,9 @@ export class MasterLink {
   onConnected(connection: Connection): void {
     if (this.state.kind !== 'connecting' || this.state.connection !== connection) return;
     this.logNotice('Non blocking connect for SYNC fired the event.');
-    const handshake = new Handshake(this.owner.handshakeOptions(), ({ level, text }) =>
-      level === 'warning' ? this.logWarning(text) : this.logNotice(text),
+    const handshake = new Handshake(
+      this.owner.handshakeOptions(connection.localAddress),
+      ({ level, text }) => (level === 'warning' ? this.logWarning(text) : this.logNotice(text)),
     );
     this.state = { kind: 'handshake', connection, handshake, line: '' };
     this.takeStep(handshake.start(), handshake, connection);

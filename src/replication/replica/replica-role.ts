@@ -63,7 +63,7 @@ export interface ReplicaRoleContext {
   /** The offset up to which the append-only log of this server is on disk; null without a log. */
   readonly localDiskOffset: () => Offset | null;
   /** This server as a member of a durable group; null without durable mode. */
-  readonly group: () => GroupIntroduction | null;
+  readonly group: (localHost: string) => GroupIntroduction | null;
   readonly onAcknowledge: () => void;
   /** Asks whether the master has lost its data; null without a reason to ask. */
   readonly check: () => MasterCheck | null;
@@ -151,11 +151,11 @@ export class ReplicaRole implements LinkOwner {
     this.link.close();
   }
 
-  handshakeOptions(): HandshakeOptions {
+  handshakeOptions(localHost: string): HandshakeOptions {
     const { server, history, isHandingOver } = this.context;
     const { values } = server.config;
     const announcedPort = values['replica-announce-port'];
-    const group = this.context.group();
+    const group = this.context.group(localHost);
     return {
       password: nullIfEmpty(values.masterauth),
       user: nullIfEmpty(values.masteruser),

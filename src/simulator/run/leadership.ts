@@ -35,9 +35,9 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
   const { group, role } = service.replication;
   if (!group.isEnabled) return role?.link.isUp ?? true;
   // The last record of a change may be on the master alone. Then only the master can lead the group.
-  if (group.record?.former !== null || !group.knowledge.isMember) return false;
+  if (group.record?.former !== null || !group.isMember) return false;
   const record = latestRecord(scene, service);
-  return record?.former === null && record.members.some(({ id }) => id === group.knowledge.memberId);
+  return record?.former === null && record.members.some(({ id }) => id === group.memberId);
 }
 
 /** The record of the group's present master; null: no server leads the group. */

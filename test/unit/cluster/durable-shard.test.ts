@@ -49,6 +49,30 @@ beforeEach(() => {
   untilAllCount();
 });
 
+describe('a master that the other masters reach', () => {
+  it('is replaced when it is cut off from both replicas', () => {
+    expect(cluster.call('m1', 'SET', KEY, 'value')).toBe('OK');
+    cluster.virtualWorld.network.partition(['m1'], ['r1-1', 'r1-2']);
+    const master = untilReplaced(10_000);
+    cluster.until(() => masterOfFirstSlot().length === 1);
+    expect(cluster.call(master, 'GET', KEY)).toBe('value');
+    expect(String(cluster.call('m1', 'GET', KEY))).toContain('MOVED');
+  });
+
+  it('is replaced when only the replication fails', () => {
+    cluster.call('m1', 'CONFIG', 'SET', 'requirepass', 'unknown-to-the-replicas');
+    cluster.service('m1').replication.replicas.disconnectAll();
+    expect(cluster.call(untilReplaced(10_000), 'SET', KEY, 'value')).toBe('OK');
+  });
+
+  it('stays when it is cut off from one replica', () => {
+    cluster.virtualWorld.network.partition(['m1'], ['r1-1']);
+    cluster.untilHolds(() => reasonOf('r1-1')?.includes('too few other members') === true, 10_000);
+    expect(cluster.call('m1', 'SET', KEY, 'value')).toBe('OK');
+    expect(cluster.cluster('m1').replication.group.promised.number).toBe(1);
+  });
+});
+
 describe('a replica of a failed master', () => {
   it('takes over as quickly as without the setting, and leads', () => {
     expect(cluster.call('m1', 'SET', KEY, 'old')).toBe('OK');

@@ -76,6 +76,16 @@ describe('a master of a durable group that is lost', () => {
     expect(group.masterAt('sentinel-1')).toBe(master);
   });
 
+  it('it is replaced when it is cut off from its replicas alone', () => {
+    const group = durableGroup();
+    expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
+    const faultMs = group.nowMs;
+    group.virtualWorld.network.partition(['server-1'], ['server-2', 'server-3']);
+    const master = untilReplaced(group, 'server-1');
+    expect(group.call(master, 'GET', 'key')).toBe('value');
+    expect(group.nowMs - faultMs).toBeLessThan(DOWN_AFTER_MS + 4000);
+  });
+
   it('it is not replaced while a write could be on the missing members alone, and is as soon as one comes back', () => {
     const group = durableGroup();
     group.kill('server-1');

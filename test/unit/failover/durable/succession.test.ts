@@ -1,12 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import {
   formatRecord,
-  isRecordSafe,
   parseRecord,
   type GroupRecord,
 } from '../../../../src/failover/durable/group-record.js';
-import { nextRecord } from '../../../../src/failover/durable/membership-change.js';
-import { decideSuccession, type GroupAnswer } from '../../../../src/failover/durable/succession.js';
+import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import {
+  LONG_ABSENCE_MS,
+  nextRecord,
+  revertedRecord,
+  SHORT_ABSENCE_MS,
+  type MembershipFacts,
+} from '../../../../src/failover/durable/membership-change.js';
+import { isCommitted } from '../../../../src/failover/durable/quorum.js';
+import { decideSuccession } from '../../../../src/failover/durable/succession.js';
 import { NO_TERM, type MemberId, type Term } from '../../../../src/failover/durable/term.js';
 
 const id = (letter: string): MemberId => letter.repeat(40) as MemberId;
@@ -50,13 +57,18 @@ function answer(which: MemberId, offset: number, changes: Partial<GroupAnswer> =
 const decide = (...answers: GroupAnswer[]): ReturnType<typeof decideSuccession> =>
   decideSuccession(B, SECOND, answers);
 
-describe('A record of a durable group is safe', () => {
+describe('A record of a durable group is committed', () => {
   const isSafe = (
     members: readonly MemberId[],
     acknowledgements: number,
     has: MemberId[],
     gone: MemberId[],
-  ) => isRecordSafe(record(members, { acknowledgements }), new Set(has), new Set(gone));
+  ) =>
+    isCommitted(record(members, { acknowledgements }), {
+      informed: new Set(has),
+      retired: new Set(gone),
+      formerIds: [],
+    });
 
   it('when as many replicas have it as must have a write', () => {
     expect(isSafe([A, B, C], 1, [B], [])).toBe(true);
@@ -142,6 +154,13 @@ describe('A candidate in a durable group', () => {
     expect(decideSuccession(id('d'), SECOND, answers)).toMatchObject({ kind: 'refuse' });
   });
 
+  it('counts a member that was restored from its log only when no reachable member has more', () => {
+    const restored = answer(A, 90, { isRestored: true });
+    expect(decideSuccession(B, SECOND, [answer(B, 100), restored], false)).toMatchObject({ kind: 'refuse' });
+    expect(decide(answer(B, 100), restored)).toMatchObject({ kind: 'succeed', manner: 'member' });
+    expect(decide(answer(B, 100), restored, answer(C, 110))).toMatchObject({ why: { kind: 'behind' } });
+  });
+
   it('waits for the end of promises to the former master, unless that has answered', () => {
     const bound = answer(C, 100, { boundForMs: 200 });
     expect(decide(answer(B, 100), bound)).toMatchObject({ waitMs: 200 });
@@ -169,7 +188,16 @@ describe('A candidate in a durable group', () => {
 });
 
 describe('The members of a durable group', () => {
-  const facts = { self: member(A), absentForLong: new Set<MemberId>(), acknowledgements: 1 };
+  const D = id('d');
+  const facts: MembershipFacts = {
+    self: member(A),
+    replicas: [],
+    absentMs: new Map(),
+    retired: new Set(),
+    acknowledgements: 1,
+  };
+  const idsAfter = (before: GroupRecord, changes: Partial<MembershipFacts>): MemberId[] | undefined =>
+    nextRecord(before, { ...facts, ...changes })?.members.map((one) => one.id);
 
   it('change in two steps', () => {
     const two = record([A, B]);
@@ -183,31 +211,42 @@ describe('The members of a durable group', () => {
   });
 
   it('stay members while they are away, until that lasts long and the group can spare them', () => {
-    expect(nextRecord(THREE, { ...facts, replicas: [member(B)] })).toBeNull();
-    const absentForLong = new Set([C]);
-    const shrunk = nextRecord(THREE, { ...facts, replicas: [member(B)], absentForLong });
-    expect(shrunk?.members.map((one) => one.id)).toEqual([A, B]);
-    expect(nextRecord(THREE, { ...facts, replicas: [], absentForLong: new Set([B, C]) })).toBeNull();
-  });
-
-  it('are replaced by a server at the same address', () => {
-    const replacement = { ...member(C), id: id('d') };
-    const next = nextRecord(THREE, { ...facts, replicas: [member(B), replacement] });
-    expect(next?.members.map((one) => one.id)).toEqual([A, B, id('d')]);
-    // The connection of the former one may not have ended yet.
-    const both = nextRecord(THREE, { ...facts, replicas: [member(B), member(C), replacement] });
-    expect(both?.members.map((one) => one.id)).toEqual([A, B, id('d')]);
-  });
-
-  it('are replaced by a master that has taken their place', () => {
-    const self = { ...member(A), host: member(C).host };
-    const next = nextRecord(THREE, { ...facts, self, replicas: [member(B)] });
-    expect(next?.members).toEqual([self, member(B)]);
-    // Nothing follows from two unknown addresses.
-    const unknown = { ...THREE, members: [member(A), member(B), { ...member(C), host: '' }] };
+    const replicas = [member(B)];
+    expect(idsAfter(THREE, { replicas, absentMs: new Map([[C, LONG_ABSENCE_MS - 1]]) })).toBeUndefined();
+    expect(idsAfter(THREE, { replicas, absentMs: new Map([[C, LONG_ABSENCE_MS]]) })).toEqual([A, B]);
     expect(
-      nextRecord(unknown, { ...facts, self: { ...member(A), host: '' }, replicas: [member(B)] }),
-    ).toBeNull();
+      idsAfter(THREE, {
+        absentMs: new Map([
+          [B, LONG_ABSENCE_MS],
+          [C, LONG_ABSENCE_MS],
+        ]),
+      }),
+    ).toBeUndefined();
+  });
+
+  it('are removed after a short absence if the others survive as many failures without them', () => {
+    const replicas = [member(B), member(D)];
+    const absentMs = new Map([[C, SHORT_ABSENCE_MS]]);
+    expect(idsAfter(THREE, { replicas })).toEqual([A, B, D]);
+    expect(idsAfter(record([A, B, C, D]), { replicas, absentMs })).toEqual([A, B, D]);
+    expect(idsAfter(record([A, B, C, D]), { replicas })).toBeUndefined();
+    expect(
+      idsAfter(record([A, B, C, D], { acknowledgements: 2 }), { replicas, absentMs, acknowledgements: 2 }),
+    ).toBeUndefined();
+  });
+
+  it('are replaced by a server that has retired their id, and not by one at the same address', () => {
+    const two = record([A, B]);
+    const replicas = [{ ...member(B), id: D }];
+    expect(idsAfter(two, { replicas })).toEqual([A, D, B]);
+    expect(idsAfter(two, { replicas, retired: new Set([B]) })).toEqual([A, D]);
+  });
+
+  it('stay as they were if the master does not want an incomplete change any more', () => {
+    const replicas = [member(B)];
+    const joint = nextRecord(THREE, { ...facts, replicas, acknowledgements: 2 })!;
+    expect(revertedRecord(joint, { ...facts, replicas, acknowledgements: 2 })).toBeNull();
+    expect(revertedRecord(joint, { ...facts, replicas })).toEqual({ ...THREE, version: 5 });
   });
 
   it('get their master with its address as soon as that is known', () => {

@@ -1,81 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CommandLink } from '../../../../src/client/command-link.js';
-import type { Reply } from '../../../../src/client/reply.js';
 import { termAfter } from '../../../../src/failover/durable/term.js';
-import { GroupKnowledge } from '../../../../src/replication/group/group-knowledge.js';
-import { SimulatedSentinels } from '../../../../src/simulator/world/simulated-sentinels.js';
-
-const DURABLE = ['min-replicas-to-acknowledge 1', 'appendonly no'];
-
-/** Servers of one durable group on virtual machines: `a` is the first master. */
-class Group extends SimulatedSentinels {
-  constructor(
-    readonly names: readonly string[],
-    more: readonly string[] = [],
-  ) {
-    super();
-    const directives = [...DURABLE, ...more];
-    this.startServer('a', null, directives);
-    for (const name of names.slice(1)) this.startServer(name, 'a', directives);
-    this.untilMembers('a', names.length);
-  }
-
-  info(name: string): Record<string, string> {
-    const text = String(this.call(name, 'INFO', 'replication'));
-    return Object.fromEntries(text.split('\r\n').map((line) => line.split(/:(.*)/s) as [string, string]));
-  }
-
-  untilMembers(master: string, count: number): void {
-    this.untilHolds(
-      () => {
-        const { record, isLeading } = this.service(master).replication.group;
-        return isLeading && record?.members.length === count && record.former === null;
-      },
-      10_000,
-      () =>
-        JSON.stringify(
-          this.names.map((name) => this.info(name)),
-          null,
-          1,
-        ),
-    );
-  }
-
-  /** Whether the present master counts the server under its present id. */
-  isMember(name: string): boolean {
-    const { knowledge } = this.service(name).replication.group;
-    return this.names.some((each) => {
-      const { isLeading, record } = this.service(each).replication.group;
-      return (
-        isLeading && record?.former === null && record.members.some(({ id }) => id === knowledge.memberId)
-      );
-    });
-  }
-
-  untilUp(name: string): void {
-    this.untilHolds(() => this.service(name).replication.role?.link.isUp === true);
-  }
-
-  /** A client that notes in this list when its connection ends. */
-  client(name: string, replies: unknown[]): CommandLink {
-    const address = { host: this.address(name), port: 6379 };
-    const { network } = this.processOf('operator');
-    return new CommandLink(
-      network,
-      address,
-      {},
-      {
-        onConnect: () => undefined,
-        onClose: () => replies.push('closed'),
-      },
-    );
-  }
-
-  /** Makes a server a replica of another, as sentinels do. */
-  point(name: string, master: string): Reply {
-    return this.call(name, 'REPLICAOF', this.address(master), 6379);
-  }
-}
+import { Group } from '../../../support/simulated-group.js';
 
 describe('A durable group', () => {
   it('consists of the master and the replicas that have synchronised', () => {
@@ -211,28 +136,11 @@ describe('A durable group', () => {
     },
   );
 
-  it('knows a replica by the id that it told before the snapshot that arrived whole', () => {
-    const { server } = new Group(['a', 'b']).service('b');
-    const knowledge = new GroupKnowledge(server, () => 0);
-    const idOf = (): string => knowledge.answer({ isMaster: false, isFollowing: false }).id;
-    const { memberId } = knowledge;
-    knowledge.noteIntroduction();
-    knowledge.noteDatasetGivenUp();
-    const told = idOf();
-    expect(told).not.toBe(memberId);
-    // The connection breaks, and the next snapshot is complete.
-    knowledge.noteIntroduction();
-    knowledge.noteDatasetGivenUp();
-    knowledge.noteSynchronised(null);
-    expect(idOf()).toBe(told);
-    expect(knowledge.memberId).toBe(told);
-  });
-
   it('keeps its master when a replica has promised somebody else to ignore it, and connects again and again', () => {
     const group = new Group(['a', 'b', 'c']);
     const replica = group.service('c').replication.group;
-    const term = termAfter(replica.knowledge.memberId, [replica.knowledge.promised]);
-    replica.prepare(term, () => undefined);
+    const term = termAfter(replica.memberId, [replica.promised]);
+    replica.requestVote(term, () => undefined);
     group.untilHolds(() => group.info('a').durable_term !== '1');
     group.untilUp('c');
     expect(group.info('a').durable_state).toBe('leading');

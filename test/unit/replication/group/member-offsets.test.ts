@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  isRecordSafe,
-  membershipsOf,
-  type GroupRecord,
-} from '../../../../src/failover/durable/group-record.js';
+import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import { isCommitted } from '../../../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';
 import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
 import { MemberOffsets } from '../../../../src/replication/group/member-offsets.js';
@@ -76,15 +73,15 @@ describe('the offset that enough members have', () => {
   });
 
   it.each([
-    ['one more of the former members if the master is new to them', 'elsewhere', 7, false],
-    ['no more of them if the master has the place of one', 'first', 9, true],
-  ])('needs %s', (_title, host, reachedOffset, isSafe) => {
+    ['one more of the former members if the master is new to them, even at the address of one', [], 7, false],
+    ['no more of them if the master was one of them', [memberId(0)], 9, true],
+  ])('needs %s', (_title, formerIds, reachedOffset, isSafe) => {
     const former = ['first', 'second', 'third'].map((name, index) => ({
       id: memberId(index),
       host: name,
       port: 1,
     }));
-    const master = { id: memberId(5), host, port: 1 };
+    const master = { id: memberId(5), host: 'first', port: 1 };
     const record = {
       ...recordOf(2, 1),
       master: master.id,
@@ -96,9 +93,11 @@ describe('the offset that enough members have', () => {
       { memberId: memberId(1), offset: 9 },
       { memberId: memberId(2), offset: 7 },
     ]);
-    members.measure({ record, servesAlone: false }, sessions, false);
+    members.measure({ record, servesAlone: false, formerIds }, sessions, false);
     expect(members.reachedOffset).toBe(reachedOffset);
-    expect(isRecordSafe(record, new Set([memberId(1)]), new Set())).toBe(isSafe);
+    expect(isCommitted(record, { informed: new Set([memberId(1)]), retired: new Set(), formerIds })).toBe(
+      isSafe,
+    );
   });
 
   it('counts a replica once that has two connections', () => {

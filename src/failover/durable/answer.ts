@@ -1,0 +1,121 @@
+/**
+ * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
+ * a replica and its master in the handshake. The optional fields are unknown to older releases, which ignore them.
+ */
+import {
+  formatAddress,
+  formatRecord,
+  parseAddress,
+  parseRecord,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
+import { isObject, parseJsonObject } from './json-object.js';
+import { formatTerm, parseMemberId, parseMemberIds, parseTerm, type MemberId, type Term } from './term.js';
+
+/** A group that its master has ended in this term, because durable mode was switched off. */
+export interface DissolvedGroup {
+  readonly group: MemberId;
+  readonly term: Term;
+}
+
+export interface GroupAnswer {
+  readonly id: MemberId;
+  /** The id that the server had before it lost data; null if it knows of none. */
+  readonly formerId: MemberId | null;
+  /** The server ignores masters of earlier terms. */
+  readonly promised: Term;
+  /** The server is a master that leads in the promised term. */
+  readonly isMaster: boolean;
+  /** The server is a replica with a link to its master. */
+  readonly isFollowing: boolean;
+  /** The last record in the server's history; null if it is in no group. */
+  readonly record: GroupRecord | null;
+  /** The server's offset in the stream of the record's term. 0 if its dataset is older than the record. */
+  readonly offset: number;
+  /** The remaining time of the lease that the server has given to its master. */
+  readonly boundForMs: number;
+  /** All ids that the server has given up. */
+  readonly formerIds?: readonly MemberId[];
+  /** The server has kept its id over a restart, and has only loaded its log since then. */
+  readonly isRestored?: boolean;
+  /** The server cannot write its file, so it cannot vote. */
+  readonly cannotSave?: boolean;
+  /** The id of the master that last introduced itself at the address that this replica follows. */
+  readonly masterId?: MemberId;
+  /** The failure detector of this cluster node holds its master to be down or isolated. */
+  readonly hasLostMaster?: boolean;
+  /** In the introduction of a replica: the address that it sees itself. */
+  readonly local?: MemberAddress;
+  readonly dissolved?: readonly DissolvedGroup[];
+}
+
+export function formerIdsOf({ formerId, formerIds }: GroupAnswer): readonly MemberId[] {
+  return formerIds ?? (formerId === null ? [] : [formerId]);
+}
+
+/** Whether the server has this id, or has had it. */
+export function answersFor(answer: GroupAnswer, id: MemberId): boolean {
+  return answer.id === id || formerIdsOf(answer).includes(id);
+}
+
+export function formatAnswer(answer: GroupAnswer): string {
+  const { promised, record, local, dissolved } = answer;
+  return JSON.stringify({
+    ...answer,
+    promised: formatTerm(promised),
+    record: record === null ? null : formatRecord(record),
+    local: local === undefined ? undefined : formatAddress(local),
+    dissolved: dissolved?.map(({ group, term }) => ({ group, term: formatTerm(term) })),
+  });
+}
+
+/** Null for any text that {@link formatAnswer} does not write. */
+export function parseAnswer(text: string): GroupAnswer | null {
+  const fields = parseJsonObject(text);
+  if (fields === null) return null;
+  const id = parseMemberId(fields.id);
+  const formerId = parseMemberId(fields.formerId);
+  const promised = parseTerm(fields.promised);
+  const record = typeof fields.record === 'string' ? parseRecord(fields.record) : null;
+  const { isMaster, isFollowing, offset, boundForMs } = fields;
+  if (id === null || promised === null) return null;
+  if (typeof isMaster !== 'boolean' || typeof isFollowing !== 'boolean') return null;
+  if (!isAmount(offset) || !isAmount(boundForMs)) return null;
+  if ((formerId === null && fields.formerId !== null) || (record === null && fields.record !== null))
+    return null;
+  return {
+    id,
+    formerId,
+    promised,
+    isMaster,
+    isFollowing,
+    record,
+    offset,
+    boundForMs,
+    ...optionalFields(fields),
+  };
+}
+
+function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
+  const { formerIds, dissolved } = fields;
+  return {
+    formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
+    isRestored: fields.isRestored === true,
+    cannotSave: fields.cannotSave === true,
+    masterId: parseMemberId(fields.masterId) ?? undefined,
+    hasLostMaster: fields.hasLostMaster === true,
+    local: parseAddress(fields.local) ?? undefined,
+    dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
+  };
+}
+
+function parseDissolved(value: unknown): DissolvedGroup[] {
+  if (!isObject(value)) return [];
+  const [group, term] = [parseMemberId(value.group), parseTerm(value.term)];
+  return group === null || term === null ? [] : [{ group, term }];
+}
+
+function isAmount(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
+}

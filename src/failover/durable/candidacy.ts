@@ -1,0 +1,213 @@
+/**
+ * One attempt of this server to become the master of its durable group. succession.ts has the rule.
+ *
+ * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
+ * vote the candidate and the members promise to ignore all masters before the candidate's term.
+ */
+import { addressesOf, isSameAddress } from './addresses.js';
+import type { GroupAnswer } from './answer.js';
+import { isOtherGroup } from './following.js';
+import {
+  allMembers,
+  compareRecords,
+  membershipsOf,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
+import type { MemberState } from './member-state.js';
+import type { Poll, Poller } from './poll.js';
+import { membersNeeded } from './quorum.js';
+import type { CampaignCause, GroupRandom, Step } from './steps.js';
+import { decideSuccession, type SuccessionManner, type SuccessionRefusal } from './succession.js';
+import { compareTerms, NO_TERM, termAfter, type Term } from './term.js';
+
+/** How often a candidate begins again after another candidate has outbid it. */
+const RETRIES = 5;
+/** Two candidates wait for random times below this one, so that they do not outbid each other again. */
+const LONGEST_BACKOFF_MS = 100;
+
+export interface Victory {
+  readonly kind: 'won';
+  readonly term: Term;
+  /** The latest record of the group. */
+  readonly record: GroupRecord;
+  readonly manner: SuccessionManner;
+  /** The addresses of other members at which the candidate itself has answered. */
+  readonly ownAddresses: readonly MemberAddress[];
+}
+
+export interface Defeat {
+  readonly kind: 'lost';
+  readonly why: SuccessionRefusal;
+  /** The address of a leading master that has answered. */
+  readonly master: MemberAddress | null;
+}
+
+type Outcome = Victory | Defeat;
+
+type PreVote = { readonly kind: 'pre-vote'; readonly poll: Poll };
+/** The candidate saves its own promise, in `revision`, while the members answer. */
+type Vote = { readonly kind: 'vote'; readonly poll: Poll; readonly term: Term; readonly revision: number };
+/** Enough members have voted, but the old master may answer reads until its lease ends. */
+type LeaseWait = {
+  readonly kind: 'lease-wait';
+  readonly poll: Poll;
+  readonly victory: Victory;
+  readonly untilMs: number;
+};
+type Phase = { readonly kind: 'backoff'; readonly untilMs: number } | PreVote | Vote | LeaseWait;
+
+export class Candidacy {
+  #phase: Phase = { kind: 'backoff', untilMs: -Infinity };
+  #retriesLeft = RETRIES;
+  readonly #ownAddresses: MemberAddress[] = [];
+
+  constructor(
+    private readonly member: MemberState,
+    private readonly poller: Poller,
+    private readonly random: GroupRandom,
+    readonly cause: CampaignCause,
+    /** The latest record that the candidate knows of. It names the members to ask. */
+    private record: GroupRecord,
+  ) {}
+
+  get wakeAtMs(): number {
+    return 'untilMs' in this.#phase ? this.#phase.untilMs : Infinity;
+  }
+
+  /** Takes all steps that are possible now. Returns null while the outcome is open. */
+  advance(step: Step): Outcome | null {
+    for (;;) {
+      const phase = this.#phase;
+      if ('poll' in phase) this.#noteOwnAddresses(phase.poll);
+      const outcome = this.#advancePhase(step, phase);
+      if (outcome !== null || this.#phase === phase) return outcome;
+    }
+  }
+
+  #advancePhase(step: Step, phase: Phase): Outcome | null {
+    switch (phase.kind) {
+      case 'backoff':
+        if (this.member.saves.isFailing) return defeat({ kind: 'cannot-save' });
+        if (step.nowMs >= phase.untilMs) this.#beginPreVote(step);
+        return null;
+      case 'pre-vote':
+        return this.#countPreVote(step, phase);
+      case 'vote':
+        return this.#countVote(step, phase);
+      case 'lease-wait':
+        return this.#awaitLease(step, phase);
+    }
+  }
+
+  #beginPreVote(step: Step): void {
+    this.#phase = { kind: 'pre-vote', poll: this.poller.begin(step, this.#addresses(step), NO_TERM) };
+  }
+
+  #countPreVote(step: Step, { poll }: PreVote): Outcome | null {
+    const answers = this.#answers(step, poll);
+    const [own, ...others] = answers;
+    // In a small group the candidate's own answer is enough. It still gives another master the chance to answer.
+    if (others.length === 0 && poll.failures === 0 && !poll.isComplete) return null;
+    const peers = others.filter((other) => !isOtherGroup(own, other));
+    const master = peers.find((peer) => this.#yieldsTo(own, peer));
+    if (master !== undefined) return defeat({ kind: 'outbid', by: master.promised, isMaster: true }, poll);
+    const term = termAfter(
+      own.id,
+      answers.map(({ promised }) => promised),
+    );
+    const decision = decideSuccession(own.id, term, answers, poll.isComplete);
+    if (decision.kind === 'refuse') return poll.isComplete ? defeat(decision.why, poll) : null;
+    if (this.#learnsOfMembers(step, decision.record)) {
+      this.#beginPreVote(step);
+      return null;
+    }
+    if (this.cause === 'master-lost' && !haveLostMaster(decision.record, [own, ...peers])) {
+      return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
+    }
+    const revision = this.member.promise(term);
+    this.#phase = {
+      kind: 'vote',
+      poll: this.poller.begin(step, this.#addresses(step), term),
+      term,
+      revision,
+    };
+    step.actions.push({ do: 'fence' });
+    return null;
+  }
+
+  #countVote(step: Step, { poll, term, revision }: Vote): Outcome | null {
+    const { saves, presentId } = this.member;
+    if (saves.hasFailed(revision)) return defeat({ kind: 'cannot-save' });
+    if (!saves.hasSaved(revision)) return null;
+    const decision = decideSuccession(presentId, term, this.#answers(step, poll), poll.isComplete);
+    if (decision.kind === 'succeed') {
+      const { record, manner } = decision;
+      const victory: Victory = { kind: 'won', term, record, manner, ownAddresses: this.#ownAddresses };
+      this.#phase = { kind: 'lease-wait', poll, victory, untilMs: step.nowMs + decision.waitMs };
+      return null;
+    }
+    const { why } = decision;
+    if (why.kind !== 'outbid') return poll.isComplete ? defeat(why, poll) : null;
+    const yields = this.cause === 'master-failed' || this.cause === 'master-lost';
+    if (why.isMaster || yields || this.#retriesLeft-- === 0) return defeat(why, poll);
+    this.poller.end(step);
+    this.#phase = { kind: 'backoff', untilMs: step.nowMs + this.random.integer(LONGEST_BACKOFF_MS) };
+    return null;
+  }
+
+  #awaitLease({ nowMs }: Step, { poll, victory, untilMs }: LeaseWait): Outcome | null {
+    const hasMasterStopped = poll.answers.some(({ answer }) => answer.id === victory.record.master);
+    if (nowMs < untilMs && !hasMasterStopped) return null;
+    const { promised } = this.member;
+    if (compareTerms(promised, victory.term) === 0) return victory;
+    return defeat({ kind: 'outbid', by: promised, isMaster: false });
+  }
+
+  /** A replica yields only to a master whose term it has no record of, because the group has just elected that one. */
+  #yieldsTo(own: GroupAnswer, peer: GroupAnswer): boolean {
+    if (!peer.isMaster) return false;
+    if (this.cause === 'incumbent') return compareTerms(peer.promised, own.promised) >= 0;
+    return compareTerms(peer.record?.term ?? NO_TERM, own.record?.term ?? NO_TERM) > 0;
+  }
+
+  /** Takes a later record. Returns true if it has addresses that the candidate has not asked. */
+  #learnsOfMembers(step: Step, latest: GroupRecord): boolean {
+    if (compareRecords(latest, this.record) <= 0) return false;
+    const asked = this.#addresses(step);
+    this.record = latest;
+    return this.#addresses(step).some((address) => !asked.some((other) => isSameAddress(address, other)));
+  }
+
+  #noteOwnAddresses({ answers }: Poll): void {
+    for (const { address, answer } of answers) {
+      if (this.member.isOwn(answer.id) && !this.#ownAddresses.includes(address))
+        this.#ownAddresses.push(address);
+    }
+  }
+
+  #addresses({ facts }: Step): readonly MemberAddress[] {
+    const others = allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
+    return addressesOf(this.record, others, facts.master?.host ?? null);
+  }
+
+  /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */
+  #answers({ facts }: Step, poll: Poll): GroupAnswer[] {
+    const others = poll.answers.map(({ answer }) => answer).filter(({ id }) => !this.member.isOwn(id));
+    return [{ ...this.member.describe(facts), isMaster: false }, ...others];
+  }
+}
+
+/** Whether so many members have lost the master that it cannot acknowledge writes, and that they can go on without it. */
+function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
+  return membershipsOf(record).every((membership) => {
+    const lost = membership.members.filter(({ id }) =>
+      answers.some((answer) => answer.id === id && answer.hasLostMaster === true),
+    );
+    return lost.length >= membersNeeded(membership);
+  });
+}
+
+function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {
+  return { kind: 'lost', why, master: poll?.answers.find(({ answer }) => answer.isMaster)?.address ?? null };
+}

@@ -1,0 +1,42 @@
+/** The record with which a master of a durable group begins its term. */
+import { bestAddress, isSameAddress } from './addresses.js';
+import type { Victory } from './candidacy.js';
+import type { GroupMember, GroupRecord } from './group-record.js';
+import type { MemberState } from './member-state.js';
+import type { ServerFacts } from './steps.js';
+import { termAfter } from './term.js';
+
+/** The first record of a new group, whose only member is its master. */
+export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRecord {
+  return {
+    group: member.newId(),
+    term: termAfter(member.id, [member.promised]),
+    version: 1,
+    master: member.id,
+    acknowledgements: facts.acknowledgements,
+    members: [{ id: member.id, ...facts.address }],
+    former: null,
+  };
+}
+
+/** The first record after an election. */
+export function successorRecord(
+  member: MemberState,
+  facts: ServerFacts,
+  { record, term, manner, ownAddresses }: Victory,
+): GroupRecord {
+  const { id } = member;
+  const { acknowledgements, members } = record;
+  const next = { ...record, term, version: 1, master: id };
+  if (manner === 'member') return next;
+  // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
+  // It still counts among the old members, so nothing is lost if it turns out to be alive.
+  const isPredecessor = (each: GroupMember): boolean =>
+    member.isOwn(each.id) || ownAddresses.some((own) => isSameAddress(own, bestAddress(record, each)));
+  // A server without replicas does not know its own address.
+  const recorded = members.find((each) => isPredecessor(each) && each.host !== '');
+  const self = { ...(recorded ?? facts.address), id };
+  if (manner === 'alone') return { ...next, members: [self], former: null };
+  const others = members.filter((each) => !isPredecessor(each));
+  return { ...next, members: [self, ...others], former: { acknowledgements, members } };
+}

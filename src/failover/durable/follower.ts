@@ -1,0 +1,116 @@
+/**
+ * This server as a replica in a durable group: the handshake with its master, and the records in the stream.
+ *
+ * The master counts a replica by its introduction in the handshake. So the replica repeats the handshake whenever that
+ * introduction is out of date, for example after durable mode was switched on or off.
+ */
+import type { GroupAnswer } from './answer.js';
+import {
+  followingRefusal,
+  hasDissolved,
+  isOtherGroup,
+  masterBehind,
+  type FollowingRefusal,
+} from './following.js';
+import { formatAddress, type GroupRecord } from './group-record.js';
+import type { MemberState } from './member-state.js';
+import type { ServerFacts, Step } from './steps.js';
+import { compareTerms, type MemberId } from './term.js';
+
+/** The parts of a replica's introduction that its master relies on. */
+interface Introduction {
+  readonly id: MemberId;
+  readonly cannotSave: boolean;
+}
+
+export class Follower {
+  /** The introduction of the master that this replica last accepted; null if that master is not in durable mode. */
+  master: GroupAnswer | null = null;
+  /** The same master's id, as long as this replica follows the same address. */
+  masterId: MemberId | undefined = undefined;
+  /** Why this replica has refused its master in the last handshake; null if it has not. */
+  refusal: FollowingRefusal | null = null;
+  /** Since when the master has not led this replica's group; null while it does. */
+  masterUnableSinceMs: number | null = null;
+  /** This replica's last introduction; null if durable mode was off then. */
+  #introduced: Introduction | null = null;
+  #isReconnecting = false;
+
+  constructor(private readonly member: MemberState) {}
+
+  /** This server follows another address, or none. */
+  noteNewMaster(): void {
+    this.masterId = undefined;
+    this.masterUnableSinceMs = null;
+  }
+
+  beginHandshake(facts: ServerFacts): void {
+    this.#introduced = this.#introduction(facts);
+    this.#isReconnecting = false;
+  }
+
+  takeIntroduction(step: Step, own: GroupAnswer, introduction: GroupAnswer | null): void {
+    const { member } = this;
+    const isDissolved = introduction !== null && hasDissolved(introduction, own);
+    if (isDissolved) member.forgetGroup();
+    // A master without durable mode introduces itself only to tell of the end of its group.
+    const master = isDissolved && introduction.record === null ? null : introduction;
+    const self = { ...own, record: member.record, promised: member.promised };
+    this.refusal = followingRefusal(self, master) ?? (member.mayAcknowledge ? null : 'unsaved');
+    // A master that has lost its data and its file has begun another group.
+    if (this.refusal === 'not-leading' || this.refusal === 'other-group')
+      this.masterUnableSinceMs ??= step.nowMs;
+    else this.masterUnableSinceMs = null;
+    if (this.refusal !== null) return;
+    this.master = master;
+    this.masterId = master?.id;
+    if (master === null) return;
+    if (isOtherGroup(self, master)) member.forgetGroup();
+    member.promise(master.promised);
+    const behind = step.facts.isClusterNode ? null : masterBehind(self, master);
+    if (behind === null) return;
+    const reason = `The master of this durable group is ${formatAddress(behind)}. Following it.`;
+    step.actions.push({ do: 'follow', master: { host: behind.host, port: behind.port }, reason });
+  }
+
+  takeRecord(step: Step, record: GroupRecord): void {
+    const group = this.master?.record?.group;
+    // The backlog can have records of a group that the master has ended before the handshake.
+    if (group !== undefined && group !== record.group) return;
+    if (record.acknowledgements === 0) {
+      this.master = null;
+      this.member.forgetGroup();
+      return;
+    }
+    this.member.adopt(record, step.facts.offset);
+    // Durable mode was switched on at the master after the handshake.
+    if (this.master === null) this.#reconnect(step);
+  }
+
+  noteSynchronised(step: Step): void {
+    const { member, master } = this;
+    member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null);
+    // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
+    const isIgnored = master !== null && compareTerms(master.promised, member.promised) < 0;
+    if (isIgnored || this.#isOutOfDate(step.facts)) this.#reconnect(step);
+  }
+
+  advance(step: Step): void {
+    if (step.facts.isLinkUp && this.#isOutOfDate(step.facts)) this.#reconnect(step);
+  }
+
+  #isOutOfDate(facts: ServerFacts): boolean {
+    const [told, now] = [this.#introduced, this.#introduction(facts)];
+    return told?.id !== now?.id || told?.cannotSave !== now?.cannotSave;
+  }
+
+  #introduction({ acknowledgements }: ServerFacts): Introduction | null {
+    const { presentId, saves } = this.member;
+    return acknowledgements === 0 ? null : { id: presentId, cannotSave: saves.isFailing };
+  }
+
+  #reconnect({ actions }: Step): void {
+    if (!this.#isReconnecting) actions.push({ do: 'reconnect' });
+    this.#isReconnecting = true;
+  }
+}

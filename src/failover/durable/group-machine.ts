@@ -1,0 +1,388 @@
+/**
+ * One server's part in a durable group, as a state machine: an event goes in, and the state to persist and the actions
+ * come out (steps.ts). This file has the roles and the transitions between them.
+ *
+ * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
+ * operator, a sentinel or the cluster has ordered the promotion.
+ */
+import type { DissolvedGroup, GroupAnswer } from './answer.js';
+import { Candidacy, type Defeat, type Victory } from './candidacy.js';
+import { foundingRecord, successorRecord } from './first-record.js';
+import { Follower } from './follower.js';
+import { hasDissolved } from './following.js';
+import { formatAddress, membershipsOf, type GroupRecord } from './group-record.js';
+import { Leader } from './leader.js';
+import { MemberState } from './member-state.js';
+import { Poller } from './poll.js';
+import { isFormed } from './quorum.js';
+import type { CampaignCause, GroupEvent, GroupOutput, GroupRandom, ServerFacts, Step } from './steps.js';
+import { describeSuccessionRefusal } from './succession.js';
+import { compareTerms, termAfter, type Term } from './term.js';
+import { Voter } from './voter.js';
+
+/** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
+const RETRY_MS = 1000;
+/** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
+const STAND_ASIDE_MS = 20_000;
+const KEPT_DISSOLVED_GROUPS = 8;
+
+type Role =
+  /** A replica, or any server without durable mode. */
+  | { readonly kind: 'follower' }
+  /** The server has won an election, and waits for its promotion. */
+  | { readonly kind: 'elected'; readonly victory: Victory; readonly isForced: boolean }
+  /**
+   * The master saves its first record, which names it by an id that the other members do not know. They may need an
+   * answer for that id as soon as they have the record, also after a crash of this server.
+   */
+  | {
+      readonly kind: 'saving';
+      readonly record: GroupRecord;
+      readonly revision: number;
+      readonly isForced: boolean;
+    }
+  | { readonly kind: 'leader'; readonly leader: Leader; readonly isForced: boolean }
+  /** A master that does not lead. */
+  | { readonly kind: 'deposed' };
+
+const FOLLOWER: Role = { kind: 'follower' };
+const DEPOSED: Role = { kind: 'deposed' };
+
+export class GroupMachine {
+  readonly member: MemberState;
+  readonly follower: Follower;
+  readonly voter: Voter;
+  /** Why the last attempt to become master was refused; empty after a success. */
+  refusal = '';
+  #role: Role = FOLLOWER;
+  #hasStarted = false;
+  #isEnabled = false;
+  readonly #poller = new Poller();
+  /** Can exist in any role. A leader goes on leading during the pre-vote. */
+  #candidacy: Candidacy | null = null;
+  /** The callers that wait for the end of the candidacy. */
+  #requests: number[] = [];
+  /** When this master campaigns, or begins a new group. */
+  #campaignAtMs = Infinity;
+  #dissolved: readonly DissolvedGroup[] = [];
+
+  constructor(private readonly random: GroupRandom) {
+    this.member = new MemberState(random);
+    this.follower = new Follower(this.member);
+    this.voter = new Voter(this.member);
+  }
+
+  /** Null unless this server leads its group. */
+  get leader(): Leader | null {
+    return this.#role.kind === 'leader' ? this.#role.leader : null;
+  }
+
+  /** This server leads because the operator has accepted the loss of writes. */
+  get isForced(): boolean {
+    return this.#role.kind === 'leader' && this.#role.isForced;
+  }
+
+  /** An election is under way, or its winner is about to lead. */
+  get isCampaigning(): boolean {
+    return this.#candidacy !== null || this.#role.kind === 'saving';
+  }
+
+  /** When the machine needs the event `look` at the latest. */
+  get wakeAtMs(): number {
+    const roleMs =
+      this.#candidacy?.wakeAtMs ?? Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? Infinity);
+    return Math.min(roleMs, this.#poller.wakeAtMs, this.member.saves.wakeAtMs);
+  }
+
+  answer(facts: ServerFacts): GroupAnswer {
+    return {
+      ...this.member.describe(facts),
+      isMaster: this.leader !== null,
+      masterId: this.follower.masterId,
+      dissolved: this.#dissolved,
+    };
+  }
+
+  step(event: GroupEvent, nowMs: number, facts: ServerFacts): GroupOutput {
+    const step: Step = { nowMs, facts, actions: [] };
+    if (this.#hasStarted) this.#followSetting(step);
+    this.#handle(step, event);
+    this.#advance(step);
+    const { member } = this;
+    return { persist: member.saves.beginWrite(nowMs) ? member.persistent : null, actions: step.actions };
+  }
+
+  #handle(step: Step, event: GroupEvent): void {
+    const { member, follower } = this;
+    const { facts } = step;
+    switch (event.kind) {
+      case 'started':
+        this.#hasStarted = true;
+        if (event.saved !== null) member.restore(event.saved, event.datasetOffset, facts.logsEveryWrite);
+        return this.#followSetting(step);
+      case 'look':
+        return;
+      case 'persisted':
+        return this.#notePersisted(step, event.error);
+      case 'campaign':
+        return this.#takeRequest(step, event.request, event.cause);
+      case 'loss-accepted':
+        return this.#acceptLoss(step);
+      case 'promoted':
+        return this.#notePromoted(step);
+      case 'demoted':
+        return this.#noteDemoted(step);
+      case 'left':
+        return this.#leave(step);
+      case 'vote-requested':
+        return this.voter.takeRequest(step, event.request, event.term);
+      case 'answered':
+        return this.#poller.take(event.poll, event.address, event.answer);
+      case 'appended':
+        return this.leader?.noteAppended(event.offset);
+      case 'record-received':
+        if (this.#isEnabled) follower.takeRecord(step, event.record);
+        return;
+      case 'handshake-begun':
+        return follower.beginHandshake(facts);
+      case 'master-introduced':
+        if (this.#isEnabled) follower.takeIntroduction(step, this.answer(facts), event.master);
+        return;
+      case 'replica-introduced':
+        return this.#noteReplica(step, event.replica);
+      case 'dataset-discarded':
+        return member.noteDatasetDiscarded();
+      case 'synchronised':
+        return follower.noteSynchronised(step);
+    }
+  }
+
+  /** Takes all steps that the time and the present state allow. */
+  #advance(step: Step): void {
+    const { member } = this;
+    this.#poller.advance(step);
+    if (this.#candidacy === null) this.leader?.advance(step);
+    if (
+      this.#candidacy === null &&
+      (this.leader?.mustCampaign === true || step.nowMs >= this.#campaignAtMs)
+    ) {
+      this.#campaignAsMaster(step);
+    }
+    this.#advanceCandidacy(step);
+    const role = this.#role;
+    const record = role.kind === 'saving' ? role.record : this.leader?.record;
+    if (record !== undefined && !this.#isPromised(record.term)) this.#becomeDeposed(step);
+    else if (role.kind === 'saving' && member.saves.hasSaved(role.revision)) {
+      this.#becomeLeader(step, role.record, role.isForced);
+    }
+    const { leader } = this;
+    member.setLoggedFrom(leader !== null && step.facts.logsEveryWrite ? leader.startOffset : null);
+    this.follower.advance(step);
+    this.voter.advance(step, () => this.answer(step.facts));
+  }
+
+  #advanceCandidacy(step: Step): void {
+    const candidacy = this.#candidacy;
+    const outcome = candidacy?.advance(step) ?? null;
+    if (candidacy === null || outcome === null) return;
+    this.refusal = outcome.kind === 'won' ? '' : describeSuccessionRefusal(outcome.why);
+    this.#endCandidacy(step, outcome.kind === 'won' ? null : this.refusal);
+    if (outcome.kind === 'won') {
+      this.voter.noteOwnVictory();
+      this.#setRole(step, { kind: 'elected', victory: outcome, isForced: false });
+      if (step.facts.master === null) this.#lead(step);
+    } else if (step.facts.master === null) {
+      this.#yield(step, outcome);
+    }
+  }
+
+  #takeRequest(step: Step, request: number, cause: CampaignCause): void {
+    const { record } = this.member;
+    if (this.#isEnabled && record !== null) {
+      this.#requests.push(request);
+      this.#candidacy = new Candidacy(this.member, this.#poller, this.random, cause, record);
+      return;
+    }
+    // A replica whose master has a group may lack its writes. Any other server begins a group of its own.
+    const isRefused = this.#isEnabled && this.follower.master !== null;
+    if (isRefused) this.refusal = describeSuccessionRefusal({ kind: 'no-member' });
+    step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusal : null });
+  }
+
+  #endCandidacy(step: Step, refusal: string | null = describeSuccessionRefusal({ kind: 'cancelled' })): void {
+    if (this.#candidacy === null) return;
+    this.#candidacy = null;
+    this.#poller.end(step);
+    for (const request of this.#requests.splice(0))
+      step.actions.push({ do: 'campaign-ended', request, refusal });
+  }
+
+  #acceptLoss(step: Step): void {
+    const { member } = this;
+    this.#endCandidacy(step);
+    if (!this.#isEnabled || member.record === null) return;
+    const term = termAfter(member.presentId, [member.promised]);
+    member.promise(term);
+    const victory: Victory = { kind: 'won', term, record: member.record, manner: 'alone', ownAddresses: [] };
+    this.#setRole(step, { kind: 'elected', victory, isForced: true });
+  }
+
+  #notePromoted(step: Step): void {
+    this.follower.master = null;
+    this.follower.noteNewMaster();
+    if (this.#isEnabled) this.#lead(step);
+  }
+
+  #noteDemoted(step: Step): void {
+    if (this.leader !== null || this.isCampaigning) step.actions.push({ do: 'announce' });
+    this.follower.noteNewMaster();
+    this.#becomeFollower(step);
+  }
+
+  /** This server is a master. It leads if it has won an election that is still valid, and campaigns otherwise. */
+  #lead(step: Step): void {
+    const { member } = this;
+    const role = this.#role;
+    member.freezeOffset(step.facts.offset);
+    // A cluster node can have begun another candidacy before its promotion. That term would end this one.
+    this.#endCandidacy(step);
+    if (role.kind !== 'elected' || !this.#isPromised(role.victory.term)) {
+      this.#setRole(step, DEPOSED);
+      this.#campaignAsMaster(step);
+      return;
+    }
+    const record = successorRecord(member, step.facts, role.victory);
+    const { isForced } = role;
+    if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced);
+    else
+      this.#setRole(step, {
+        kind: 'saving',
+        record,
+        revision: member.adopt(record, step.facts.offset),
+        isForced,
+      });
+  }
+
+  #campaignAsMaster(step: Step): void {
+    const { member } = this;
+    this.#campaignAtMs = Infinity;
+    if (member.record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false);
+    else this.#candidacy = new Candidacy(member, this.#poller, this.random, 'incumbent', member.record);
+  }
+
+  /** This master has lost its election. */
+  #yield(step: Step, { why, master }: Defeat): void {
+    this.#becomeDeposed(step);
+    if (why.kind === 'outbid' && why.isMaster && master !== null && !step.facts.isClusterNode) {
+      const reason = `This server was replaced as master by ${formatAddress(master)}, and follows it.`;
+      step.actions.push({ do: 'follow', master, reason });
+    } else {
+      const text = `This server does not lead its durable group: ${this.refusal}.`;
+      step.actions.push({ do: 'log', level: 'warning', text });
+    }
+  }
+
+  #becomeLeader(step: Step, record: GroupRecord, isForced: boolean): void {
+    this.#setRole(step, DEPOSED);
+    this.#role = { kind: 'leader', leader: new Leader(this.member, this.#poller, step, record), isForced };
+    this.refusal = '';
+    const text = `This server leads its durable group in term ${record.term.number}.`;
+    step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
+  }
+
+  #becomeDeposed(step: Step, waitMs = this.#retryMs()): void {
+    this.#setRole(step, DEPOSED);
+    this.#campaignAtMs = step.nowMs + waitMs;
+  }
+
+  #becomeFollower(step: Step): void {
+    this.#endCandidacy(step);
+    this.#setRole(step, FOLLOWER);
+  }
+
+  /** Ends the work of the present role. */
+  #setRole(step: Step, role: Role): void {
+    if (this.#candidacy === null) this.#poller.end(step);
+    this.member.proposal = null;
+    this.#campaignAtMs = Infinity;
+    this.#role = role;
+  }
+
+  #noteReplica(step: Step, replica: GroupAnswer): void {
+    const { member, leader } = this;
+    if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step.facts), replica))
+      return;
+    const own = member.record;
+    const hasOtherData = replica.record !== null && replica.record.group !== own?.group;
+    if (hasOtherData && (own === null || !membershipsOf(own).some(isFormed))) {
+      this.#standAside(step);
+    } else if (leader !== null && compareTerms(replica.promised, member.promised) > 0) {
+      // The replica ignores this master until it has a later term. Its next visits must not delay the campaign.
+      if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs();
+    }
+  }
+
+  /** This master has never acknowledged a write. It has probably replaced the master of the replica, without the data. */
+  #standAside(step: Step): void {
+    if (this.leader !== null) {
+      this.refusal = 'a replica has the data of a durable group, and this server has not';
+      const text = `This server does not lead: ${this.refusal}. Make a replica the master.`;
+      step.actions.push({ do: 'log', level: 'warning', text });
+    }
+    this.#endCandidacy(step);
+    if (this.member.record !== null) this.member.leaveGroup();
+    this.#becomeDeposed(step, STAND_ASIDE_MS);
+  }
+
+  /** Switches durable mode on or off when `min-replicas-to-acknowledge` has changed. */
+  #followSetting(step: Step): void {
+    const isEnabled = step.facts.acknowledgements > 0;
+    if (isEnabled === this.#isEnabled) return;
+    this.#isEnabled = isEnabled;
+    if (isEnabled) {
+      if (step.facts.master === null) this.#lead(step);
+      return;
+    }
+    const record = this.leader?.record;
+    if (record !== undefined) {
+      step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
+      this.#dissolved = [{ group: record.group, term: record.term }, ...this.#dissolved].slice(
+        0,
+        KEPT_DISSOLVED_GROUPS,
+      );
+      for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
+    }
+    this.#leave(step);
+    if (step.facts.master === null) this.member.thawOffset();
+  }
+
+  #leave(step: Step): void {
+    this.#becomeFollower(step);
+    this.follower.master = null;
+    this.follower.refusal = null;
+    this.follower.noteNewMaster();
+    if (this.member.record !== null) this.member.leaveGroup();
+    else if (this.member.promised.number > 0) this.member.forgetGroup();
+    // A master begins a new group, unless it becomes a replica in this turn.
+    if (this.#isEnabled && step.facts.master === null) this.#becomeDeposed(step, 1);
+  }
+
+  #notePersisted({ nowMs, actions }: Step, error: string | null): void {
+    const { saves } = this.member;
+    if (error !== null && !saves.isFailing) {
+      const text = `${error}. Until it can, this server takes no part in a failover or in a change of members.`;
+      actions.push({ do: 'log', level: 'warning', text });
+    } else if (error === null && saves.isFailing) {
+      actions.push({ do: 'log', level: 'notice', text: 'The state of the durable group is saved again.' });
+    }
+    saves.endWrite(error === null, nowMs);
+  }
+
+  #isPromised(term: Term): boolean {
+    return compareTerms(term, this.member.promised) === 0;
+  }
+
+  #retryMs(): number {
+    return RETRY_MS + this.random.integer(RETRY_MS);
+  }
+}

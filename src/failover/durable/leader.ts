@@ -1,0 +1,216 @@
+/**
+ * The master of a durable group during one term: it decides about the members, and appends their records to the stream.
+ *
+ * A change of members is on this server's disk before it is in the stream. Otherwise the master could restart with an
+ * older record, and lead without asking the members that have the acknowledged writes.
+ */
+import { haveOwnAddresses } from './addresses.js';
+import { formerIdsOf } from './answer.js';
+import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
+import type { MemberState } from './member-state.js';
+import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
+import type { Poller } from './poll.js';
+import { hasQuorum, isCommitted, membersNeeded, type Confirmations } from './quorum.js';
+import { QuorumCheck } from './quorum-check.js';
+import { asMember, ReplicaTracker } from './replica-tracker.js';
+import type { ReplicaLink, ServerFacts, Step } from './steps.js';
+import type { MemberId } from './term.js';
+
+export class Leader {
+  /** The offset of the stream when this term began. */
+  readonly startOffset: number;
+  /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
+  mustCampaign = false;
+  /** The next acknowledgement can change something. Otherwise the driver need not report it. */
+  awaitsAcknowledgement = true;
+  readonly #replicas = new ReplicaTracker();
+  readonly #quorumCheck: QuorumCheck;
+  #record: GroupRecord;
+  /** The offset after the present record; Infinity while it is being appended. */
+  #recordOffset = Infinity;
+  /** The revision of the persistent state that has the proposal, or else the present record. */
+  #revision: number;
+  #isCommitted = false;
+  readonly #absentSinceMs = new Map<MemberId, number>();
+  /** Ids of the record that no server will use again. */
+  #retired = new Set<MemberId>();
+  #lookAtMs = Infinity;
+
+  /** Begins the term with its first record. The promise for the term is on disk, unless the group is new. */
+  constructor(
+    private readonly member: MemberState,
+    poller: Poller,
+    step: Step,
+    private readonly firstRecord: GroupRecord,
+  ) {
+    const { facts, actions } = step;
+    this.startOffset = facts.offset;
+    this.#quorumCheck = new QuorumCheck(member, poller);
+    this.#record = firstRecord;
+    this.#revision = member.adopt(firstRecord, facts.offset);
+    member.thawOffset();
+    for (const { link } of facts.replicas) actions.push({ do: 'count', link, id: null });
+    actions.push({ do: 'append', record: firstRecord });
+  }
+
+  get record(): GroupRecord {
+    return this.#record;
+  }
+
+  get isIsolated(): boolean {
+    return this.#quorumCheck.isIsolated;
+  }
+
+  /** The other members are enough to elect a master and to acknowledge its writes. */
+  get isReplaceable(): boolean {
+    const record = this.#record;
+    return membershipsOf(record).every(
+      (membership) =>
+        membership.members.filter(({ id }) => id !== record.master).length >= membersNeeded(membership),
+    );
+  }
+
+  get wakeAtMs(): number {
+    return Math.min(this.#lookAtMs, this.#quorumCheck.wakeAtMs);
+  }
+
+  /** Whether the group goes on if any one of its servers fails now. */
+  survivesFailure(nowMs: number, facts: ServerFacts): boolean {
+    const record = this.#record;
+    const isSettled = this.#isCommitted && record.former === null && this.member.proposal === null;
+    if (!isSettled || record.acknowledgements !== facts.acknowledgements || !haveOwnAddresses(record))
+      return false;
+    const working = this.#present(facts.replicas, nowMs).filter(
+      ({ introduction, ackOffset }) =>
+        hasMember(record, introduction.id) &&
+        ackOffset >= this.#recordOffset &&
+        introduction.cannotSave !== true,
+    );
+    return working.length >= membersNeeded(record) && !this.member.saves.isFailing;
+  }
+
+  noteAppended(offset: number): void {
+    this.#recordOffset = Math.min(this.#recordOffset, offset);
+    this.#replicas.noteAppended(offset);
+  }
+
+  advance(step: Step): void {
+    const { nowMs, facts } = step;
+    const hasJoined = this.#replicas.observe(step, this.#recordOffset);
+    const responsive = this.#replicas.responsive(facts.replicas, nowMs);
+    if (hasJoined) this.#quorumCheck.hurry();
+    this.#quorumCheck.advance(step, this.#record, responsive);
+    this.#noteRetired(facts, responsive);
+    const present = this.#present(facts.replicas, nowMs);
+    this.#noteAbsent(present, nowMs);
+    if (this.#recordOffset !== Infinity && facts.mayAppend) {
+      this.#changeMembers(step, present);
+      if (this.#replicas.needsRecord) this.#append(step);
+    }
+    this.mustCampaign = this.#quorumCheck.hasFoundLaterMaster(this.#record) || this.#isStranded(present);
+    this.awaitsAcknowledgement =
+      !this.#isCommitted ||
+      this.member.proposal !== null ||
+      this.#replicas.hasUncounted ||
+      this.#quorumCheck.isShort;
+    const deadlines = [
+      ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
+      ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
+    ];
+    this.#lookAtMs = Math.min(...deadlines.filter((atMs) => atMs > nowMs));
+  }
+
+  #changeMembers(step: Step, present: readonly ReplicaLink[]): void {
+    const { member } = this;
+    if (!member.saves.hasSaved(this.#revision)) return;
+    if (member.proposal !== null) {
+      this.#record = member.record = member.proposal;
+      member.proposal = null;
+      this.#recordOffset = Infinity;
+      this.#isCommitted = false;
+      this.#append(step);
+      return;
+    }
+    const informed = this.#replicas.informed(step.facts.replicas, this.#recordOffset);
+    this.#isCommitted ||= isCommitted(this.#record, this.#confirmations(informed));
+    const next = this.#nextRecord(step, present);
+    if (next !== null) this.#revision = member.propose(next, step.facts.offset);
+  }
+
+  /** A change that the present replicas cannot commit would block all later changes. */
+  #nextRecord(step: Step, present: readonly ReplicaLink[]): GroupRecord | null {
+    const record = this.#record;
+    const facts = this.#membershipFacts(step, present);
+    const couldCommit = hasQuorum(record, record, this.#confirmations(idsOf(present)));
+    if (this.#isCommitted) return couldCommit || record.former !== null ? nextRecord(record, facts) : null;
+    return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
+  }
+
+  #append({ actions }: Step): void {
+    this.#replicas.noteAppending();
+    actions.push({ do: 'append', record: this.#record });
+  }
+
+  /** The replicas that count and respond. The link of a restarted replica's old process can seem to be up. */
+  #present(replicas: readonly ReplicaLink[], nowMs: number): readonly ReplicaLink[] {
+    const retired = replicas.flatMap(({ introduction }) => formerIdsOf(introduction));
+    return this.#replicas
+      .responsive(replicas, nowMs)
+      .filter((replica) => this.#replicas.isCounted(replica) && !retired.includes(replica.introduction.id));
+  }
+
+  #noteRetired(facts: ServerFacts, responsive: readonly ReplicaLink[]): void {
+    const retired = new Set([
+      ...this.#retired,
+      ...this.member.formerIds,
+      ...facts.replicas.flatMap(({ introduction }) => formerIdsOf(introduction)),
+      ...this.#quorumCheck.replacedBy(this.#record, [this.#self(facts), ...responsive.map(asMember)]),
+    ]);
+    this.#retired = new Set(allMembers(this.#record).flatMap(({ id }) => (retired.has(id) ? [id] : [])));
+  }
+
+  #noteAbsent(present: readonly ReplicaLink[], nowMs: number): void {
+    const presentIds = idsOf(present);
+    const absent = allMembers(this.#record).filter(({ id }) => id !== this.member.id && !presentIds.has(id));
+    const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs);
+    this.#absentSinceMs.clear();
+    absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
+  }
+
+  /** All members are back, but too many of them under new ids. Only an election can begin a group of the new ids. */
+  #isStranded(present: readonly ReplicaLink[]): boolean {
+    const informed = idsOf(present);
+    const back = new Set(present.flatMap(({ introduction }) => formerIdsOf(introduction)));
+    const isBack = ({ id }: GroupMember): boolean =>
+      this.member.isOwn(id) || informed.has(id) || back.has(id);
+    return (
+      allMembers(this.#record).every(isBack) && !isCommitted(this.#record, this.#confirmations(informed))
+    );
+  }
+
+  #confirmations(informed: ReadonlySet<MemberId>): Confirmations {
+    return { informed, retired: this.#retired, formerIds: this.member.formerIds };
+  }
+
+  #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
+    // A restarted replica replaces its former id in one change, when it has the data again.
+    const returning = facts.replicas
+      .filter((replica) => !this.#replicas.isCounted(replica))
+      .flatMap(({ introduction }) => formerIdsOf(introduction));
+    return {
+      self: this.#self(facts),
+      replicas: present.map(asMember),
+      absentMs: new Map([...this.#absentSinceMs].map(([id, sinceMs]) => [id, nowMs - sinceMs])),
+      retired: new Set([...this.#retired].filter((id) => !returning.includes(id))),
+      acknowledgements: facts.acknowledgements,
+    };
+  }
+
+  #self({ address }: ServerFacts): GroupMember {
+    return { id: this.member.id, ...address };
+  }
+}
+
+function idsOf(replicas: readonly ReplicaLink[]): Set<MemberId> {
+  return new Set(replicas.map(({ introduction }) => introduction.id));
+}

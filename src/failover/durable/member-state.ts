@@ -1,0 +1,207 @@
+/** This server as a member of a durable group, in any role: its ids, its promise, and the last record in its history. */
+import type { GroupAnswer } from './answer.js';
+import { allMembers, compareRecords, hasMember, type GroupRecord } from './group-record.js';
+import { mainFormerId, type PersistentState } from './persistent-state.js';
+import { SaveProgress } from './save-progress.js';
+import type { GroupRandom, ServerFacts } from './steps.js';
+import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
+
+/** So many former ids are kept besides those that the record names. A later record of the master may name them. */
+const KEPT_FORMER_IDS = 8;
+
+export class MemberState {
+  readonly saves = new SaveProgress();
+  id: MemberId;
+  /** The latest first. */
+  formerIds: readonly MemberId[] = [];
+  /** This server ignores masters of earlier terms. */
+  promised: Term = NO_TERM;
+  /** Null if this server is in no group. */
+  record: GroupRecord | null = null;
+  /** The master's next record, which takes effect when it is on disk. */
+  proposal: GroupRecord | null = null;
+  #recordOffset = 0;
+  /** The id while the dataset is discarded and its replacement is not complete; null at other times. */
+  #temporaryId: MemberId | null = null;
+  /**
+   * The offset that this server reports while its stream is not the group's; null at other times. A master executes
+   * writes during its campaign, and these must not make its history look longer.
+   */
+  #frozenOffset: number | null = null;
+  #isRestored = false;
+  #loggedFromOffset: number | null = null;
+  /** The revision that has removed `loggedFromOffset` from the file. */
+  #unloggedRevision = 0;
+
+  constructor(private readonly random: GroupRandom) {
+    this.id = this.newId();
+  }
+
+  /** The id in this server's answers. */
+  get presentId(): MemberId {
+    return this.#temporaryId ?? this.id;
+  }
+
+  /** The record names this server, and it has all writes that it has acknowledged. */
+  get isMember(): boolean {
+    return this.record !== null && hasMember(this.record, this.presentId);
+  }
+
+  /** The dataset may have writes that the group does not have at the same offsets. */
+  get mayHaveDiverged(): boolean {
+    return this.#frozenOffset !== null;
+  }
+
+  /** False while the file may claim that the log has all acknowledged writes, although the next one would not be in it. */
+  get mayAcknowledge(): boolean {
+    return this.#loggedFromOffset !== null || this.saves.hasSaved(this.#unloggedRevision);
+  }
+
+  get persistent(): PersistentState {
+    const { id, formerIds, promised } = this;
+    const record = this.proposal ?? this.record;
+    const [recordOffset, loggedFromOffset] = [this.#recordOffset, this.#loggedFromOffset];
+    return { id, formerIds, promised, record, recordOffset, loggedFromOffset };
+  }
+
+  /** The part of this server's answer that does not depend on its role. */
+  describe(facts: ServerFacts): Omit<GroupAnswer, 'isMaster'> {
+    const { promised, record } = this;
+    const formerIds = this.#temporaryId === null ? this.formerIds : [this.id, ...this.formerIds];
+    return {
+      id: this.presentId,
+      formerId: mainFormerId(formerIds, record),
+      promised,
+      isFollowing: facts.isLinkUp,
+      record,
+      offset: this.#frozenOffset ?? facts.offset,
+      boundForMs: facts.boundForMs,
+      formerIds,
+      isRestored: this.#isRestored,
+      cannotSave: this.saves.isFailing,
+      hasLostMaster: facts.hasLostMaster,
+    };
+  }
+
+  isOwn(id: MemberId): boolean {
+    return id === this.id || id === this.#temporaryId || this.formerIds.includes(id);
+  }
+
+  newId(): MemberId {
+    return this.random.hex(40) as MemberId;
+  }
+
+  /**
+   * Takes the state of the file after a restart. The loaded dataset may lack acknowledged writes, so this server gets a
+   * new id. Only a master that has logged every write, and has loaded that log, keeps its id.
+   */
+  restore(saved: PersistentState, datasetOffset: number, logsEveryWrite: boolean): void {
+    const { loggedFromOffset, recordOffset } = saved;
+    this.promised = saved.promised;
+    this.record = saved.record;
+    this.formerIds = saved.formerIds;
+    this.#recordOffset = recordOffset;
+    this.#loggedFromOffset = loggedFromOffset;
+    if (loggedFromOffset !== null && logsEveryWrite && datasetOffset > 0) {
+      this.id = saved.id;
+      this.#isRestored = true;
+      // The log has the offset of the last write, which may be from before the term.
+      this.#frozenOffset = Math.max(datasetOffset, loggedFromOffset);
+    } else {
+      this.#retire(saved.id);
+      this.#frozenOffset = datasetOffset < recordOffset ? 0 : datasetOffset;
+    }
+  }
+
+  /** Ignores all masters before this term. Returns the revision that has the promise. */
+  promise(term: Term): number {
+    if (compareTerms(term, this.promised) <= 0) return this.saves.revision;
+    this.promised = term;
+    return this.saves.noteChange();
+  }
+
+  /** The record is the last one in this server's history. Returns the revision that has it. */
+  adopt(record: GroupRecord, offset: number): number {
+    this.record = record;
+    this.#recordOffset = offset;
+    this.promise(record.term);
+    return this.saves.noteChange();
+  }
+
+  /** Saves the master's next record without telling it to anybody. Returns the revision that has it. */
+  propose(record: GroupRecord, offset: number): number {
+    this.proposal = record;
+    this.#recordOffset = offset;
+    return this.saves.noteChange();
+  }
+
+  /** As {@link PersistentState.loggedFromOffset}. */
+  setLoggedFrom(offset: number | null): void {
+    if (offset === this.#loggedFromOffset) return;
+    this.#loggedFromOffset = offset;
+    const revision = this.saves.noteChange();
+    if (offset === null) this.#unloggedRevision = revision;
+  }
+
+  /** Forgets a group that has ended, or in which this server has acknowledged nothing. */
+  forgetGroup(): void {
+    this.record = null;
+    this.promised = NO_TERM;
+    this.saves.noteChange();
+  }
+
+  /** Leaves a group that may go on. Its master must learn that the id is retired if this server joins again. */
+  leaveGroup(): void {
+    this.#retire(this.id);
+    this.id = this.newId();
+    this.#isRestored = false;
+    this.forgetGroup();
+  }
+
+  noteDatasetDiscarded(): void {
+    this.#temporaryId ??= this.newId();
+    this.#isRestored = false;
+  }
+
+  /**
+   * The dataset is that of the master.
+   * @param introducedId the id that the master was told
+   * @param masterRecord the master's record during the handshake. A snapshot includes it.
+   */
+  noteSynchronised(introducedId: MemberId | null, masterRecord: GroupRecord | null): void {
+    this.thawOffset();
+    if (this.#temporaryId === null) return;
+    // After a failed attempt the master was told the temporary id, and treats the id before it as retired.
+    if (introducedId === this.#temporaryId) this.#keepTemporaryId();
+    this.#temporaryId = null;
+    if (masterRecord === null) return;
+    if (this.record === null || compareRecords(masterRecord, this.record) > 0) this.record = masterRecord;
+  }
+
+  /** This server has become a master, and does not lead yet. */
+  freezeOffset(offset: number): void {
+    this.#frozenOffset = this.#temporaryId === null ? (this.#frozenOffset ?? offset) : 0;
+    this.#keepTemporaryId();
+  }
+
+  /** This server's stream is the group's again. */
+  thawOffset(): void {
+    this.#frozenOffset = null;
+    this.#isRestored = false;
+  }
+
+  #keepTemporaryId(): void {
+    if (this.#temporaryId === null) return;
+    this.#retire(this.id);
+    this.id = this.#temporaryId;
+    this.#temporaryId = null;
+    this.saves.noteChange();
+  }
+
+  #retire(id: MemberId): void {
+    const members = this.record === null ? [] : allMembers(this.record);
+    this.formerIds = [id, ...this.formerIds].filter(
+      (each, index) => index < KEPT_FORMER_IDS || members.some((member) => member.id === each),
+    );
+  }
+}

@@ -1,0 +1,83 @@
+/** One question to several members of a durable group, and their answers. */
+import type { GroupAnswer } from './answer.js';
+import { formatAddress, type MemberAddress } from './group-record.js';
+import type { Step } from './steps.js';
+import type { Term } from './term.js';
+
+/** Members that have not answered after this time count as unreachable. */
+const TIMEOUT_MS = 500;
+
+export interface AddressedAnswer {
+  readonly address: MemberAddress;
+  readonly answer: GroupAnswer;
+}
+
+export class Poll {
+  readonly answers: AddressedAnswer[] = [];
+  /** The number of addresses that have refused, or could not be reached. */
+  failures = 0;
+  readonly #awaited: Set<string>;
+
+  constructor(
+    readonly id: number,
+    addresses: readonly MemberAddress[],
+    private readonly deadlineMs: number,
+  ) {
+    this.#awaited = new Set(addresses.map(formatAddress));
+  }
+
+  /** No more answers will come. */
+  get isComplete(): boolean {
+    return this.#awaited.size === 0;
+  }
+
+  get wakeAtMs(): number {
+    return this.isComplete ? Infinity : this.deadlineMs;
+  }
+
+  take(address: MemberAddress, answer: GroupAnswer | null): void {
+    if (!this.#awaited.delete(formatAddress(address))) return;
+    if (answer === null) this.failures++;
+    else this.answers.push({ address, answer });
+  }
+
+  /** Gives up the missing answers. */
+  expire(): void {
+    this.#awaited.clear();
+  }
+}
+
+/** Runs one poll at a time. Late answers to an earlier poll are ignored, because they were given without the new promise. */
+export class Poller {
+  #current: Poll | null = null;
+  #lastId = 0;
+
+  get wakeAtMs(): number {
+    return this.#current?.wakeAtMs ?? Infinity;
+  }
+
+  /** Uses the connections of the poll before it. */
+  begin({ nowMs, actions }: Step, addresses: readonly MemberAddress[], term: Term): Poll {
+    this.#current?.expire();
+    const poll = new Poll(++this.#lastId, addresses, nowMs + TIMEOUT_MS);
+    this.#current = poll;
+    for (const address of addresses) actions.push({ do: 'ask', poll: poll.id, address, term });
+    return poll;
+  }
+
+  take(id: number, address: MemberAddress, answer: GroupAnswer | null): void {
+    if (this.#current?.id === id) this.#current.take(address, answer);
+  }
+
+  advance(step: Step): void {
+    if (step.nowMs >= this.wakeAtMs) this.end(step);
+  }
+
+  /** Ends the poll, and closes the connections. */
+  end({ actions }: Step): void {
+    if (this.#current === null) return;
+    this.#current.expire();
+    this.#current = null;
+    actions.push({ do: 'hang-up' });
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * The master's view of its replicas during one term: which ones count, and which ones respond.
+ *
+ * A replica counts only after it has applied a record of this term. Otherwise it could acknowledge writes of a term that
+ * it does not know, and later report a history that is shorter than its real one.
+ */
+import { isSameAddress } from './addresses.js';
+import type { GroupMember } from './group-record.js';
+import type { ReplicaLink, Step } from './steps.js';
+import type { MemberId } from './term.js';
+
+/** A replica acknowledges at least once per second. After this time without news or progress it counts as absent. */
+const SILENCE_MS = 1500;
+
+interface Progress {
+  /** The replica counts when it has reached this offset. Null: no record is on its way. Infinity: one is being appended. */
+  joinOffset: number | null;
+  isCounted: boolean;
+  ackOffset: number;
+  /** Since when the replica has stayed at `ackOffset` although the stream is longer. */
+  stalledSinceMs: number;
+}
+
+export class ReplicaTracker {
+  #progress = new Map<number, Progress>();
+
+  /**
+   * Takes the present offsets of the replicas. Returns true if another replica counts.
+   * @param recordOffset the offset after the present record
+   */
+  observe({ nowMs, facts, actions }: Step, recordOffset: number): boolean {
+    const known = this.#progress;
+    this.#progress = new Map();
+    let hasJoined = false;
+    for (const replica of facts.replicas) {
+      const { link, ackOffset, isOnline } = replica;
+      if (!isOnline) continue;
+      if (!replica.hasCheckedMaster) {
+        actions.push({ do: 'disconnect', link });
+        continue;
+      }
+      const progress = known.get(link) ?? {
+        joinOffset: null,
+        isCounted: false,
+        ackOffset,
+        stalledSinceMs: Infinity,
+      };
+      this.#progress.set(link, progress);
+      if (ackOffset < 0 || ackOffset >= facts.offset) progress.stalledSinceMs = Infinity;
+      else if (ackOffset > progress.ackOffset || progress.stalledSinceMs === Infinity)
+        progress.stalledSinceMs = nowMs;
+      progress.ackOffset = ackOffset;
+      // After a failover the replicas find the record in the backlog. Another record would delay the first write.
+      if ((replica.resumedOffset ?? Infinity) < recordOffset) progress.joinOffset ??= recordOffset;
+      if (progress.isCounted || ackOffset < (progress.joinOffset ?? Infinity)) continue;
+      progress.isCounted = hasJoined = true;
+      actions.push({ do: 'count', link, id: replica.introduction.id });
+    }
+    return hasJoined;
+  }
+
+  /** A replica gets the stream, and does not count yet. */
+  get hasUncounted(): boolean {
+    return [...this.#progress.values()].some(({ isCounted }) => !isCounted);
+  }
+
+  /** A replica has loaded the dataset, and needs a record in its stream. */
+  get needsRecord(): boolean {
+    return [...this.#progress.values()].some(
+      ({ joinOffset, ackOffset }) => joinOffset === null && ackOffset >= 0,
+    );
+  }
+
+  noteAppending(): void {
+    for (const progress of this.#progress.values())
+      if (progress.ackOffset >= 0) progress.joinOffset ??= Infinity;
+  }
+
+  noteAppended(offset: number): void {
+    for (const progress of this.#progress.values()) {
+      if (progress.joinOffset === Infinity) progress.joinOffset = offset;
+    }
+  }
+
+  /** The counted replicas that have reached an offset. */
+  informed(replicas: readonly ReplicaLink[], offset: number): Set<MemberId> {
+    const informed = replicas.filter((replica) => this.isCounted(replica) && replica.ackOffset >= offset);
+    return new Set(informed.map(({ introduction }) => introduction.id));
+  }
+
+  isCounted({ link }: ReplicaLink): boolean {
+    return this.#progress.get(link)?.isCounted === true;
+  }
+
+  /** The time at which a replica counts as absent unless it responds before. A replica that gets a snapshot sends nothing. */
+  silentAtMs(replica: ReplicaLink, nowMs: number): number {
+    if (!replica.isOnline) return Infinity;
+    const progress = this.#progress.get(replica.link);
+    const stalledSinceMs = progress?.ackOffset === replica.ackOffset ? progress.stalledSinceMs : Infinity;
+    return Math.min(nowMs - replica.silentMs, stalledSinceMs) + SILENCE_MS;
+  }
+
+  /** The replicas that respond, with the latest link of each id. */
+  responsive(replicas: readonly ReplicaLink[], nowMs: number): readonly ReplicaLink[] {
+    const latest = new Map(replicas.map((replica) => [replica.introduction.id, replica]));
+    return [...latest.values()].filter((replica) => nowMs < this.silentAtMs(replica, nowMs));
+  }
+}
+
+export function asMember({ introduction: { id, local }, address }: ReplicaLink): GroupMember {
+  return local === undefined || isSameAddress(local, address)
+    ? { id, ...address }
+    : { id, ...address, local };
+}

@@ -1,0 +1,57 @@
+/**
+ * Which changes of the persistent state are on disk. Each change has a revision. One write is under way at a time, and
+ * covers all changes before it. A failed write is repeated until one succeeds.
+ */
+
+const RETRY_MS = 1000;
+
+export class SaveProgress {
+  #revision = 0;
+  #savedRevision = 0;
+  #writingRevision: number | null = null;
+  /** The last write, if it has failed. */
+  #failure: { readonly revision: number; readonly retryAtMs: number } | null = null;
+
+  /** The revision of the present state. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get isFailing(): boolean {
+    return this.#failure !== null;
+  }
+
+  get wakeAtMs(): number {
+    return this.#writingRevision === null ? (this.#failure?.retryAtMs ?? Infinity) : Infinity;
+  }
+
+  hasSaved(revision: number): boolean {
+    return this.#savedRevision >= revision;
+  }
+
+  /** Whether the last write had this revision in it, and has failed. */
+  hasFailed(revision: number): boolean {
+    return this.#failure !== null && this.#failure.revision >= revision && !this.hasSaved(revision);
+  }
+
+  /** Returns the revision of the change. */
+  noteChange(): number {
+    return ++this.#revision;
+  }
+
+  /** Returns true if a write of the present state begins. */
+  beginWrite(nowMs: number): boolean {
+    if (this.#writingRevision !== null || this.hasSaved(this.#revision)) return false;
+    if (this.hasFailed(this.#revision) && nowMs < this.wakeAtMs) return false;
+    this.#writingRevision = this.#revision;
+    return true;
+  }
+
+  endWrite(hasSucceeded: boolean, nowMs: number): void {
+    const revision = this.#writingRevision;
+    if (revision === null) throw new Error('durable group: a write has ended that had not begun');
+    this.#writingRevision = null;
+    if (hasSucceeded) this.#savedRevision = revision;
+    this.#failure = hasSucceeded ? null : { revision, retryAtMs: nowMs + RETRY_MS };
+  }
+}

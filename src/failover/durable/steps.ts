@@ -1,0 +1,140 @@
+/** The inputs and outputs of the state machine of a durable group (group-machine.ts). */
+import type { GroupAnswer } from './answer.js';
+import type { GroupRecord, MemberAddress } from './group-record.js';
+import type { PersistentState } from './persistent-state.js';
+import type { MemberId, Term } from './term.js';
+
+/**
+ * Why a server campaigns for the role of master.
+ *
+ * - `ordered`: an operator or a sentinel has chosen it. It tries again if another candidate outbids it.
+ * - `master-failed`: the cluster replaces its master. It yields to another candidate.
+ * - `master-lost`: the same, but only this replica says that the master is gone. Enough other members must say so too.
+ * - `incumbent`: it is a master that does not know whether it leads. It yields to a master of the same or a later term.
+ */
+export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent';
+
+/** One connection of a replica to this server. */
+export interface ReplicaLink {
+  /** Identifies the connection. A replica can have two while the end of the older one is unnoticed. */
+  readonly link: number;
+  readonly introduction: GroupAnswer;
+  /** False if durable mode was off here during the handshake, so that the replica has not checked this master. */
+  readonly hasCheckedMaster: boolean;
+  /** The address that this server sees, or that the replica has announced. */
+  readonly address: MemberAddress;
+  /** The replica gets the stream. */
+  readonly isOnline: boolean;
+  /** -1 before the first acknowledgement. */
+  readonly ackOffset: number;
+  /** The replica's offset at a partial resynchronisation; null after a snapshot. */
+  readonly resumedOffset: number | null;
+  readonly silentMs: number;
+}
+
+/** The state of the server at the time of an event. */
+export interface ServerFacts {
+  /** `min-replicas-to-acknowledge`; 0: durable mode is off. */
+  readonly acknowledgements: number;
+  /** The master that this server follows; null for a master. */
+  readonly master: MemberAddress | null;
+  readonly isLinkUp: boolean;
+  /** The offset of this server's dataset in the replication stream. */
+  readonly offset: number;
+  /** The address at which replicas reach this server. The host is empty while none is connected. */
+  readonly address: MemberAddress;
+  /** The replicas in durable mode, in the order in which they have connected. */
+  readonly replicas: readonly ReplicaLink[];
+  /** The cluster tells its nodes which master to follow. */
+  readonly isClusterNode: boolean;
+  /** False during a hand-over, in which the new master must reach the end of the stream. */
+  readonly mayAppend: boolean;
+  /** Every reply waits until the append-only log is on disk. */
+  readonly logsEveryWrite: boolean;
+  /** As in {@link GroupAnswer}. */
+  readonly boundForMs: number;
+  readonly hasLostMaster: boolean;
+}
+
+export type GroupEvent =
+  /** The process has loaded its dataset. `datasetOffset` is 0 if its place in the stream is unknown. */
+  | { readonly kind: 'started'; readonly saved: PersistentState | null; readonly datasetOffset: number }
+  /** Time has passed, a setting has changed, or replicas have connected, acknowledged or disconnected. */
+  | { readonly kind: 'look' }
+  /** The write of {@link GroupOutput.persist} has ended. `error` is null after a success. */
+  | { readonly kind: 'persisted'; readonly error: string | null }
+  /** A caller wants to promote this server. The action `campaign-ended` replies. */
+  | { readonly kind: 'campaign'; readonly request: number; readonly cause: CampaignCause }
+  /** The operator forces the promotion that follows. */
+  | { readonly kind: 'loss-accepted' }
+  /** The server has become a master, or is about to follow another master. */
+  | { readonly kind: 'promoted' | 'demoted' }
+  /** The cluster node moves to another shard. */
+  | { readonly kind: 'left' }
+  /** REPLCONF PREPARE. The action `vote` replies. */
+  | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
+  /** The result of the action `ask`. `answer` is null if the server cannot be reached or refuses. */
+  | {
+      readonly kind: 'answered';
+      readonly poll: number;
+      readonly address: MemberAddress;
+      readonly answer: GroupAnswer | null;
+    }
+  /** The result of the action `append`: the offset after the record. */
+  | { readonly kind: 'appended'; readonly offset: number }
+  /** REPLCONF GROUP in the master's stream. */
+  | { readonly kind: 'record-received'; readonly record: GroupRecord }
+  /** This replica begins a handshake with its master. */
+  | { readonly kind: 'handshake-begun' }
+  /** The master's reply in the handshake; null if it is not in durable mode. */
+  | { readonly kind: 'master-introduced'; readonly master: GroupAnswer | null }
+  | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
+  /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
+  | { readonly kind: 'dataset-discarded' | 'synchronised' };
+
+export type GroupAction =
+  /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. */
+  | { readonly do: 'ask'; readonly poll: number; readonly address: MemberAddress; readonly term: Term }
+  /** Closes the connections of `ask`. */
+  | { readonly do: 'hang-up' }
+  /** Replies to REPLCONF PREPARE. `answer` is null if the promise cannot be saved. */
+  | { readonly do: 'vote'; readonly request: number; readonly answer: GroupAnswer | null }
+  /** `refusal` is null if the caller may promote this server. */
+  | { readonly do: 'campaign-ended'; readonly request: number; readonly refusal: string | null }
+  /** Appends a record to the replication stream. */
+  | { readonly do: 'append'; readonly record: GroupRecord }
+  /** The acknowledgements on a link count for this id from now on; null: they do not count. */
+  | { readonly do: 'count'; readonly link: number; readonly id: MemberId | null }
+  /** Closes a replica's link, so that it repeats the handshake. */
+  | { readonly do: 'disconnect'; readonly link: number }
+  /** Closes the link to the master at once, so that no further write of that master is acknowledged. */
+  | { readonly do: 'fence' }
+  /** Repeats the handshake with the master after this turn. */
+  | { readonly do: 'reconnect' }
+  /** Makes this server a replica of another one after this turn. */
+  | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }
+  /** Tells sentinels that a role has changed. */
+  | { readonly do: 'announce' }
+  | { readonly do: 'log'; readonly level: 'notice' | 'warning'; readonly text: string };
+
+/**
+ * The driver begins to write `persist`, then performs the actions in order. An action that depends on the written state
+ * comes only in the output of the event `persisted`.
+ */
+export interface GroupOutput {
+  readonly persist: PersistentState | null;
+  readonly actions: readonly GroupAction[];
+}
+
+/** One step of the machine, as its parts see it. They add their actions. */
+export interface Step {
+  readonly nowMs: number;
+  readonly facts: ServerFacts;
+  readonly actions: GroupAction[];
+}
+
+export interface GroupRandom {
+  /** A whole number from 0 up to, but without, `bound`. */
+  integer(bound: number): number;
+  hex(length: number): string;
+}

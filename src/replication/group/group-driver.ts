@@ -1,0 +1,165 @@
+/**
+ * Runs the state machine of this server's durable group (src/failover/durable/group-machine.ts): gives it events, writes
+ * its state to disk, performs its actions and keeps its timer. No decision is made here.
+ */
+import type { GroupAnswer } from '../../failover/durable/answer.js';
+import { GroupMachine } from '../../failover/durable/group-machine.js';
+import { formatRecord, type MemberAddress } from '../../failover/durable/group-record.js';
+import type { CampaignCause, GroupAction, GroupEvent, ServerFacts } from '../../failover/durable/steps.js';
+import type { Term } from '../../failover/durable/term.js';
+import type { Timer } from '../../platform/platform.js';
+import type { Server } from '../../server/server.js';
+import type { ReplicaSession } from '../master/replica-session.js';
+import { announceChange } from './announcement.js';
+import { GroupFile } from './group-file.js';
+import { MemberLinks } from './member-links.js';
+
+/** The parts of replication that the actions use. */
+export interface GroupEffects {
+  readonly server: Server;
+  readonly sessions: () => readonly ReplicaSession[];
+  readonly follow: (master: MemberAddress) => void;
+  /** Closes the link to the master, which then connects again. */
+  readonly reconnect: () => void;
+  /** Appends a record to the stream. Returns the offset after it. */
+  readonly appendRecord: (text: string) => number;
+}
+
+export class GroupDriver {
+  readonly machine: GroupMachine;
+  readonly file: GroupFile;
+  private readonly links: MemberLinks;
+  private readonly campaigns = new Map<number, (refusal: string | null) => void>();
+  private readonly votes = new Map<number, (answer: GroupAnswer | null) => void>();
+  private lastRequest = 0;
+  /** Counts the changes of role, because an action after this turn is void if the role has changed. */
+  private roleChanges = 0;
+  private timer: Timer | null = null;
+  private timerAtMs = Infinity;
+  private isClosed = false;
+
+  constructor(
+    private readonly effects: GroupEffects,
+    private readonly facts: () => ServerFacts,
+    /** Called after each event, before its actions. */
+    private readonly onStep: () => void,
+  ) {
+    const { server } = effects;
+    const { disk, random } = server.platform;
+    this.machine = new GroupMachine(random);
+    this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
+    this.links = new MemberLinks(server);
+  }
+
+  send(event: GroupEvent): void {
+    if (this.isClosed) return;
+    if (event.kind === 'promoted' || event.kind === 'demoted') this.roleChanges++;
+    const nowMs = this.effects.server.platform.clock.monotonicMs();
+    const { persist, actions } = this.machine.step(event, nowMs, this.facts());
+    if (persist !== null)
+      this.file.write(persist, (error) => this.sendInNewTurn({ kind: 'persisted', error }));
+    this.setTimer(nowMs);
+    this.onStep();
+    for (const action of actions) this.perform(action);
+  }
+
+  campaign(cause: CampaignCause, done: (refusal: string | null) => void): void {
+    this.campaigns.set(++this.lastRequest, done);
+    this.send({ kind: 'campaign', request: this.lastRequest, cause });
+  }
+
+  requestVote(term: Term, done: (answer: GroupAnswer | null) => void): void {
+    this.votes.set(++this.lastRequest, done);
+    this.send({ kind: 'vote-requested', request: this.lastRequest, term });
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+    this.links.close();
+  }
+
+  private perform(action: GroupAction): void {
+    const { effects } = this;
+    const { log, pubsub } = effects.server;
+    switch (action.do) {
+      case 'ask': {
+        const { poll, address, term } = action;
+        return this.links.ask(address, term, (answer) =>
+          this.sendInNewTurn({ kind: 'answered', poll, address, answer }),
+        );
+      }
+      case 'hang-up':
+        return this.links.close();
+      case 'vote':
+        return reply(this.votes, action.request, action.answer);
+      case 'campaign-ended':
+        return reply(this.campaigns, action.request, action.refusal);
+      case 'append':
+        return this.send({ kind: 'appended', offset: effects.appendRecord(formatRecord(action.record)) });
+      case 'count': {
+        const session = this.sessionOf(action.link);
+        if (session !== undefined) session.memberId = action.id;
+        return;
+      }
+      case 'disconnect':
+        return this.sessionOf(action.link)?.client.close();
+      case 'fence':
+        return effects.reconnect();
+      case 'reconnect':
+        return this.afterTurn(() => {
+          if (this.facts().isLinkUp) effects.reconnect();
+        });
+      case 'follow':
+        return this.afterTurn(() => {
+          log.notice(action.reason);
+          effects.follow(action.master);
+        });
+      case 'announce':
+        return announceChange(pubsub);
+      case 'log':
+        return log[action.level](action.text);
+    }
+  }
+
+  private sessionOf(link: number): ReplicaSession | undefined {
+    return this.effects.sessions().find(({ client }) => client.id === link);
+  }
+
+  /** The link to the master cannot be closed while it calls this driver. */
+  private afterTurn(run: () => void): void {
+    const { server } = this.effects;
+    const { roleChanges } = this;
+    server.platform.timers.endOfTurn(() => {
+      if (!this.isClosed && this.roleChanges === roleChanges) run();
+    });
+  }
+
+  private sendInNewTurn(event: GroupEvent): void {
+    if (this.isClosed) return;
+    this.effects.server.beginTurn();
+    this.send(event);
+  }
+
+  /** A timer that is too early stays, because a needless `look` costs less than a new timer at each event. */
+  private setTimer(nowMs: number): void {
+    const { wakeAtMs } = this.machine;
+    if (wakeAtMs >= this.timerAtMs) return;
+    this.timer?.cancel();
+    this.timerAtMs = wakeAtMs;
+    this.timer = this.effects.server.platform.timers.after(Math.max(0, Math.ceil(wakeAtMs - nowMs)), () => {
+      this.timerAtMs = Infinity;
+      this.sendInNewTurn({ kind: 'look' });
+    });
+  }
+}
+
+function reply<Result>(
+  callbacks: Map<number, (result: Result) => void>,
+  request: number,
+  result: Result,
+): void {
+  const done = callbacks.get(request);
+  callbacks.delete(request);
+  done?.(result);
+}

@@ -1,0 +1,152 @@
+/** The members of a durable group while servers are replaced, share an address, or cannot write their file. */
+import { describe, expect, it } from 'vitest';
+import { Group } from '../../../support/simulated-group.js';
+
+const LOGGED = ['appendonly yes', 'appendfsync always'];
+/** The master sees every replica with these directives at one address, where nobody listens. */
+const BEHIND_PROXY = ['replica-announce-ip 10.99.0.1'];
+
+describe('replicas that the master sees at one address', () => {
+  function behindProxy(): Group {
+    const group = new Group(['a']);
+    for (const name of ['b', 'c']) group.addReplica(name, 'a', BEHIND_PROXY);
+    group.untilSafe('a');
+    return group;
+  }
+
+  it('are two members, and only the one with all writes becomes master', () => {
+    const group = behindProxy();
+    expect(group.info('a').durable_members).toBe('3');
+    group.virtualWorld.network.partition(['a'], ['c']);
+    group.virtualWorld.network.cut('a', 'c');
+    group.advance(3000);
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    group.kill('a');
+    expect(String(group.call('c', 'REPLICAOF', 'NO', 'ONE'))).toContain('has more of the data');
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('c', 'b');
+    expect(group.call('b', 'GET', 'key')).toBe('value');
+  });
+
+  it('do not replace a member that is only cut off, even if they answer at its address', () => {
+    const group = new Group(['a']);
+    group.addReplica('b', 'a', [`replica-announce-ip ${group.address('c')}`]);
+    group.untilMembers('a', 2);
+    group.virtualWorld.network.partition(['a'], ['b']);
+    group.virtualWorld.network.cut('a', 'b');
+    group.addReplica('c', 'a');
+    group.advance(5000);
+    // The cut replica needs no other answer to become master, so it must have every acknowledged write.
+    expect(String(group.call('a', 'SET', 'key', 'value'))).toContain('NOREPLICAS');
+  });
+});
+
+describe('a server that cannot write its file', () => {
+  it('as master acknowledges nothing with members that the file does not name, until it can write again', () => {
+    const group = new Group(['a']);
+    group.advance(100);
+    const repair = group.breakFile('a');
+    for (const name of ['b', 'c']) group.addReplica(name, 'a');
+    group.advance(5000);
+    expect(String(group.call('a', 'SET', 'key', 'value'))).toContain('NOREPLICAS');
+    expect(group.info('b').durable_is_member).toBe('0');
+    repair();
+    group.untilSafe('a');
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+  });
+
+  it('as replica gives no vote and does not become master, and its master says so', () => {
+    const group = new Group(['a', 'b', 'c']);
+    const repair = group.breakFile('c');
+    group.call('a', 'CLIENT', 'KILL', 'TYPE', 'replica');
+    group.call('a', 'CONFIG', 'SET', 'replica-announce-ip', 'a');
+    group.advance(3000);
+    expect(group.info('a')).toMatchObject({ durable_members_connected: '2', durable_survives_failure: '0' });
+    group.kill('a');
+    expect(String(group.call('c', 'REPLICAOF', 'NO', 'ONE'))).toContain(
+      'cannot write its durable-group-file',
+    );
+    expect(String(group.call('b', 'REPLICAOF', 'NO', 'ONE'))).toContain('2 are needed');
+    repair();
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  });
+});
+
+describe('a dead replica', () => {
+  it.each([
+    ['killed', (group: Group) => group.kill('c')],
+    ['frozen', (group: Group) => group.pause('c')],
+  ])('that was %s is replaced at a new address, and the master may die then', (_how, fail) => {
+    const group = new Group(['a', 'b', 'c']);
+    group.untilSafe('a');
+    fail(group);
+    group.untilHolds(() => group.info('a').durable_survives_failure === '0', 2000);
+    group.addReplica('d', 'a');
+    group.untilSafe('a', 3000);
+    expect(group.info('a').durable_members).toBe('3');
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    group.advance(10);
+    group.kill('a');
+    expect(group.call('d', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('b', 'd');
+    expect(group.call('d', 'GET', 'key')).toBe('value');
+  });
+
+  it('leaves a group that is large enough without it', () => {
+    const group = new Group(['a', 'b', 'c', 'd']);
+    group.kill('d');
+    group.advance(10);
+    expect(group.info('a').durable_survives_failure).toBe('0');
+    group.untilSafe('a', 2000);
+  });
+
+  it('does not keep the first replicas of a group from joining', () => {
+    const group = new Group(['a']);
+    group.addReplica('b', 'a');
+    group.until(() => group.service('a').replication.group.record?.former !== null);
+    group.kill('b');
+    for (const name of ['c', 'd']) group.addReplica(name, 'a');
+    group.untilSafe('a');
+  });
+});
+
+describe('a master that restarts while a replica is dead', () => {
+  function restarted(
+    directives: readonly string[],
+    meanwhile: (group: Group) => void = () => undefined,
+  ): Group {
+    const group = new Group(['a', 'b', 'c'], directives);
+    group.advance(1000);
+    group.virtualWorld.network.partition(['a'], ['b']);
+    group.virtualWorld.network.cut('a', 'b');
+    meanwhile(group);
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    group.kill('c');
+    group.losePower('a');
+    group.virtualWorld.network.heal();
+    group.restart('a');
+    return group;
+  }
+
+  it('leads again if its log has every write', () => {
+    const group = restarted(LOGGED);
+    group.untilWrites('a');
+    expect(group.call('a', 'GET', 'key')).toBe('value');
+  });
+
+  it.each<[string, readonly string[], (group: Group) => void]>([
+    ['appendfsync everysec', ['appendonly yes'], () => undefined],
+    ['a log that was switched off', LOGGED, (group) => group.call('a', 'CONFIG', 'SET', 'appendonly', 'no')],
+  ])('waits for that replica after %s', (_title, directives, meanwhile) => {
+    const group = restarted(directives, meanwhile);
+    group.advance(5000);
+    expect(group.info('a').durable_state).not.toBe('leading');
+    expect(String(group.call('b', 'REPLICAOF', 'NO', 'ONE'))).toContain('NOTSAFE');
+  });
+});
+
+it('a group of two servers never survives a failure', () => {
+  const group = new Group(['a', 'b']);
+  group.untilWrites('a');
+  expect(group.info('a').durable_survives_failure).toBe('0');
+});
