@@ -5,6 +5,7 @@
  * do not change the process title and write no log output. With `processes: true` they are separate processes.
  */
 import { readOptions } from '../client/options.js';
+import { hasFakeTicks } from '../platform/node/fake-ticks.js';
 import { TestClock } from '../platform/node/test-clock.js';
 import { ClusterWatch } from '../topologies/cluster/cluster-watch.js';
 import { startClusterTopology } from '../topologies/cluster/cluster-topology.js';
@@ -131,14 +132,8 @@ async function inEnvironment<Started>(
   options: CommonOptions,
   start: (environment: TopologyEnvironment) => Promise<Started>,
 ): Promise<Started> {
-  const refusal = whyNoServers(options.processes !== true);
+  const refusal = whyNoStart(platform, options);
   if (refusal !== null) throw new LabError('NOT_SUPPORTED', refusal);
-  if (options.processes === true && platform.disk.statusSync(executablePath('vedette-server')) === null) {
-    throw new LabError(
-      'NOT_SUPPORTED',
-      "processes: true needs the executables of the package, which a bundle does not have. Mark 'vedette' as external",
-    );
-  }
   const environment = new TopologyEnvironment(platform, options);
   try {
     return await start(environment);
@@ -146,4 +141,15 @@ async function inEnvironment<Started>(
     await environment.close();
     throw error;
   }
+}
+
+/** The reason why no topology can start in this program, or null. */
+function whyNoStart({ disk }: Platform, { processes = false }: CommonOptions): string | null {
+  const refusal = whyNoServers(!processes);
+  if (refusal !== null) return refusal;
+  if (hasFakeTicks()) return "Node's sockets need the real process.nextTick. Leave it out of the fake timers";
+  if (processes && disk.statusSync(executablePath('vedette-server')) === null) {
+    return "processes: true needs the package's executables, which a bundle does not have. Mark 'vedette' as external";
+  }
+  return null;
 }

@@ -246,8 +246,8 @@ describe('the examples of docs/testing.md pass, and so do the scenarios with fak
       .replace("toBe('OK')", "toBe('other')")
       .replace('onTestFinished(', "onTestFinished(() => console.log('the server is', server.state));\n  $&");
     installed.write('vitest/failing.test.mjs', failing);
-    const { status, output } = await installed.node('vitest', VITEST);
-    expect(output).toMatch(/Tests +1 failed \| 10 passed/);
+    const { status, output } = await installed.node('vitest', [...VITEST, '--pool=threads']);
+    expect(output).toMatch(/Tests +1 failed \| 11 passed/);
     expect(output).toMatch(/FAIL +failing\.test/);
     expect(output).toContain('the server is down');
     expect(status).toBe(1);
@@ -267,7 +267,7 @@ describe('the examples of docs/testing.md pass, and so do the scenarios with fak
     installed.write('jest/tsconfig.json', JSON.stringify({ compilerOptions }));
     installed.write('jest/jest.config.json', JSON.stringify({ transform: { '\\.ts$': 'ts-jest' } }));
     const { status, output } = await installed.node('jest', [...JEST, '--runInBand']);
-    expect(output).toMatch(/Tests: +1 failed, 11 passed/);
+    expect(output).toMatch(/Tests: +1 failed, 12 passed/);
     expect(output).toMatch(/FAIL \.\/failing\.test/);
     expect(output).not.toMatch(NO_CLEAN_END);
     expect(status).toBe(1);

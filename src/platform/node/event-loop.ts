@@ -96,3 +96,11 @@ export const eventLoop: EventLoop = Object.values(loaded).some(isFake) ? schedul
 export function soon<Args extends unknown[]>(callback: (...args: Args) => void, ...args: Args): void {
   void Promise.resolve().then(() => callback(...args));
 }
+
+/**
+ * Monotonic milliseconds that no test runner fakes. Tests may mock `performance.now`, and in early releases of Node 20 it
+ * follows a fake `process.hrtime`.
+ */
+export function uptimeMs(): number {
+  return process.uptime() * 1000;
+}

@@ -5,6 +5,7 @@
  */
 import { runInNewContext } from 'node:vm';
 import { NodeClock } from './clock.js';
+import { uptimeMs } from './event-loop.js';
 
 let machineDate: DateConstructor | null = null;
 
@@ -19,6 +20,10 @@ export class TestClock extends NodeClock {
 
   override nowMs(): number {
     return this.machineDate.now();
+  }
+
+  override monotonicMs(): number {
+    return uptimeMs();
   }
 
   datasetMs(): number {

@@ -2,9 +2,8 @@
  * Timers on Node's event loop. A timer never fires early, because a peer must not be suspected too soon. Node itself
  * counts from the truncated time at which the turn of the event loop began, which may be milliseconds ago.
  */
-import { performance } from 'node:perf_hooks';
 import type { Timer, Timers } from '../platform.js';
-import { eventLoop } from './event-loop.js';
+import { eventLoop, uptimeMs } from './event-loop.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
@@ -18,7 +17,7 @@ class OneShotTimer implements Timer {
     private readonly callback: () => void,
     private readonly isBackground: boolean,
   ) {
-    this.dueMs = performance.now() + delayMs;
+    this.dueMs = uptimeMs() + delayMs;
     this.step = this.wait(delayMs);
   }
 
@@ -32,7 +31,7 @@ class OneShotTimer implements Timer {
   }
 
   private fire(): void {
-    const remainingMs = this.dueMs - performance.now();
+    const remainingMs = this.dueMs - uptimeMs();
     if (remainingMs > 0) this.step = this.wait(remainingMs);
     else this.callback();
   }

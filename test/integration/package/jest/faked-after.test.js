@@ -12,3 +12,14 @@ test('client libraries work', () => {
   jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
   return pingWithClients(vedette);
 });
+
+test('a mock of performance.now does not stop the timers of a server', async () => {
+  jest.spyOn(performance, 'now').mockReturnValue(0);
+  const server = await vedette.startServer();
+  try {
+    expect(await server.call('BLPOP', 'none', 0.01)).toBe(null);
+  } finally {
+    jest.restoreAllMocks();
+    await server.stop();
+  }
+});
