@@ -3,7 +3,7 @@
  *
  * There are two bundles. The client bundle has the modules of `vedette/client`. The package bundle has all others and
  * imports the client bundle, so both entries have the same classes. Each exists in two forms:
- * - CommonJS, which Node loads for `import` and `require`, with V8's code cache for the package bundle;
+ * - CommonJS, which Node loads for `import` and `require`, with V8's code cache (dist/loaders/);
  * - an ES module without any `require`, which bundlers choose by the condition `module` of package.json.
  */
 import { isBuiltin } from 'node:module';
@@ -22,15 +22,14 @@ export async function bundleLibrary() {
   const shared = await modulesOfClient();
   await writeBundles(shared, 'cjs');
   await writeBundles(shared, 'esm');
-  write('library.cjs', LIBRARY_LOADER);
-  writeEntries('index', await namesOf(PACKAGE), './library.cjs', './bundles/package.mjs');
-  writeEntries('client', await namesOf(CLIENT), './bundles/client.cjs', './bundles/client.mjs');
+  writeEntries('index', await namesOf(PACKAGE), 'package');
+  writeEntries('client', await namesOf(CLIENT), 'client');
 }
 
 /** Writes entries that load the modules, in place of the bundles. dist/index.js is one of the modules already. */
 export function writeUnbundledLibrary() {
   const refusal = "throw new Error('vedette was built without a bundler: it can only be imported');\n";
-  for (const path of ['index.cjs', 'client.cjs', 'library.cjs']) write(path, refusal);
+  for (const path of ['index.cjs', 'client.cjs', 'loaders/package.cjs']) write(path, refusal);
   write('index.mjs', "export * from './index.js';\n");
   for (const path of ['client.js', 'client.mjs']) write(path, "export * from './client/index.js';\n");
 }
@@ -56,7 +55,7 @@ async function namesOf(path) {
 
 async function writeBundles(shared, format) {
   const extension = format === 'cjs' ? 'cjs' : 'mjs';
-  const clientFile = `./client.${extension}`;
+  const clientFile = format === 'cjs' ? '../loaders/client.cjs' : './client.mjs';
   const exportsOfClient = [...shared].map(([path, names]) =>
     exportLine(
       names.map(({ name, unique }) => `${name} as ${unique}`),
@@ -126,25 +125,29 @@ function checkedForBundlers(path, code) {
   return code;
 }
 
-/** A bundler that ignores the condition `module` arrives here. It does not copy the file, but follows the `require`. */
-const LIBRARY_LOADER = `const { existsSync } = require('node:fs');
-const { join } = require('node:path');
-const { loadBundle } = require('../bin/compiled-bundle.js');
-
-const path = join(__dirname, 'bundles', 'package.cjs');
-module.exports = existsSync(path) ? loadBundle(path) : require('./bundles/package.cjs');
-`;
-
 /**
  * Writes the entries for `require` (.cjs), for `import` (.js) and for bundlers (.mjs). They list the public names, because
  * the bundles export further ones.
  */
-function writeEntries(entry, names, commonJsBundle, moduleBundle) {
+function writeEntries(entry, names, bundleName) {
   const list = names.join(', ');
-  write(
-    `${entry}.cjs`,
-    `const { ${list} } = require('${commonJsBundle}');\n\nmodule.exports = { ${list} };\n`,
-  );
+  const loader = `./loaders/${bundleName}.cjs`;
+  write(loader, loaderOf(`../bundles/${bundleName}.cjs`));
+  write(`${entry}.cjs`, `const { ${list} } = require('${loader}');\n\nmodule.exports = { ${list} };\n`);
   write(`${entry}.js`, `import library from './${entry}.cjs';\n\nexport const { ${list} } = library;\n`);
-  write(`${entry}.mjs`, exportLine(names, moduleBundle));
+  write(`${entry}.mjs`, exportLine(names, `./bundles/${bundleName}.mjs`));
+}
+
+/**
+ * A module that loads a bundle with its code cache. A bundler that ignores the condition `module` arrives here too. It does
+ * not copy the file, but follows the `require`.
+ */
+function loaderOf(path) {
+  return `const { existsSync } = require('node:fs');
+const { join } = require('node:path');
+const { loadBundle } = require('../../bin/compiled-bundle.js');
+
+const path = join(__dirname, '${path}');
+module.exports = existsSync(path) ? loadBundle(path) : require('${path}');
+`;
 }
