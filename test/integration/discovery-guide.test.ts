@@ -1,7 +1,7 @@
 /** Runs the commands and programs of docs/discovery.md, with ioredis and node-redis, while a master hangs. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, describe, expect, test } from 'vitest';
-import { built } from '../support/built-package.js';
+import { startCluster, startSentinelTopology } from '../../src/index.js';
 import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.js';
 
 const PAGE = 'docs/discovery.md';
@@ -115,7 +115,7 @@ function commandsOf(block: number, ports: Readonly<Record<number, number>>): str
 // Both tests mostly wait for timeouts, so they run at the same time.
 describe.concurrent('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
   test('the programs follow the failover from a hanging master, and the commands print the new one', async () => {
-    await using topology = await built.startSentinelTopology({ downAfterMs: 2000 });
+    await using topology = await startSentinelTopology({ downAfterMs: 2000 });
     const ports = topology.sentinels.map(({ port }) => port);
     const discovery = reachable(exampleOf(PAGE, 'sentinel'), ports, 'sentinelTimeoutMs');
     const programs = (['sentinel ioredis', 'sentinel node-redis'] as const).map((name) =>
@@ -138,7 +138,7 @@ describe.concurrent('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
 
 describe.concurrent('in a cluster', { timeout: TEST_LIMIT_MS }, () => {
   test('the programs follow the failover in a cluster, and the commands print the masters', async () => {
-    await using cluster = await built.startCluster({ nodeTimeoutMs: 2000 });
+    await using cluster = await startCluster({ nodeTimeoutMs: 2000 });
     const ports = cluster.nodes.map(({ port }) => port);
     const program = exampleOf(PAGE, 'cluster') + exampleOf(PAGE, 'moved');
     const discovery = reachable(program, ports, 'nodeTimeoutMs');

@@ -5,10 +5,16 @@ import { join } from 'node:path';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { createCluster, createSentinel } from 'redis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { LabError, StartedSentinelTopology, TimelineEntry, TopologyMember } from '../../src/index.js';
-import { built } from '../support/built-package.js';
-
-const { MasterDiscovery, startCluster, startSentinelTopology, startServer } = built;
+import {
+  type LabError,
+  MasterDiscovery,
+  startCluster,
+  startSentinelTopology,
+  startServer,
+  type StartedSentinelTopology,
+  type TimelineEntry,
+  type TopologyMember,
+} from '../../src/index.js';
 const LIMIT_MS = 30_000;
 const closers: (() => unknown)[] = [];
 

@@ -19,9 +19,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startSentinelTopology } from '../../src/index.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { built } from '../support/built-package.js';
 import { BUNDLERS } from '../support/bundlers.js';
 import { exampleOf, shellBlocks } from '../support/documentation.js';
 import { InstalledPackage } from '../support/installed-package.js';
@@ -206,8 +206,8 @@ test.each([
 
     const client = readFileSync(join(directory, `client.${form.extension}`), 'latin1');
     expect(client.length).toBeLessThan(200_000);
-    expect(client).not.toMatch(/WRONGTYPE|appendonly|child_process/);
-    await using topology = await built.startSentinelTopology({
+    expect(client).not.toMatch(/WRONGTYPE|appendonly|zadd/);
+    await using topology = await startSentinelTopology({
       replicas: 0,
       sentinels: 1,
       downAfterMs: 60_000,

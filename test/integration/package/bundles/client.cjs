@@ -3,7 +3,8 @@ const { MasterDiscovery } = require('vedette/client');
 
 const discovery = new MasterDiscovery({
   name: 'mymaster',
-  sentinels: [{ host: 'localhost', port: Number(process.argv[2]) }],
+  // In capitals the name takes the way of all names, through the process for look-ups, and still needs no name server.
+  sentinels: [{ host: 'LOCALHOST', port: Number(process.argv[2]) }],
   sentinelTimeoutMs: 60_000,
   masterTimeoutMs: 60_000,
 });
