@@ -360,8 +360,7 @@ export class MasterLink {
 
   private refuseSnapshot(reason: string): void {
     this.lastProblem = { kind: 'snapshot-refused', reason };
-    const delayMs = delayAfterRefusalMs(++this.refusedSnapshots);
-    this.disconnect(`The snapshot of the master cannot be loaded: ${reason}`, delayMs);
+    this.disconnect(`The snapshot of the master cannot be loaded: ${reason}`);
   }
 
   private finishTransfer(transfer: SnapshotTransfer, result: SnapshotLoadResult): void {
@@ -387,7 +386,7 @@ export class MasterLink {
   }
 
   /** Logs the reason, closes the connection, and connects again at once or after a delay. */
-  private disconnect(reason: string | null, leastDelayMs = 0): void {
+  private disconnect(reason: string | null): void {
     const { state } = this;
     if (state.kind === 'closed' || state.kind === 'waiting') return;
     if (reason !== null) this.logWarning(reason);
@@ -398,13 +397,22 @@ export class MasterLink {
     }
     this.leave(state);
     if (this.state.kind !== 'waiting') return;
-    const delayMs = state.kind === 'connected' ? 0 : Math.max(leastDelayMs, retryDelayMs(++this.failures));
+    const delayMs = this.delayAfter(state);
     if (delayMs === 0) {
       this.server.log.notice(`Reconnecting to MASTER ${this.host}:${this.port}`);
       this.connect();
     } else {
       this.state = { kind: 'waiting', timer: this.server.platform.timers.after(delayMs, () => this.retry()) };
     }
+  }
+
+  /** After a problem any transfer that fails counts as refused, because a master may end one that this replica could not load. */
+  private delayAfter({ kind }: LinkState): number {
+    if (kind === 'connected') return 0;
+    const delayMs = retryDelayMs(++this.failures);
+    return kind === 'transfer' && this.lastProblem !== null
+      ? delayAfterRefusalMs(++this.refusedSnapshots)
+      : delayMs;
   }
 
   /** Closes the connection of the present state. */

@@ -204,7 +204,7 @@ export class Injection {
       case 'disk':
         return this.onMember(fault.target, (member) => this.failDisk(member, fault));
       case 'failed-load':
-        return this.onMember(fault.target, failLoads);
+        return this.onMember(fault.target, (member) => failLoads(this.scene, member));
       case 'mount':
         return this.onMember(fault.target, ({ name }) =>
           world.virtualWorld

@@ -30,6 +30,7 @@ class Fixture {
   readonly replica: ReplicatedServer;
   readonly chained = this.world.start('chained', { 'propagation-error-behavior': 'ignore' });
   fullSyncs = 0;
+  hasSnapshots = true;
   private stream = Buffer.alloc(0);
 
   constructor(commands: Commands, directives: Readonly<Record<string, string>> = {}) {
@@ -59,6 +60,8 @@ class Fixture {
     if (id === REPLID)
       return Buffer.concat([Buffer.from('+CONTINUE\r\n'), this.stream.subarray(Number(offset) - 101)]);
     this.fullSyncs++;
+    if (!this.hasSnapshots)
+      return Buffer.from(`+FULLRESYNC ${REPLID} 100\r\n-ERR no snapshot for this version\r\n`);
     return fullResync(EMPTY, 'length', 100 + this.stream.length);
   }
 }
@@ -145,6 +148,15 @@ describe('a replica', () => {
 });
 
 describe('a replica that has stopped', () => {
+  it('asks less and less often for a snapshot that the master does not complete', () => {
+    const fixture = new Fixture(['NOPE']);
+    fixture.hasSnapshots = false;
+    fixture.replica.call('REPLICAOF', fixture.master.host, PORT);
+    fixture.world.advance(20_000);
+    expect(fixture.fullSyncs).toBe(1 + 5);
+    expect(fixture.replica.info().slave_repl_offset).toBe(String(STOP_OFFSET));
+  });
+
   it('resumes the stream, in the database from before the transaction, when it may skip the command', () => {
     const fixture = new Fixture(['MULTI', 'DEL none', 'SELECT 1', 'SET a 1 NEW', 'SELECT 0', 'EXEC']);
     expect(fixture.replica.replication.streamPosition?.streamDatabase).toBe(0);
