@@ -16,6 +16,7 @@ export class Relocations {
   begin(member: SimulatedMember, keepsDisk: boolean): Undo | null {
     if (!this.mayMove(member, keepsDisk)) return null;
     this.scene.emit('ending', member, keepsDisk ? 'power-loss' : 'replacement');
+    if (!keepsDisk) this.scene.losses?.noteAddressGone(member);
     if (keepsDisk) member.losePower(false);
     else member.replaceMachine();
     this.scene.world.virtualWorld.changeAddress(member.name);
@@ -25,12 +26,14 @@ export class Relocations {
     };
   }
 
-  /** Cluster nodes tell each other their addresses. Any other master is replaced only if its group can choose a successor. */
   private mayMove(member: SimulatedMember, keepsDisk: boolean): boolean {
     const { scene } = this;
+    // A durable group that needs all of its servers cannot agree on a new member without the lost one.
+    if (!keepsDisk && scene.losses !== null && spareReplicas(scene, member) < 1) return false;
+    // Cluster nodes tell each other their addresses. Any other master is found only through a successor.
     if (scene.plan.kind === 'cluster') return true;
     const isMaster = member.dataService?.replication.role === null || member.name === this.master();
-    return !isMaster || (!keepsDisk && scene.mode.isOn && spareReplicas(scene, member) > 0);
+    return !isMaster || (!keepsDisk && scene.mode.isOn);
   }
 
   private joiningLine(member: SimulatedMember): string {

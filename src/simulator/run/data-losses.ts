@@ -7,7 +7,7 @@
  */
 import type { Durability, Plan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { groupOf } from './groups.js';
+import { groupOf, isFragile } from './groups.js';
 import { isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
@@ -19,6 +19,8 @@ export class DataLosses {
   private readonly lost = new Map<string, SimulatedMember>();
   /** Servers whose process may end at any moment, as long as `holds` says so. */
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
+  /** Lost servers whose former address is gone. The group may still count the former server. */
+  private readonly withGoneAddress = new Set<string>();
   /** How many servers may be lost at a time. */
   private readonly tolerance: number;
   /** More nodes have lost their data at once than the servers promise to survive. */
@@ -65,6 +67,11 @@ export class DataLosses {
       this.isPromiseExceeded = true;
   }
 
+  /** The server counts as lost until its master says that the group survives one more failure, as the manual requires. */
+  noteAddressGone({ name }: SimulatedMember): void {
+    this.withGoneAddress.add(name);
+  }
+
   /** The server's process may end soon, so it counts as lost already. */
   expectEnd({ kind, name }: SimulatedMember, holds: () => boolean): void {
     if (kind === 'server') this.expectedEnds.push({ name, holds });
@@ -85,7 +92,12 @@ export class DataLosses {
   }
 
   private forgetRecovered(): void {
-    for (const [name, member] of this.lost) if (isRecovered(this.scene, member)) this.lost.delete(name);
+    for (const [name, member] of this.lost) {
+      if (!isRecovered(this.scene, member)) continue;
+      if (this.withGoneAddress.has(name) && isFragile(this.scene, member)) continue;
+      this.lost.delete(name);
+      this.withGoneAddress.delete(name);
+    }
   }
 }
 

@@ -29,6 +29,13 @@ export function replicationField({ dataService }: SimulatedMember, field: string
   return new RegExp(`^${field}:(.*)\\r$`, 'm').exec(text)?.[1] ?? null;
 }
 
+/** Whether a master of this member's group says that it would not survive a failure, although it has a server to spare. */
+export function isFragile(scene: Scene, member: SimulatedMember): boolean {
+  const says = (server: SimulatedMember): boolean =>
+    replicationField(server, 'durable_survives_failure') === '0';
+  return spareReplicas(scene, member) > 0 && serversIn(scene, groupOf(member.name)).some(says);
+}
+
 /** A server in durable mode that its group does not count; null: there is none. */
 export function findMissingMember({ world }: Scene): string | null {
   const missing = world.members.find((member) => replicationField(member, 'durable_is_member') === '0');

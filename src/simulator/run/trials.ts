@@ -5,7 +5,7 @@
 import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
-import { acknowledgementsAt, spareReplicas } from './groups.js';
+import { acknowledgementsAt, isFragile, spareReplicas } from './groups.js';
 import type { Scene } from './scene.js';
 
 /** With fewer masters the others are no majority. */
@@ -23,6 +23,7 @@ export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
 /** What an operator still has to wait for before the group survives a failure; null: nothing. */
 export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
   if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
+  if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;
   const replicas = scene.dataServers.filter(
     ({ service }) => service.replication.role?.link.host === master.address,
   );

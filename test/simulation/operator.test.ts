@@ -1,0 +1,78 @@
+/** An operator's work in the simulator: the named scenarios, and how families of faults are added to plans. */
+import { describe, expect, it, vi } from 'vitest';
+import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
+import { drawPlan } from '../../src/simulator/plan/draw-plan.js';
+import { FAMILY_NAMES, withOperator } from '../../src/simulator/plan/families/index.js';
+import { RUN_KINDS, type Plan } from '../../src/simulator/plan/plan.js';
+import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
+import { shrink } from '../../src/simulator/report/shrink.js';
+import { run, type RunOutcome } from '../../src/simulator/run/run.js';
+import { durableScenario } from '../../src/simulator/scenarios/durable-scenarios.js';
+import { operatorScenarios } from '../../src/simulator/scenarios/operator-scenarios.js';
+import { at } from '../../src/simulator/scenarios/scenarios.js';
+
+// A run takes a second or two of CPU time. The long limit only protects against a busy machine.
+vi.setConfig({ testTimeout: 600_000 });
+
+/** By seed of a scenario: the counts that prove that it took place as described. */
+const PROOFS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  'shutdown-during-save': { 'shutdowns during a snapshot': 1, 'starts from a snapshot with keys': 1 },
+  'last-fsync': { shutdowns: 1 },
+  'one-address': { 'shared addresses: nat': 1, 'power losses': 1 },
+  'group-file': { 'faults of a group file': 1, kills: 1 },
+  'switched-on': { 'durable mode switched on': 1, 'trials passed: kill': 1 },
+  'new-address': { 'machines at new addresses': 1, 'trials passed: kill': 1 },
+  'cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },
+  'shard-cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },
+};
+/** A master needs two seconds to notice that it is cut off, and the deciders wait half a second. The rest is for the election. */
+const LONGEST_FAILOVER_MS = 5000;
+
+/** The virtual time from the begin of the cut to the first election. */
+function failoverMs({ timeline }: RunOutcome): number {
+  const timeOf = (start: string): number => timeline.find(({ text }) => text.startsWith(start))!.atMs;
+  return timeOf('is elected') - timeOf('partition');
+}
+
+describe('the scenario', () => {
+  it.each(operatorScenarios)('$name', ({ story, plan }) => {
+    const outcome = run(plan);
+    expect(outcome.violations, `${story}\n${outcomeReport(outcome)}`).toEqual([]);
+    expect(Object.fromEntries(outcome.coverage)).toMatchObject(PROOFS[plan.seed]!);
+    if (plan.seed.endsWith('cut-from-replicas'))
+      expect(failoverMs(outcome)).toBeLessThan(LONGEST_FAILOVER_MS);
+  });
+});
+
+describe('the families', () => {
+  const plans = RUN_KINDS.flatMap((kind) =>
+    ['1', '2', '3'].flatMap((seed) => [drawPlan(kind, seed), drawDurablePlan(kind, seed, 'promised')]),
+  );
+
+  it.each(FAMILY_NAMES)('%s adds to a plan and keeps its faults', (name) => {
+    const changed = plans.map((plan) => withOperator(plan, [name]));
+    expect(changed).not.toEqual(plans);
+    changed.forEach(({ faults }, index) =>
+      expect(faults).toEqual(expect.arrayContaining([...plans[index]!.faults])),
+    );
+  });
+
+  it('one family draws the same faults with and without another one', () => {
+    for (const plan of plans) {
+      const { faults } = withOperator(plan, ['shutdowns', 'settings']);
+      expect(faults).toEqual(expect.arrayContaining([...withOperator(plan, ['settings']).faults]));
+    }
+  });
+});
+
+it('a trial fails if clients cannot write while it lasts, and shrinking keeps only that trial', () => {
+  const twoServers = at(0, 100, { kind: 'blackout', targets: ['server-1', 'server-2'], torn: false });
+  const plan: Plan = {
+    ...durableScenario('trial', []),
+    workload: { clients: 1, thinkMs: 50, waitShare: 0, mixShare: 0 },
+    trials: [at(0, 100, { kind: 'clock-jump', target: 'server-3', byMs: 100 }), twoServers],
+  };
+  const outcome = run(plan);
+  expect(outcome.violations.map(({ rule }) => rule)).toEqual(['availability']);
+  expect(shrink(outcome, 2).plan.trials).toEqual([twoServers]);
+});
