@@ -13,8 +13,21 @@ import type { Poller } from './poll.js';
 import { hasQuorum, isCommitted, membersNeeded, type Confirmations } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
-import type { ReplicaLink, ServerFacts, Step } from './steps.js';
+import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { MemberId } from './term.js';
+
+const ISOLATED: GroupAction = {
+  do: 'log',
+  level: 'warning',
+  text:
+    'This master cannot reach enough members of its durable group, and serves no data until they are back. If they are lost ' +
+    'for ever, force its promotion with ACCEPT-LOSS.',
+};
+const IN_CONTACT: GroupAction = {
+  do: 'log',
+  level: 'notice',
+  text: 'This master reaches enough members of its durable group again.',
+};
 
 export class Leader {
   /** The offset of the stream when this term began. */
@@ -99,7 +112,9 @@ export class Leader {
     const hasJoined = this.#replicas.observe(step, this.#recordOffset);
     const responsive = this.#replicas.responsive(facts.replicas, nowMs);
     if (hasJoined) this.#quorumCheck.hurry();
+    const wasIsolated = this.isIsolated;
     this.#quorumCheck.advance(step, this.#record, responsive);
+    if (this.isIsolated !== wasIsolated) step.actions.push(this.isIsolated ? ISOLATED : IN_CONTACT);
     this.#noteRetired(facts, responsive);
     const present = this.#present(facts.replicas, nowMs);
     this.#noteAbsent(present, nowMs);
@@ -112,6 +127,7 @@ export class Leader {
       !this.#isCommitted ||
       this.member.proposal !== null ||
       this.#replicas.hasUncounted ||
+      present.some(({ introduction }) => !hasMember(this.#record, introduction.id)) ||
       this.#quorumCheck.isShort;
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
@@ -199,11 +215,24 @@ export class Leader {
       .flatMap(({ introduction }) => formerIdsOf(introduction));
     return {
       self: this.#self(facts),
-      replicas: present.map(asMember),
+      replicas: this.#admitted(present).map(asMember),
       absentMs: new Map([...this.#absentSinceMs].map(([id, sinceMs]) => [id, nowMs - sinceMs])),
       retired: new Set([...this.#retired].filter((id) => !returning.includes(id))),
       acknowledgements: facts.acknowledgements,
     };
+  }
+
+  /**
+   * A new replica often replaces a member whose death the master has not noticed yet. With both of them the group would need
+   * one more answer than it can get. So the new one waits until each member has responded after it, or counts as absent.
+   */
+  #admitted(present: readonly ReplicaLink[]): readonly ReplicaLink[] {
+    const record = this.#record;
+    const members = present.filter(({ introduction }) => hasMember(record, introduction.id));
+    return present.filter(
+      (replica) =>
+        members.includes(replica) || members.every((each) => this.#replicas.hasSeenJoin(each, replica)),
+    );
   }
 
   #self({ address }: ServerFacts): GroupMember {

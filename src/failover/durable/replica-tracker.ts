@@ -10,7 +10,7 @@ import type { ReplicaLink, Step } from './steps.js';
 import type { MemberId } from './term.js';
 
 /** A replica acknowledges at least once per second. After this time without news or progress it counts as absent. */
-const SILENCE_MS = 1500;
+export const SILENCE_MS = 1500;
 
 interface Progress {
   /** The replica counts when it has reached this offset. Null: no record is on its way. Infinity: one is being appended. */
@@ -86,6 +86,11 @@ export class ReplicaTracker {
   informed(replicas: readonly ReplicaLink[], offset: number): Set<MemberId> {
     const informed = replicas.filter((replica) => this.isCounted(replica) && replica.ackOffset >= offset);
     return new Set(informed.map(({ introduction }) => introduction.id));
+  }
+
+  /** Whether a replica has acknowledged the record with which another one has joined. */
+  hasSeenJoin(replica: ReplicaLink, { link }: ReplicaLink): boolean {
+    return replica.ackOffset >= (this.#progress.get(link)?.joinOffset ?? Infinity);
   }
 
   isCounted({ link }: ReplicaLink): boolean {

@@ -7,6 +7,7 @@ import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import type { GroupRecord } from '../../failover/durable/group-record.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
+import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
 import type { CampaignCause, ServerFacts } from '../../failover/durable/steps.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -137,9 +138,14 @@ export class DurableGroup implements AcknowledgingGroup {
     return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
   }
 
+  /** The replicas that count, without those whose connections are silent. */
   get connectedMembers(): number {
+    const { server, sessions } = this.context;
+    const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
     let count = 0;
-    for (const { isOnline, memberId } of this.context.sessions()) if (isOnline && memberId !== null) count++;
+    for (const { isOnline, memberId, lastHeardMs } of sessions()) {
+      if (isOnline && memberId !== null && lastHeardMs > heardSinceMs) count++;
+    }
     return count;
   }
 

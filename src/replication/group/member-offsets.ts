@@ -36,12 +36,14 @@ export class MemberOffsets {
   /** The group has enough replicas to confirm writes, whether they are connected or not. */
   hasEnoughMembers = false;
   private record: GroupRecord | null = null;
+  private servesAlone = false;
   private memberships: readonly CountedMembership[] = [];
 
   /** @param onDisk a replica counts by the offset of its log on disk */
   measure(group: MeasuredGroup, sessions: readonly ReplicaSession[], onDisk: boolean): void {
-    const { record } = group;
-    if (record !== this.record) {
+    const { record, servesAlone } = group;
+    if (record !== this.record || servesAlone !== this.servesAlone) {
+      this.servesAlone = servesAlone;
       this.record = record;
       this.memberships = record === null ? [] : countedMemberships(record, group);
       this.hasEnoughMembers =

@@ -92,6 +92,14 @@ describe('a dead replica', () => {
     expect(group.call('d', 'GET', 'key')).toBe('value');
   });
 
+  it('is never a member beside its replacement, even if the master has not noticed its death', () => {
+    const group = new Group(['a', 'b', 'c']);
+    group.pause('c');
+    group.addReplica('d', 'a');
+    group.until(() => group.service('d').replication.group.isMember);
+    expect(group.info('d').durable_members).toBe('3');
+  });
+
   it('leaves a group that is large enough without it', () => {
     const group = new Group(['a', 'b', 'c', 'd']);
     group.kill('d');
