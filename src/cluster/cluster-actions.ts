@@ -3,6 +3,8 @@
  * each change before it tells another node or the client.
  */
 import type { Epoch } from '../failover/epoch.js';
+import type { GroupConfirmation } from './group-confirmation.js';
+import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
@@ -58,9 +60,13 @@ export interface ClusterActions {
   setImporting(slot: Slot, source: KnownNode): void;
   /** Ends the migration or the import of a slot. Its owner stays. */
   setStable(slot: Slot): void;
+  /** Tells the replicas that this master is about to take a slot that it imports. */
+  announceTaking(slot: Slot): void;
   /** CLUSTER SETSLOT NODE. It can raise this node's epoch, or make the node a replica. */
   setSlotOwner(slot: Slot, owner: KnownNode): void;
 
+  readonly openSlots: OpenSlots;
+  readonly confirmation: GroupConfirmation;
   /** Moves whole slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 

@@ -27,7 +27,6 @@ import { chooseMigration } from './rules/migration-choice.js';
 import type { KnownNode } from './view/node.js';
 import { setBusTls } from './view/ports.js';
 import type { ClusterView } from './view/cluster-view.js';
-import type { Slot } from './view/slots.js';
 import { WorkScheduler } from './work-scheduler.js';
 
 export interface ClusterParts {
@@ -133,6 +132,7 @@ export class Cluster implements BusHandler {
     const { server, scheduler } = this;
     server.beforeReplies.add(BeforeRepliesRank.ManualFailover, () => {
       if (this.parts.manualFailover.checkOffset()) scheduler.wake();
+      this.parts.confirmation.check();
       this.parts.slotMigrations.check();
     });
     server.clusterUsage = () => this.connectionUsage();
@@ -185,38 +185,12 @@ export class Cluster implements BusHandler {
       if (problem === null) {
         this.parts.standstill.start();
         this.parts.recalledSlots.start();
-        this.parts.slotMigrations.imports.foreignKeys.settleLoaded();
-        this.claimLoadedSlots();
+        this.parts.slotMigrations.start();
         for (const node of this.view.nodes) if (node !== this.view.myself) this.bus.connect(node);
         this.scheduler.start();
       }
       done(problem);
     });
-  }
-
-  /**
-   * The loaded dataset of a master may have keys of slots that it does not own. It takes such a slot, or imports it.
-   */
-  private claimLoadedSlots(): void {
-    const { view, context } = this;
-    const { log } = context;
-    const { slotIndex, hiddenSlots } = this.server.keyspace;
-    if (!view.myself.isMaster) return;
-    for (const slot of (slotIndex?.occupiedSlots() ?? []) as Slot[]) {
-      if (hiddenSlots?.has(slot) === true) continue;
-      const owner = view.ownerOf(slot);
-      if (owner === view.myself || view.importingFrom.has(slot)) continue;
-      if (owner === null) {
-        log.warning(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
-        view.setOwner(slot, view.myself);
-      } else {
-        log.warning(
-          `I have keys for slot ${slot}, but the slot is assigned to another node. Setting it to importing state.`,
-        );
-        view.importingFrom.set(slot, owner);
-      }
-      this.store.save();
-    }
   }
 
   /**
@@ -267,6 +241,7 @@ export class Cluster implements BusHandler {
     const detectorMs = detector.runDue(nowMs);
     const membershipMs = Math.min(membership.runDue(nowMs), lostNodes.runDue(nowMs));
     const manualFailoverMs = manualFailover.runDue(nowMs);
+    this.parts.openSlots.runDue();
     const stateMs = state.update();
     standstill.settleReplies();
     const candidateMs = candidate.runDue(nowMs);

@@ -13,11 +13,14 @@ export class Eligibility {
     private readonly lineage: Lineage,
     private readonly group: DurableGroup,
     private readonly guard: Pick<MasterGuard, 'isRefusing'>,
+    /** The shard has keys of slots that it is about to own. */
+    private readonly isImporting: () => boolean,
   ) {}
 
   /** Why this replica may not stand; null: it may. A manual failover ignores the settings and the age of the data. */
   obstacle(master: KnownNode, isManual: boolean): HoldReason | null {
-    if (master.slots.size === 0) return { cause: 'own-candidacy', why: 'master-without-slots' };
+    if (master.slots.size === 0 && !this.isImporting())
+      return { cause: 'own-candidacy', why: 'master-without-slots' };
     if (isManual) return null;
     const { myself } = this.context.view;
     if (myself.neverFailsOver) return { cause: 'own-candidacy', why: 'disabled' };

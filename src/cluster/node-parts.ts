@@ -10,6 +10,7 @@ import { Eligibility } from './eligibility.js';
 import { FailoverEventPublisher, peerAndMaster } from './events.js';
 import { FailureDetector } from './failure-detector.js';
 import { GroupConsent } from './group-consent.js';
+import { GroupConfirmation } from './group-confirmation.js';
 import { HandOver } from './hand-over.js';
 import { ForgottenNodes } from './forgotten-nodes.js';
 import { Lineage } from './lineage.js';
@@ -18,14 +19,17 @@ import { ManualFailover } from './manual-failover.js';
 import { MasterFitness } from './master-fitness.js';
 import { Membership } from './membership.js';
 import { Messenger } from './messenger.js';
+import { MoveRecords } from './move-records.js';
 import type { NodeContext } from './node-context.js';
 import { NodeSuspicions } from './node-suspicions.js';
+import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
 import { OwnRole } from './own-role.js';
 import { SlotOwnership } from './ownership.js';
 import { Placement } from './placement.js';
 import { RecalledSlots } from './recalled-slots.js';
 import { Receiver } from './receiver.js';
+import { EndedImports } from './rules/ended-imports.js';
 import { ServingState } from './rules/serving-state.js';
 import { SlotMigrations } from './slot-migration/slot-migrations.js';
 import { Standstill } from './standstill.js';
@@ -56,6 +60,8 @@ export interface NodeParts {
   readonly manualFailover: ManualFailover;
   readonly membership: Membership;
   readonly messenger: Messenger;
+  readonly confirmation: GroupConfirmation;
+  readonly openSlots: OpenSlots;
   readonly recalledSlots: RecalledSlots;
   readonly receiver: Receiver;
   readonly role: OwnRole;
@@ -76,6 +82,10 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const forgottenNodes = new ForgottenNodes(context);
   const suspicions = new NodeSuspicions(context);
   const election = new ElectionAttempt(random);
+  const records = new MoveRecords(server, replication, persistence);
+  const confirmation = new GroupConfirmation(context.view, replication);
+  const endedImports = new EndedImports(context.view);
+  const openSlots = new OpenSlots({ server, context, records, endedImports, lineage });
   const messenger = new Messenger({
     context,
     group: replication.group,
@@ -107,6 +117,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     manualFailover,
     state,
     group,
+    records,
+    endedImports,
   });
   const recalledSlots = new RecalledSlots(context, bus, messenger);
   const ownership = new SlotOwnership({
@@ -117,6 +129,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     recalledSlots,
     slotDeletion,
     state,
+    endedImports,
+    openSlots,
   });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const voter = new Voter(context, messenger, events);
@@ -134,7 +148,13 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     group,
     fitness,
     consent: new GroupConsent(context, group, scheduler),
-    eligibility: new Eligibility(context, lineage, group, replication.guard),
+    eligibility: new Eligibility(
+      context,
+      lineage,
+      group,
+      replication.guard,
+      () => openSlots.isImporting || slotMigrations.isTaking,
+    ),
     placement: new Placement(context, messenger, lineage),
   });
   const handOver = new HandOver({
@@ -162,11 +182,13 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   });
   const { slotIndex } = keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
-  const slotMigrations = new SlotMigrations({
+  const slotMigrations: SlotMigrations = new SlotMigrations({
     server,
     slotIndex,
     replication,
-    persistence,
+    records,
+    confirmation,
+    openSlots,
     context,
     messenger,
     ownership,
@@ -177,7 +199,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     events.publish({ kind: 'master-refused', ...peerAndMaster(context.view.myself) });
     scheduler.wake();
   };
-  role.onTakeOver = () => slotMigrations.imports.foreignKeys.takeOver();
+  role.onTakeOver = (hasShardData) => slotMigrations.takeOver(hasShardData);
   ownership.hasGranted = () => slotMigrations.hasGranted;
   manualFailover.isBlocked = () => slotMigrations.hasGranted;
   const actions = new OperatorActions({
@@ -198,6 +220,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     group,
     lineage,
     slotMigrations,
+    openSlots,
+    confirmation,
     scheduler,
   });
   return {
@@ -211,6 +235,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     manualFailover,
     membership,
     messenger,
+    confirmation,
+    openSlots,
     recalledSlots,
     receiver,
     role,

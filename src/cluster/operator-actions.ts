@@ -11,10 +11,12 @@ import type { ElectionAttempt } from './election-attempt.js';
 import { describeNode } from './events.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
+import type { GroupConfirmation } from './group-confirmation.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import type { OpenSlots } from './open-slots/open-slots.js';
 import type { OwnRole } from './own-role.js';
 import type { SlotOwnership } from './ownership.js';
 import type { Lineage } from './lineage.js';
@@ -44,6 +46,8 @@ export interface OperatorActionsParts {
   readonly group: DurableGroup;
   readonly lineage: Lineage;
   readonly slotMigrations: SlotMigrations;
+  readonly openSlots: OpenSlots;
+  readonly confirmation: GroupConfirmation;
   readonly scheduler: WorkScheduler;
 }
 
@@ -60,6 +64,14 @@ export class OperatorActions implements ClusterActions {
 
   get slotMigrations(): SlotMigrations {
     return this.parts.slotMigrations;
+  }
+
+  get openSlots(): OpenSlots {
+    return this.parts.openSlots;
+  }
+
+  get confirmation(): GroupConfirmation {
+    return this.parts.confirmation;
   }
 
   get changesToSave(): number {
@@ -167,16 +179,21 @@ export class OperatorActions implements ClusterActions {
     else context.store.save('later');
   }
 
-  /** After a crash without the saved state the keys that have arrived show that the slot is being imported. */
+  /**
+   * After a crash without the saved state the keys that have arrived show that the slot is being imported. But keys of a slot
+   * that nodes.conf calls given away would be deleted.
+   */
   setImporting(slot: Slot, source: KnownNode): void {
     const { server, context, ownership } = this.parts;
     ownership.endedImports.forget(slot);
     server.slotDeletion.complete(slot);
+    if (this.view.givenAway.has(slot)) context.store.saveForReply();
+    else context.store.save('later');
     this.view.importingFrom.set(slot, source);
-    context.store.save('later');
   }
 
   setStable(slot: Slot): void {
+    if (this.view.importingFrom.has(slot)) this.parts.ownership.endedImports.forget(slot);
     this.view.migratingTo.delete(slot);
     this.view.importingFrom.delete(slot);
     this.parts.context.store.saveForReply();
@@ -185,6 +202,11 @@ export class OperatorActions implements ClusterActions {
 
   private keysIn(slot: Slot): number {
     return this.parts.server.keyspace.slotIndex?.countIn(slot) ?? 0;
+  }
+
+  announceTaking(slot: Slot): void {
+    const source = this.view.importingFrom.get(slot);
+    if (source !== undefined) this.parts.ownership.endedImports.add(slot, source);
   }
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
@@ -198,13 +220,15 @@ export class OperatorActions implements ClusterActions {
     if (owner === myself) server.slotDeletion.complete(slot);
     else ownership.endedImports.forget(slot);
     view.setOwner(slot, owner);
+    if (wasMine && owner !== myself) view.onMoveChange(slot);
     // A slot of another node need not be on disk before the reply, because its owner tells it again. An empty slot that
     // this node has imported need not be either, because the other nodes tell it after a crash (recalled-slots.ts).
     if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBinding();
     else store.save('later');
     // The state of the cluster depends only on whether all slots have owners, and on who has any.
     if (former === null || former.slots.size === 0 || owner.slots.size === 1) scheduler.wake();
-    if (wasMine && owner !== myself && myself.slots.size === 0 && values['cluster-allow-replica-migration']) {
+    const hasNothingLeft = myself.slots.size === 0 && view.importingFrom.size === 0;
+    if (wasMine && owner !== myself && hasNothingLeft && values['cluster-allow-replica-migration']) {
       log.notice(
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(owner)}`,
       );

@@ -6,7 +6,9 @@ import { describeNode, peerAndMaster, type FailoverEventPublisher } from './even
 import type { Lineage } from './lineage.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Messenger } from './messenger.js';
+import type { MoveRecords } from './move-records.js';
 import type { NodeContext } from './node-context.js';
+import type { EndedImports } from './rules/ended-imports.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';
@@ -21,11 +23,13 @@ export interface OwnRoleParts {
   readonly manualFailover: ManualFailover;
   readonly state: StateMonitor;
   readonly group: DurableGroup;
+  readonly records: MoveRecords;
+  readonly endedImports: EndedImports;
 }
 
 export class OwnRole {
   /** Called when this replica replaces its master, before the other nodes learn of it. */
-  onTakeOver: () => void = () => undefined;
+  onTakeOver: (hasShardData: boolean) => void = () => undefined;
 
   constructor(private readonly parts: OwnRoleParts) {}
 
@@ -34,13 +38,13 @@ export class OwnRole {
     const { context, manualFailover, election, lineage } = this.parts;
     const { view, store } = context;
     const { myself } = view;
-    // A durable group follows only its own masters.
-    if (lineage.beforeFollowing(master)) this.parts.group.leave();
+    if (lineage.beforeFollowing(master)) this.forgetShard();
     if (myself.isMaster) {
       myself.role = 'replica';
       myself.acceptsMigration = false;
       view.migratingTo.clear();
       view.importingFrom.clear();
+      this.parts.endedImports.clear();
     }
     view.setMaster(myself, master);
     myself.shardId = master.shardId;
@@ -89,9 +93,10 @@ export class OwnRole {
     view.setMaster(myself, null);
     myself.role = 'master';
     view.setOwnerOfAll(former.slots, myself);
+    const hasShardData = view.datasetShardId === null;
     lineage.becomeMaster();
     replication.promote();
-    this.onTakeOver();
+    this.onTakeOver(hasShardData);
     state.update();
     store.saveBinding();
     messenger.broadcastPong();
@@ -105,13 +110,23 @@ export class OwnRole {
 
   /** Makes this node a master that belongs to no shard of the cluster, for CLUSTER RESET. */
   leaveShard(): void {
-    const { context, replication, lineage, group } = this.parts;
+    const { context, replication, lineage } = this.parts;
     const { view } = context;
     const wasReplica = !view.myself.isMaster;
     view.setMaster(view.myself, null);
     view.myself.role = 'master';
     lineage.becomeMaster();
-    group.leave();
+    this.forgetShard();
     if (wasReplica) replication.promote();
+  }
+
+  /** A durable group follows only its own masters, and the moves of one shard mean nothing in another one. */
+  private forgetShard(): void {
+    const { context, group, records, endedImports } = this.parts;
+    const { givenAway } = context.view;
+    group.leave();
+    records.clear();
+    endedImports.clear();
+    givenAway.deleteAll(givenAway);
   }
 }

@@ -8,10 +8,11 @@ import type { MessageBody, MessageHeader } from './bus/message.js';
 import { describeNode, type FailoverEventPublisher } from './events.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import type { OpenSlots } from './open-slots/open-slots.js';
 import type { OwnRole } from './own-role.js';
 import type { RecalledSlots } from './recalled-slots.js';
 import { applyDemotion } from './rules/demotion.js';
-import { EndedImports } from './rules/ended-imports.js';
+import type { EndedImports } from './rules/ended-imports.js';
 import {
   applyClaims,
   betterOwner,
@@ -21,7 +22,7 @@ import {
 } from './rules/slot-claims.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
-import { SlotSet } from './view/slots.js';
+import { SlotSet, type Slot } from './view/slots.js';
 
 export interface SlotOwnershipParts {
   readonly context: NodeContext;
@@ -31,6 +32,8 @@ export interface SlotOwnershipParts {
   readonly recalledSlots: RecalledSlots;
   readonly slotDeletion: SlotDeletion;
   readonly state: StateMonitor;
+  readonly endedImports: EndedImports;
+  readonly openSlots: OpenSlots;
 }
 
 export class SlotOwnership {
@@ -39,7 +42,7 @@ export class SlotOwnership {
   readonly endedImports: EndedImports;
 
   constructor(private readonly parts: SlotOwnershipParts) {
-    this.endedImports = new EndedImports(parts.context.view);
+    this.endedImports = parts.endedImports;
   }
 
   /** Adopts greater epochs. An epoch never decreases. */
@@ -62,7 +65,7 @@ export class SlotOwnership {
     const { context, events, role } = this.parts;
     const { view, store } = context;
     if (masterId === null) {
-      this.makeMaster(sender);
+      this.makeMaster(sender, slots);
       return true;
     }
     const master = view.find(masterId) ?? null;
@@ -84,13 +87,25 @@ export class SlotOwnership {
     return true;
   }
 
-  private makeMaster(node: KnownNode): void {
-    const { view, store } = this.parts.context;
+  /** @param slots the node's claims as a master */
+  private makeMaster(node: KnownNode, slots: Uint8Array): void {
+    const { context, role, openSlots, events } = this.parts;
+    const { view, store, log } = context;
     if (node.isMaster) return;
+    const former = node.master;
     view.setMaster(node, null);
     node.role = 'master';
     if (node !== view.myself) node.acceptsMigration = true;
     store.save();
+    // A master that imports its first slot loses no slot to its successor, so no claim shows that it has been replaced.
+    if (former === null || former !== view.myMaster || former.slots.size > 0) return;
+    // A replica that was reset calls itself a master, too.
+    const isSuccessor = openSlots.isImporting || new SlotSet(slots).size > 0;
+    if (!isSuccessor || node.configEpoch <= former.configEpoch) return;
+    log.notice(`Configuration change detected. Reconfiguring myself as a replica of ${describeNode(node)}`);
+    events.publishSwitch(former, node);
+    role.follow(node);
+    store.saveBinding();
   }
 
   /** Applies the claims of a master, and corrects outdated claims with an UPDATE. */
@@ -160,14 +175,14 @@ export class SlotOwnership {
       return;
     }
     if (owner.configEpoch >= update.configEpoch) return;
-    this.makeMaster(owner);
     owner.configEpoch = update.configEpoch;
+    this.makeMaster(owner, update.slots);
     store.saveBinding();
     this.applyClaims(owner, update.configEpoch, update.slots);
   }
 
   private applyClaims(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
-    const { context, events, role, slotDeletion } = this.parts;
+    const { context, events, role, openSlots } = this.parts;
     const { view, store, values, log } = context;
     const former = view.myMaster;
     this.reopenImports(claimant, epoch, bitmap);
@@ -177,7 +192,9 @@ export class SlotOwnership {
     for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
     const hasLostAll = outcome.lostByShard > 0 && former !== null && former.slots.size === 0;
     const takesAll = (): boolean => new SlotSet(bitmap).size === outcome.lostByShard;
-    if (hasLostAll && (values['cluster-allow-replica-migration'] || takesAll())) {
+    // A shard that is importing has keys that no other shard has.
+    const mayFollow = claimant.shardId === former?.shardId || !openSlots.isImporting;
+    if (hasLostAll && mayFollow && (values['cluster-allow-replica-migration'] || takesAll())) {
       log.notice(
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(claimant)}`,
       );
@@ -185,7 +202,28 @@ export class SlotOwnership {
       store.saveBinding();
       return;
     }
-    if (!role.leaveDemotedMaster() && outcome.lost.length > 0) slotDeletion.begin(outcome.lost);
+    if (!role.leaveDemotedMaster() && outcome.lost.length > 0) this.dropLost(outcome.lost);
+  }
+
+  /** Another master has these slots with their keys, although this one claims them with a greater epoch. */
+  giveUp(slots: SlotSet, owner: KnownNode): void {
+    const { view, store } = this.parts.context;
+    const lost = slots.intersection(view.myself.slots);
+    view.setOwnerOfAll(lost, owner);
+    store.saveBinding();
+    this.parts.messenger.broadcastPong();
+    this.dropLost([...lost]);
+  }
+
+  /** The replicas learn of the loss before the deletions, so that none of them claims a slot with a part of its keys. */
+  private dropLost(slots: readonly Slot[]): void {
+    const { context, openSlots, slotDeletion } = this.parts;
+    for (const slot of slots) {
+      this.endedImports.forget(slot);
+      context.view.onMoveChange(slot);
+    }
+    openSlots.record();
+    slotDeletion.begin(slots);
   }
 
   /**

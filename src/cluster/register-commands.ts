@@ -17,7 +17,9 @@ export function registerClusterCommands(server: Server, actions: ClusterActions)
   const context: SubcommandContext = { server, actions, slotIndex };
   server.commands.register(clusterCommands(context));
   registerDebugging(server, context);
-  const redirections = new Redirections(server, actions.view);
+  const redirections = new Redirections(server, actions.view, (slot) =>
+    actions.openSlots.targetOfMaster(slot),
+  );
   server.gates.add(redirections);
   server.slotRules = redirections;
   server.cluster = { publish: (channel, message, sharded) => actions.publish(channel, message, sharded) };

@@ -13,11 +13,12 @@ import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.j
 import { smallValueOf } from '../persistence/rdb/value-encoder.js';
 import type { KeyHold } from '../server/key-holds.js';
 import type { Server } from '../server/server.js';
+import type { TargetCopies } from '../server/target-copies.js';
 import type { AbandonedLink } from './abandoned-links.js';
 import { LargePayload } from './large-payload.js';
 import type { LinkCache } from './link-cache.js';
 import type { MigrateRequest } from './request.js';
-import { tailOf, type RestoreMessages } from './restore-messages.js';
+import { deletionOf, tailOf, type RestoreMessages } from './restore-messages.js';
 import type { TargetLink } from './target-link.js';
 
 /** The limits of one slice; between two slices the server serves its clients. */
@@ -45,7 +46,8 @@ export class KeyInTransit {
     readonly key: string,
     /** RESTORE replaces the value that the target has under this name. */
     readonly replaces: boolean,
-    readonly entry: Entry,
+    /** Null: the key does not exist here, and is deleted at the target. */
+    readonly entry: Entry | null,
     readonly hold: KeyHold,
     /** Of a large value: the part of the payload that is already serialised. */
     readonly payload: LargePayload | null,
@@ -77,6 +79,11 @@ export class KeySender {
     private readonly database: Database,
     private readonly onReleased: () => void,
   ) {}
+
+  /** Null outside cluster mode, and for MIGRATE with COPY. */
+  get targetCopies(): TargetCopies | null {
+    return this.request.copies ? null : this.context.server.targetCopies;
+  }
 
   /** Every key has been serialised. */
   get hasNoMoreKeys(): boolean {
@@ -157,6 +164,7 @@ export class KeySender {
     for (let sent = this.unanswered.popFront(); sent !== undefined; sent = this.unanswered.popFront()) {
       if (sent instanceof KeyInTransit) keys.push(sent);
     }
+    for (const { key } of keys) this.targetCopies?.noteUnsettled(key);
     if (this.large !== null) keys.push(this.large);
     this.large = null;
     return keys;
@@ -168,7 +176,7 @@ export class KeySender {
     if (this.hasNoMoreKeys) return null;
     const repeated = this.repeated.length > 0 ? this.repeated[0] : null;
     const key = repeated === null ? this.keys[this.nextKey] : repeated.key;
-    const replaces = repeated === null ? this.request.replaces : repeated.replaces;
+    const replaces = (repeated ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
     const hold = server.keyHolds.hold(this.database, key, this.onReleased);
     if (hold === null) return null;
     const isCounted = repeated !== null || this.nextKey === 0;
@@ -176,6 +184,7 @@ export class KeySender {
     else this.repeated.shift();
     const entry = isCounted ? this.database.peek(key) : this.database.readEntry(key);
     if (entry === undefined) {
+      if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
       server.keyHolds.release(hold);
       return 0;
     }
@@ -191,6 +200,15 @@ export class KeySender {
     this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
     if (messages.isBatchFull) this.closeBatch();
     return sent.sizeBytes;
+  }
+
+  private addDeletion(key: string, hold: KeyHold): number {
+    const command = deletionOf(key, this.context.dumps.whole(''));
+    this.closeAbandonedLinks();
+    this.closeBatch();
+    this.outgoing.pushBack(command);
+    this.noteSent(new KeyInTransit(key, true, null, hold, null), command.length);
+    return command.length;
   }
 
   /**
@@ -215,7 +233,7 @@ export class KeySender {
     const { server, messages } = this.context;
     const { key, replaces, entry, hold } = sent;
     this.large = null;
-    if (this.database.isExpired(entry)) {
+    if (entry === null || this.database.isExpired(entry)) {
       server.keyHolds.release(hold);
       return 0;
     }

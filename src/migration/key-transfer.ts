@@ -130,6 +130,8 @@ export class KeyTransfer implements LinkUser {
       }
       if (reply instanceof ReplyError) {
         this.refusal ??= reply;
+        // A durable target has stored the key, and does not know whether its replicas have it.
+        if (reply.code === 'UNCONFIRMED') this.sender.targetCopies?.noteUnsettled(answered.key);
         server.keyHolds.release(answered.hold);
       } else {
         accepted.push(answered);
@@ -157,7 +159,8 @@ export class KeyTransfer implements LinkUser {
   private connectOver(link: TargetLink): void {
     this.link = link;
     this.isReady = false;
-    link.begin(this, this.request.credentials, this.request.databaseIndex);
+    const { credentials, databaseIndex } = this.request;
+    link.begin(this, credentials, databaseIndex, this.context.server.targetCopies?.senderName);
   }
 
   /** Serialises and sends one slice at most. Finishes when nothing is left to do. */
@@ -178,17 +181,21 @@ export class KeyTransfer implements LinkUser {
   private deleteMoved(keys: readonly KeyInTransit[]): void {
     const { server } = this.context;
     const { database } = this;
+    const { targetCopies } = this.sender;
     const deleted: string[] = [];
     for (const { key, entry, hold } of this.request.copies ? [] : keys) {
       const found = database.entries.get(key);
-      if (found !== undefined && entry.belongsTo(database.entries) && !hold.isChanged) {
-        database.remove(found);
-        database.modified(key);
-        server.notify(EventClass.Generic, 'del', key, database.index);
-        deleted.push(key);
-      } else if (found !== undefined) {
-        this.sender.sendChanged(key);
+      const isSame = found === undefined ? entry === null : entry?.belongsTo(database.entries) === true;
+      if (!isSame || hold.isChanged) {
+        if (found !== undefined || targetCopies?.isPinned(key) === true) this.sender.sendChanged(key);
+        continue;
       }
+      targetCopies?.noteMoved(key);
+      if (found === undefined) continue;
+      database.remove(found);
+      database.modified(key);
+      server.notify(EventClass.Generic, 'del', key, database.index);
+      deleted.push(key);
     }
     if (deleted.length > 0) server.propagation.add(database.index, ['DEL', ...deleted]);
     for (const { hold } of keys) server.keyHolds.release(hold);
@@ -300,7 +307,10 @@ export class KeyTransfer implements LinkUser {
     const { keyHolds, blocking } = this.context.server;
     this.noteAbandonedLink();
     this.sender.close();
-    for (const { hold } of this.acknowledged) keyHolds.release(hold);
+    for (const { key, hold } of this.acknowledged) {
+      this.sender.targetCopies?.noteUnsettled(key);
+      keyHolds.release(hold);
+    }
     this.endUnit();
     const { client } = this;
     this.client = null;

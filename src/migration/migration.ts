@@ -95,8 +95,11 @@ export class Migration {
       return;
     }
     const keys = [...new Set(request.keys)];
+    const copies = request.copies ? null : server.targetCopies;
     // The search stops at the first existing key. The transfer looks up the others when it sends them.
-    const first = keys.findIndex((key) => database.readEntry(key) !== undefined);
+    const first = keys.findIndex(
+      (key) => database.readEntry(key) !== undefined || copies?.isPinned(key) === true,
+    );
     if (first === -1) {
       reply.simple('NOKEY');
       return;

@@ -2,6 +2,7 @@
  * Encodes the RESTORE commands that MIGRATE sends. Commands with a small payload are collected in a batch. For a large
  * payload only the beginning of the command is encoded here; the caller sends the pieces of the payload and then the tail.
  */
+import { encodeCommand } from '../client/command-link.js';
 import type { DumpEncoder } from '../persistence/rdb/dump-payload.js';
 import { writeHeader, writeLatin1 } from '../resp/output-buffer.js';
 
@@ -90,6 +91,11 @@ export class RestoreMessages {
     this.batch.copy(grown, 0, 0, this.used);
     this.batch = grown;
   }
+}
+
+/** A command that deletes a key at the target: RESTORE of a value that has expired. It needs no other right than the others. */
+export function deletionOf(key: string, anyPayload: Buffer): Buffer {
+  return encodeCommand(['RESTORE-ASKING', key, '1', anyPayload.toString('latin1'), 'REPLACE', 'ABSTTL']);
 }
 
 /** The end of a RESTORE command, after the payload. */

@@ -59,6 +59,7 @@ export class TargetLink implements ConnectionHandler {
   private state: 'connecting' | 'setup' | 'ready' | 'closed' = 'connecting';
   private credentials: Credentials | null = null;
   private databaseIndex = 0;
+  private name: string | null = null;
   private knownIdentity: LinkIdentity | null = null;
   private setupCommands: SetupCommand[] = [];
   private refusal: ReplyError | null = null;
@@ -93,7 +94,12 @@ export class TargetLink implements ConnectionHandler {
   }
 
   /** Gives the link a user and prepares it. Calls `onReady` or `onRefused`, possibly before this method returns. */
-  begin(user: LinkUser, credentials: Credentials | null, databaseIndex: number): void {
+  begin(
+    user: LinkUser,
+    credentials: Credentials | null,
+    databaseIndex: number,
+    name: string | null = null,
+  ): void {
     this.user = user;
     this.refusal = null;
     this.setupCommands = [];
@@ -111,6 +117,14 @@ export class TargetLink implements ConnectionHandler {
       this.setupCommands.push({
         args: ['SELECT', String(databaseIndex)],
         onAccepted: () => (this.databaseIndex = databaseIndex),
+      });
+    }
+    if (name !== null && name !== this.name) {
+      this.name = name;
+      this.setupCommands.push({
+        args: ['CLIENT', 'SETNAME', name],
+        onAccepted: () => undefined,
+        isOptional: true,
       });
     }
     if (this.state !== 'connecting') {

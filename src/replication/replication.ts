@@ -174,8 +174,8 @@ export class Replication {
     this.ownRole.promote();
   }
 
-  /** A record about an import of slots, from the master's stream or from the log. The cluster sets this function. */
-  onImportRecord: (text: string) => void = () => undefined;
+  /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
+  onSlotRecord: (record: string, isLive: boolean) => void = () => undefined;
 
   /** FAILOVER. The caller has checked the options. */
   beginFailover(options: FailoverOptions): void {

@@ -45,6 +45,7 @@ import {
 import { formatForMonitor } from './shown-arguments.js';
 import { SlowLog } from './slow-log.js';
 import type { SlotRules } from './slot-rules.js';
+import type { TargetCopies } from './target-copies.js';
 import { Statistics } from './statistics.js';
 import { Suspension } from './suspension.js';
 import { ServerTls } from './tls/server-tls.js';
@@ -140,6 +141,8 @@ export class Server {
   scriptMemory: () => ScriptMemory = () => NO_SCRIPT_MEMORY;
   /** Set in cluster mode. */
   slotRules: SlotRules | null = null;
+  /** Null outside cluster mode. */
+  targetCopies: TargetCopies | null = null;
   /** Wall-clock time of this turn of the event loop. */
   nowMs = 0;
   /** The time of this turn on a clock that never jumps, for measuring durations. */
@@ -501,6 +504,7 @@ export class Server {
         this.blocking.blockedClients > 0 ||
         this.tracking.clientCount > 0 ||
         !this.keyHolds.isIdle ||
+        this.targetCopies?.arePossible === true ||
         this.notifications.areEnabled,
       keyAdded: (database, key) => {
         this.blocking.keyReady(database, key);
@@ -510,6 +514,7 @@ export class Server {
       keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
       keyTouched: (database, key) => {
         if (!this.keyHolds.isIdle) this.keyHolds.noteChange(database, key);
+        if (this.targetCopies?.arePossible === true) this.targetCopies.noteChange(key);
         this.tracking.keyTouched(key);
       },
       keyReady: (database, key) => this.blocking.keyReady(database, key),

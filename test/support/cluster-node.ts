@@ -43,6 +43,13 @@ class RecordedActions implements ClusterActions {
   /** Whole slots are only moved between nodes with a bus; see ClusterWorld. */
   readonly slotMigrations = { hasGranted: false } as ClusterActions['slotMigrations'];
 
+  readonly openSlots = {
+    record: () => undefined,
+    targetOfMaster: () => null,
+    targetCopies: { deletedKeysIn: () => [] },
+  } as unknown as ClusterActions['openSlots'];
+  readonly confirmation = { isNeeded: false } as ClusterActions['confirmation'];
+
   whenSaved(run: () => void): void {
     run();
   }
@@ -93,6 +100,8 @@ class RecordedActions implements ClusterActions {
     this.view.migratingTo.delete(slot);
     this.view.importingFrom.delete(slot);
   }
+
+  announceTaking(): void {}
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
     this.setStable(slot);

@@ -11,7 +11,7 @@ export class Cluster {
   private constructor(
     /** The node from the command line comes first. */
     readonly nodes: ClusterNode[],
-    /** The number of masters that did not answer. Their slots appear to have no owner. */
+    /** The number of masters that did not answer and may have keys. Their slots appear to have no owner. */
     readonly unreachableMasters: number,
   ) {}
 
@@ -22,7 +22,7 @@ export class Cluster {
     const friends = await first.load();
     const found = await Promise.all(friends.map((friend) => connectListed(session, friend)));
     const nodes = [first];
-    let unreachableMasters = 0;
+    const missing: NodeView[] = [];
     for (const [index, node] of found.entries()) {
       if (node instanceof ClusterNode) {
         nodes.push(node);
@@ -30,9 +30,9 @@ export class Cluster {
       }
       for (const line of node.standardError) session.report.standardError(line);
       for (const line of node.output) session.report.error(line);
-      if (friends[index]!.masterId === null) unreachableMasters++;
+      missing.push(friends[index]!);
     }
-    const cluster = new Cluster(nodes, unreachableMasters);
+    const cluster = new Cluster(nodes, missing.filter((view) => mayHaveKeys(view, nodes)).length);
     cluster.countReplicas(session);
     return cluster;
   }
@@ -69,6 +69,15 @@ export class Cluster {
         );
     }
   }
+}
+
+/** A failed master that has been replaced has no slots, and no open slot names it. */
+function mayHaveKeys({ id, masterId, flags, slots }: NodeView, nodes: readonly ClusterNode[]): boolean {
+  if (masterId !== null) return false;
+  if (!flags.has('fail') || slots.length > 0) return true;
+  return nodes.some(({ migrating, importing }) =>
+    [...migrating.values(), ...importing.values()].includes(id),
+  );
 }
 
 interface Unreachable {

@@ -14,7 +14,7 @@ import { SlotSet } from './slot-set.js';
 const POLL_INTERVAL_MS = 50;
 /** The clients of a node would wait behind thousands of questions. */
 const COUNTS_AT_ONCE = 32;
-/** The target has keys of a slot, or one of the nodes belongs to a durable group. */
+/** The target has keys of a slot, for example. */
 const REFUSED = /^the target refused: /;
 
 /** Slots of one source for one target. */

@@ -11,6 +11,7 @@ import { slotMigrationSubcommands } from './slot-migration.js';
 import { slotMoveSubcommands } from './slot-moves.js';
 import {
   QUERY_WHILE_LOADING_FLAGS,
+  replyingWhenSaved,
   subcommand,
   type SubcommandContext,
   type ClusterSubcommand,
@@ -42,16 +43,6 @@ const SUBCOMMANDS: readonly ClusterSubcommand[] = [
   ),
 ];
 
-/** Holds the reply of a subcommand that changed something until the change is on disk, because OK promises that. */
-function replyingWhenSaved(run: ClusterSubcommand['run'], context: SubcommandContext): CommandHandler {
-  const { actions } = context;
-  return (client, args) => {
-    const countBefore = actions.changesToSave;
-    run(client, args, context);
-    if (actions.changesToSave !== countBefore) actions.whenSaved(client.holdReplies());
-  };
-}
-
 /**
  * @param context null outside cluster mode, where each command replies with an error
  */
@@ -67,7 +58,10 @@ export function clusterCommands(context: SubcommandContext | null): CommandSpec[
       flags: [],
       subcommands: SUBCOMMANDS.map(({ declaration, run }) => ({
         ...declaration,
-        handler: context === null ? refuse : replyingWhenSaved(run, context),
+        handler:
+          context === null
+            ? refuse
+            : (client, args) => replyingWhenSaved(client, context, () => run(client, args, context)),
       })),
     },
     ...clientModeCommands.map((command) => (context === null ? { ...command, handler: refuse } : command)),

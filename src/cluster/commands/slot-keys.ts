@@ -31,10 +31,13 @@ export const slotKeySubcommands: readonly ClusterSubcommand[] = [
       summary: 'Counts the keys in a slot.',
       flags: QUERY_FLAGS,
     },
-    (client, args, { slotIndex }) => {
+    (client, args, { slotIndex, actions }) => {
       const slot = integerArgument(client, args[2]);
       if (Number.isNaN(slot)) return;
-      if (isSlot(slot)) client.reply.integer(slotIndex.countIn(slot));
+      if (isSlot(slot))
+        client.reply.integer(
+          slotIndex.countIn(slot) + actions.openSlots.targetCopies.deletedKeysIn(slot).length,
+        );
       else client.reply.error('ERR Invalid slot');
     },
   ),
@@ -48,13 +51,15 @@ export const slotKeySubcommands: readonly ClusterSubcommand[] = [
       complexity: 'O(N) in the keys asked for',
       tips: NONDETERMINISTIC,
     },
-    (client, args, { slotIndex }) => {
+    (client, args, { slotIndex, actions }) => {
       const slot = integerArgument(client, args[2]);
       if (Number.isNaN(slot)) return;
       const limit = integerArgument(client, args[3]);
       if (Number.isNaN(limit)) return;
-      if (isSlot(slot) && limit >= 0) writeBulks(client.reply, slotIndex.keysIn(slot, limit));
-      else client.reply.error('ERR Invalid slot or number of keys');
+      if (!isSlot(slot) || limit < 0) return client.reply.error('ERR Invalid slot or number of keys');
+      const keys = slotIndex.keysIn(slot, limit);
+      const deleted = keys.length < limit ? actions.openSlots.targetCopies.deletedKeysIn(slot) : [];
+      writeBulks(client.reply, keys.concat(deleted.slice(0, limit - keys.length)));
     },
   ),
 ];

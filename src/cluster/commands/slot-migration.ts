@@ -6,7 +6,7 @@ import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-parts.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
-import { parseRanges } from '../slot-migration/slot-ranges.js';
+import { parseRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import {
   ADMIN_FLAGS,
@@ -14,6 +14,7 @@ import {
   nodeArgument,
   slotArgument,
   subcommand,
+  whenConfirmed,
   type ClusterSubcommand,
   type SubcommandContext,
 } from './subcommand.js';
@@ -181,7 +182,8 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
  * - `TAKE epoch`: the slots are granted. Replies OK when this node has taken them.
  * - `OUTCOME name range ...`: replies with the epoch of this node's claim if it has the slots, otherwise with nil.
  */
-function importSlots(client: Client, args: readonly string[], { actions }: SubcommandContext): void {
+function importSlots(client: Client, args: readonly string[], context: SubcommandContext): void {
+  const { actions } = context;
   const { reply } = client;
   const { imports } = actions.slotMigrations;
   const action = toLowerAscii(args[2]);
@@ -203,7 +205,8 @@ function importSlots(client: Client, args: readonly string[], { actions }: Subco
   if (!isBegin) {
     if (!actions.view.myself.isMaster) reply.error('ERR This node is not a master');
     else if (imports.outcomeOf(args[3], slots)) reply.bulk(String(actions.view.myself.configEpoch));
-    else reply.nullBulk();
+    // No successor of this master may take the slots after this answer.
+    else whenConfirmed(client, context, () => reply.nullBulk());
     return;
   }
   const refusal = imports.refusalToBegin(args[4], slots);

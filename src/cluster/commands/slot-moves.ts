@@ -9,11 +9,13 @@ import {
   slotArgument,
   SLOTS_ARE_GRANTED,
   subcommand,
+  whenConfirmed,
   type SubcommandContext,
   type ClusterSubcommand,
 } from './subcommand.js';
 
 const NOT_A_MASTER = 'ERR Target node is not a master';
+const FAILING_OVER = 'TRYAGAIN A replica is taking over from this node';
 const INVALID = 'ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP';
 
 export const slotMoveSubcommands: readonly ClusterSubcommand[] = [
@@ -40,6 +42,7 @@ function setSlot(client: Client, args: readonly string[], context: SubcommandCon
   const slot = slotArgument(client, args[2]);
   if (slot === null) return;
   const action = args[3];
+  if (!mayChange(client, context, slot, action)) return;
   const hasNode = args.length === 5;
   if (isWord(action, 'migrating') && hasNode) setMigrating(client, context, slot, args[4]);
   else if (isWord(action, 'importing') && hasNode) setImporting(client, context, slot, args[4]);
@@ -48,10 +51,23 @@ function setSlot(client: Client, args: readonly string[], context: SubcommandCon
     actions.setStable(slot);
     // Clients may be blocked on keys of the import that has ended.
     actions.view.onChange();
-    reply.ok();
+    whenConfirmed(client, context, () => reply.ok());
   } else {
     reply.error(INVALID);
   }
+}
+
+/** Returns false after an error. */
+function mayChange({ reply }: Client, { actions }: SubcommandContext, slot: Slot, action: string): boolean {
+  const { view } = actions;
+  // A cluster manager tells all masters about the new owner of a slot.
+  const isNews =
+    isWord(action, 'node') && view.ownerOf(slot) !== view.myself && !view.importingFrom.has(slot);
+  // The replica that takes over would not learn of the change.
+  if (view.isPausedForFailover && !isNews) reply.error(FAILING_OVER);
+  else if (view.slotsInDoubt?.has(slot) === true) reply.error(SLOTS_ARE_GRANTED);
+  else return true;
+  return false;
 }
 
 function setMigrating(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
@@ -63,7 +79,7 @@ function setMigrating(client: Client, context: SubcommandContext, slot: Slot, id
   const target = masterArgument(client, context, id, `ERR I don't know about node ${id}`);
   if (target === null) return;
   context.actions.setMigrating(slot, target);
-  client.reply.ok();
+  whenConfirmed(client, context, () => client.reply.ok());
 }
 
 function setImporting(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
@@ -76,7 +92,7 @@ function setImporting(client: Client, context: SubcommandContext, slot: Slot, id
   if (source === null) return;
   context.server.slotDeletion.complete(slot);
   context.actions.setImporting(slot, source);
-  client.reply.ok();
+  whenConfirmed(client, context, () => client.reply.ok());
 }
 
 function settle(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
@@ -89,12 +105,27 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
     );
     return;
   }
-  if (owner === view.myself && view.importingFrom.has(slot) && context.actions.slotMigrations.hasGranted) {
-    client.reply.error(SLOTS_ARE_GRANTED);
+  if (owner === view.myself && view.importingFrom.has(slot)) {
+    take(client, context, slot);
     return;
   }
   context.actions.setSlotOwner(slot, owner);
   client.reply.ok();
+}
+
+/** The source gives the slot up when it hears the claim. So every possible successor of this master must know of it before. */
+function take(client: Client, context: SubcommandContext, slot: Slot): void {
+  const { actions } = context;
+  const { reply } = client;
+  if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
+  actions.announceTaking(slot);
+  whenConfirmed(client, context, () => {
+    // The new epoch must take no slots back, neither from the target of a grant nor from a successor.
+    if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
+    if (!mayChange(client, context, slot, 'node')) return;
+    actions.setSlotOwner(slot, actions.view.myself);
+    reply.ok();
+  });
 }
 
 function masterArgument(

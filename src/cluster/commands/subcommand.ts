@@ -38,6 +38,8 @@ export const CHANGE_FLAGS: readonly CommandFlag[] = ['no_async_loading', 'admin'
 /** The reply to a command that would raise this node's epoch, which would take granted slots back. */
 export const SLOTS_ARE_GRANTED = 'TRYAGAIN This node is handing whole slots over to another one';
 
+const NOT_CONFIRMED = 'NOREPLICAS Too few replicas have confirmed the state of the slot in time.';
+
 export const NONDETERMINISTIC: readonly string[] = ['nondeterministic_output'];
 
 type Declaration = Pick<CommandSpec, 'name' | 'arity' | 'summary' | 'flags'> &
@@ -50,6 +52,33 @@ type Declaration = Pick<CommandSpec, 'name' | 'arity' | 'summary' | 'flags'> &
 
 export function subcommand(declaration: Declaration, run: ClusterSubcommand['run']): ClusterSubcommand {
   return { declaration: { since: '3.0.0', complexity: 'O(1)', ...declaration, group: 'cluster' }, run };
+}
+
+/**
+ * Runs a subcommand or a part of one. If that changes something, the reply is held until the change is on disk, because OK
+ * promises that.
+ */
+export function replyingWhenSaved(client: Client, { actions }: SubcommandContext, run: () => void): void {
+  const countBefore = actions.changesToSave;
+  run();
+  actions.openSlots.record();
+  if (actions.changesToSave !== countBefore) actions.whenSaved(client.holdReplies());
+}
+
+/**
+ * Goes on with a subcommand when this master's durable group has the records that were written so far. The client is blocked
+ * until then. A transaction cannot wait, and a plain shard does not.
+ */
+export function whenConfirmed(client: Client, context: SubcommandContext, reply: () => void): void {
+  const { server, actions } = context;
+  const { blocking } = server;
+  if (!actions.confirmation.isNeeded || !blocking.mayBlock(client)) return reply();
+  const cancel = actions.confirmation.after(() => {
+    replyingWhenSaved(client, context, reply);
+    blocking.release(client);
+  });
+  const timeoutMs = server.config.values['min-replicas-acknowledge-timeout'];
+  blocking.block(client, timeoutMs, () => client.reply.error(NOT_CONFIRMED), cancel);
 }
 
 /** Parses a slot; null after an error. */

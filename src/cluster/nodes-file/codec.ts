@@ -10,6 +10,7 @@ import { KnownNode } from '../view/node.js';
 import { ClusterView, VOTE_SUBJECT } from '../view/cluster-view.js';
 import { nodeLine } from '../view/node-line.js';
 import { clientPort } from '../view/ports.js';
+import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { isSlot, type Slot } from '../view/slots.js';
 
 /** The default bus port is the client port plus this. */
@@ -23,6 +24,8 @@ const MOVE = /^\[([0-9]{1,5})-([<>])-([0-9a-z]{40})\]$/;
 const FIELDS_BEFORE_SLOTS = 8;
 /** Not in Redis: see {@link ClusterView.datasetShardId}. */
 const DATASET_SHARD = 'datasetShard';
+/** Not in Redis: see {@link ClusterView.givenAway}. The value is ranges with commas between them. */
+const GIVEN_AWAY = 'givenAway';
 
 /** The file is damaged; `line` is the first line that cannot be parsed. */
 export class CorruptNodesFile extends Error {
@@ -38,7 +41,9 @@ export function formatNodesFile(view: ClusterView): string {
   }
   // Redis ignores unknown variables.
   const dataset = view.datasetShardId === null ? '' : ` ${DATASET_SHARD} ${view.datasetShardId}`;
-  return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}\n`;
+  const given =
+    view.givenAway.size === 0 ? '' : ` ${GIVEN_AWAY} ${formatRanges(view.givenAway).replaceAll(' ', ',')}`;
+  return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}\n`;
 }
 
 /** The text after the address: the host name and the auxiliary fields of 7.2. */
@@ -87,6 +92,11 @@ function readVariables(view: ClusterView, line: string): void {
     if (name === DATASET_SHARD) {
       if (!ID.test(value)) throw new CorruptNodesFile(line);
       view.datasetShardId = value;
+    }
+    if (name === GIVEN_AWAY) {
+      const slots = parseRanges(value.replaceAll(',', ' '));
+      if (slots === null) throw new CorruptNodesFile(line);
+      view.givenAway.addAll(slots.difference(view.myMaster?.slots ?? view.myself.slots));
     }
     if (name !== 'currentEpoch' && name !== 'lastVoteEpoch') continue;
     const epoch = parseEpoch(value);

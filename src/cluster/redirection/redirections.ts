@@ -14,6 +14,7 @@ import { GateRank, type Gate } from '../../server/gates.js';
 import type { Server } from '../../server/server.js';
 import type { ScriptSlots, SlotRules } from '../../server/slot-rules.js';
 import { redirectionHost } from '../endpoint.js';
+import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import { clientPort } from '../view/ports.js';
@@ -73,12 +74,17 @@ export class Redirections implements Gate, SlotRules {
   constructor(
     private readonly server: Server,
     private readonly view: ClusterView,
+    /** The target of a slot that this replica's master is migrating. */
+    targetOfMaster: (slot: Slot) => KnownNode | null,
   ) {
     const [database] = server.keyspace.databases;
-    this.inquiry = new SlotInquiry(view, (key) => {
+    const isStored = (key: string): boolean => {
       const entry = database.entries.get(key);
-      return entry !== undefined && !database.isExpired(entry);
-    });
+      return (
+        (entry !== undefined && !database.isExpired(entry)) || server.targetCopies?.isPinned(key) === true
+      );
+    };
+    this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
   }
 
   refusal(client: Client, command: Command, args: readonly string[]): string | null {
@@ -87,6 +93,7 @@ export class Redirections implements Gate, SlotRules {
       this.followAsking(client, command, args);
     }
     if (command.name === 'exec') return this.refusalForTransaction(client);
+    if (command.name === 'restore-asking' && isReplacedSender(this.view, client.name)) return REPLACED_SENDER;
     const routing = this.routingOf(command);
     if (routing.kind === 'none') return null;
     if (routing.kind === 'range' && routing.first === routing.last && this.isServedHere(args[routing.first]))
@@ -193,7 +200,7 @@ export class Redirections implements Gate, SlotRules {
 
   private verdict(client: Client, nature: RequestNature): Verdict {
     const { inquiry, view, server } = this;
-    const { slot, owner, isMigrating, isImporting, missingKeys } = inquiry;
+    const { slot, owner, target, isImporting, missingKeys } = inquiry;
     const { values } = server.config;
     if (slot === null) return { kind: 'here', slot };
     if (owner === null || (owner === view.myself && view.slotsInDoubt?.has(slot) === true))
@@ -206,19 +213,19 @@ export class Redirections implements Gate, SlotRules {
       if (!mayGoOn) return { kind: 'down', text: CLUSTER_DOWN };
       if (nature.writes) return { kind: 'read-only', text: CLUSTER_READ_ONLY };
     }
+    const readsOurMaster = (client.isReadOnlyMode || nature.isShardPubSub) && !nature.writes;
+    const isMine = owner === view.myself || (readsOurMaster && owner === view.myMaster);
+    const isMigrating = isMine && target !== null;
     if (nature.isMigrate && (isMigrating || isImporting)) return { kind: 'here', slot };
     if (isMigrating && missingKeys > 0) {
       if (inquiry.existingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
-      const target = view.migratingTo.get(slot) ?? owner;
       return { kind: 'elsewhere', text: `ASK ${slot} ${this.endpointOf(target, client)}` };
     }
     if (isImporting && nature.isAsking) {
       if (inquiry.hasSeveralKeys && missingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
       return { kind: 'here', slot };
     }
-    const readsOurMaster = client.isReadOnlyMode || nature.isShardPubSub;
-    if (readsOurMaster && !nature.writes && owner === view.myMaster) return { kind: 'here', slot };
-    if (owner === view.myself) return { kind: 'here', slot };
+    if (isMine) return { kind: 'here', slot };
     return { kind: 'elsewhere', text: this.movedText(slot, owner, client) };
   }
 

@@ -14,7 +14,8 @@ export class SlotInquiry {
   /** The slot of the first key; null: no key yet. */
   slot: Slot | null = null;
   owner: KnownNode | null = null;
-  isMigrating = false;
+  /** The slot's target if this node, or its master, is migrating the slot. */
+  target: KnownNode | null = null;
   isImporting = false;
   /** A key is in another slot than the first one. */
   isCrossSlot = false;
@@ -27,12 +28,13 @@ export class SlotInquiry {
     private readonly view: ClusterView,
     /** Whether this node has a key. The call must not delete an expired key. */
     private readonly isStored: (key: string) => boolean,
+    private readonly targetOfMaster: (slot: Slot) => KnownNode | null,
   ) {}
 
   begin(): void {
     this.slot = null;
     this.owner = null;
-    this.isMigrating = false;
+    this.target = null;
     this.isImporting = false;
     this.isCrossSlot = false;
     this.hasSeveralKeys = false;
@@ -43,7 +45,7 @@ export class SlotInquiry {
   /** Adds a key. Returns false if further keys cannot change the verdict. */
   readonly takeKey = (key: string): boolean => {
     if (!this.takeChannel(key)) return false;
-    if (this.isMigrating || this.isImporting) {
+    if (this.target !== null || this.isImporting) {
       if (this.isStored(key)) this.existingKeys++;
       else this.missingKeys++;
     }
@@ -68,8 +70,9 @@ export class SlotInquiry {
     this.slot = slot;
     this.owner = view.ownerOf(slot);
     if (this.owner === null) return false;
-    this.isMigrating = this.owner === view.myself && view.migratingTo.has(slot);
-    this.isImporting = !this.isMigrating && view.importingFrom.has(slot);
+    if (this.owner === view.myself) this.target = view.migratingTo.get(slot) ?? null;
+    else if (this.owner === view.myMaster) this.target = this.targetOfMaster(slot);
+    this.isImporting = this.target === null && view.importingFrom.has(slot);
     return true;
   }
 }

@@ -35,8 +35,10 @@ export function applyClaims(
   unclaimed.deleteAll(claimant.slots);
   unclaimed.addAll(claimant.slots.difference(claimed));
   const wanted = claimed.difference(claimant.slots);
-  // Only CLUSTER SETSLOT ends the import of a slot.
-  for (const slot of view.importingFrom.keys()) wanted.delete(slot);
+  // Only CLUSTER SETSLOT ends the import of a slot. But the source may be replaced meanwhile.
+  for (const slot of view.importingFrom.keys()) {
+    if (view.ownerOf(slot)?.shardId !== claimant.shardId) wanted.delete(slot);
+  }
   const displaced: KnownNode[] = [];
   let lost: Slot[] = [];
   let rebound = 0;
@@ -44,9 +46,7 @@ export function applyClaims(
   for (const [owner, share] of view.byOwner(wanted)) {
     const won = owner === null || owner.configEpoch < epoch ? share : share.intersection(unclaimed);
     view.setOwnerOfAll(won, claimant);
-    for (const [slot, target] of view.migratingTo) {
-      if (target === claimant && won.has(slot)) view.migratingTo.delete(slot);
-    }
+    for (const slot of view.migratingTo.keys()) if (won.has(slot)) view.migratingTo.delete(slot);
     rebound += won.size;
     if (owner === null) continue;
     if (owner === view.myself) lost = [...won];

@@ -2,11 +2,12 @@
  * Keys on this node whose slots belong to another one: parts of imports, and what is left of slots that were moved away. It
  * marks them for this node's replicas and log, and deletes them unless the slots become this node's.
  */
+import { toNodeId } from '../../failover/identity.js';
 import type { KnownNode } from '../view/node.js';
-import type { SlotSet } from '../view/slots.js';
+import { formatRanges } from '../view/slot-ranges.js';
+import { SlotSet, type Slot } from '../view/slots.js';
 import { ImportMarks, type ImportMark, type MarkKind, type RecordKind } from './import-marks.js';
 import type { MigrationParts } from './migration-parts.js';
-import { formatRanges } from './slot-ranges.js';
 
 export class ForeignKeys {
   readonly marks: ImportMarks;
@@ -14,7 +15,7 @@ export class ForeignKeys {
   private readonly dropping = new Set<string>();
 
   constructor(private readonly parts: MigrationParts) {
-    const { server, replication, persistence, context } = parts;
+    const { server, context, records } = parts;
     const { view, store } = context;
     this.marks = new ImportMarks(server.keyspace, (mark, epoch) => {
       const { master } = view.myself;
@@ -22,45 +23,90 @@ export class ForeignKeys {
       // The bus brings the same claim. But this replica may have to replace its master before that.
       if (epoch > master.configEpoch) master.configEpoch = epoch;
       view.ledger.observe(epoch);
-      this.transfer(mark, master);
+      for (const share of this.sharesOfSource(mark).values()) view.setOwnerOfAll(share, master);
       store.save();
     });
-    replication.onImportRecord = (text) => this.marks.apply(text);
-    replication.datasetListeners.push((event) => {
-      if (event === 'given-up') this.marks.clear();
-    });
-    persistence.snapshots.openImports = () => this.marks.records.join('\n');
-    persistence.snapshots.beginListeners.push(() => this.repeatRecords());
+    records.add(this.marks);
   }
 
-  /** Deletes the keys of migrations that ended with the former process, when this node has started. */
-  settleLoaded(): void {
-    const { server } = this.parts;
-    this.marks.takeLoaded();
-    if (this.marks.all.length === 0) return;
-    server.platform.timers.after(0, () => {
-      if (server.role !== 'master') return;
-      server.beginTurn();
-      this.dropAll();
-      server.scheduleTurnEnd();
-    });
+  /** This replica replaces its master. Slots that the master was taking are claimed, too. */
+  claimTaken(): void {
+    const { context, ownership } = this.parts;
+    const { view } = context;
+    for (const mark of this.marks.all) {
+      if (mark.epoch === null) continue;
+      for (const [source, share] of this.sharesOfSource(mark)) {
+        // The source has given up waiting, and has gone on with the slots.
+        if (source.id === mark.owner && source.configEpoch > mark.epoch) continue;
+        view.setOwnerOfAll(share, view.myself);
+        for (const slot of share) ownership.endedImports.add(slot, source);
+      }
+    }
+  }
+
+  /** The slots of an import that still belong to the source's shard, by their owners. */
+  private sharesOfSource({ slots, owner }: ImportMark): Map<KnownNode, SlotSet> {
+    const { view } = this.parts.context;
+    const shardId = view.find(toNodeId(owner))?.shardId;
+    const shares = new Map<KnownNode, SlotSet>();
+    for (const [node, share] of view.byOwner(slots))
+      if (node !== null && node.shardId === shardId && node !== view.myMaster) shares.set(node, share);
+    return shares;
   }
 
   /**
-   * This replica replaces its master. Slots that the master was taking are claimed, too. The keys of other imports are
-   * deleted.
+   * This node has become a master with the dataset of another process. It deletes the keys of imports that were not
+   * completed, and of slots that its shard has given away.
    */
-  takeOver(): void {
-    const { view } = this.parts.context;
-    for (const mark of this.marks.all) if (mark.epoch !== null) this.transfer(mark, view.myself);
-    this.dropAll();
+  dropInherited(): void {
+    const { server, context, slotIndex } = this.parts;
+    const { view, log } = context;
+    const left = new SlotSet();
+    for (const slot of view.givenAway) {
+      if (slotIndex.countIn(slot) > 0 && server.keyspace.hiddenSlots?.has(slot) !== true) left.add(slot);
+    }
+    for (const [owner, slots] of view.byOwner(left)) {
+      log.notice(`Deleting the keys of slots ${formatRanges(slots)}, which this shard has given away.`);
+      this.mark('left', server.platform.random.hex(40), (owner ?? view.myself).id, slots);
+    }
+    for (const mark of this.marks.all) this.drop(mark);
   }
 
-  /** Gives the target those slots of an import that still belong to its source. */
-  private transfer({ slots, owner }: ImportMark, target: KnownNode): void {
-    const { view } = this.parts.context;
-    for (const [source, share] of view.byOwner(slots))
-      if (source?.id === owner) view.setOwnerOfAll(share, target);
+  /**
+   * A master may have keys of other slots for which it has neither a record nor a mark, for example from a master that ran Redis.
+   * They may be the only copies, so it imports such a slot, or takes it if it has no owner.
+   */
+  keepUnexplained(): void {
+    const { server, context, slotIndex } = this.parts;
+    const { view, log, store } = context;
+    for (const slot of slotIndex.occupiedSlots() as Slot[]) {
+      const owner = view.ownerOf(slot);
+      if (owner === view.myself || view.importingFrom.has(slot) || view.givenAway.has(slot)) continue;
+      if (server.keyspace.hiddenSlots?.has(slot) === true) continue;
+      if (owner === null) {
+        log.warning(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
+        view.setOwner(slot, view.myself);
+      } else {
+        log.warning(
+          `I have keys for slot ${slot}, but the slot is assigned to another node. Setting it to importing state.`,
+        );
+        view.importingFrom.set(slot, owner);
+      }
+      store.save();
+    }
+  }
+
+  /**
+   * On a replica: forgets that a slot was given away when its keys are gone. A master that writes no records may import the
+   * slot again, and these keys must not be deleted.
+   */
+  forgetEmptied(): void {
+    const { context, slotIndex, server } = this.parts;
+    const { view, store } = context;
+    if (view.myself.isMaster || server.persistenceStatus.loading !== null) return;
+    for (const slot of view.givenAway) {
+      if (slotIndex.countIn(slot) === 0 && view.givenAway.delete(slot)) store.save('later');
+    }
   }
 
   /** Keys of these slots are about to arrive, or the slots were moved away. */
@@ -74,19 +120,20 @@ export class ForeignKeys {
   unmark({ name }: ImportMark): void {
     this.marks.remove(name);
     this.record('taken', name);
-    this.parts.server.dispatcher.endUnit(true);
+    this.parts.records.send();
   }
 
   /** Writes a record for the replicas and for the log. */
   record(kind: RecordKind, name: string, rest = ''): void {
-    const text = rest === '' ? `${kind} ${name}` : `${kind} ${name} ${rest}`;
-    this.parts.server.propagation.add(0, ['REPLCONF', 'SLOT-IMPORT', text]);
+    this.parts.records.write(rest === '' ? `${kind} ${name}` : `${kind} ${name} ${rest}`);
   }
 
   /** Deletes the keys of a mark, except for slots that are this node's. They stay hidden until then. */
   drop(mark: ImportMark): void {
     const { context, server } = this.parts;
     const { view } = context;
+    // A successor must not claim slots whose keys are partly deleted.
+    if (mark.epoch !== null) this.record('taking', mark.name, 'none');
     mark.epoch = null;
     this.dropping.add(mark.name);
     const isForeign = [...mark.slots].filter(
@@ -101,10 +148,12 @@ export class ForeignKeys {
     const { server } = this.parts;
     if (this.dropping.size === 0) return;
     for (const name of [...this.dropping]) {
-      if (this.hasKeysToDelete(name)) continue;
+      // After a change of role the marks belong to the new master.
+      if (server.role === 'master' && this.hasKeysToDelete(name)) continue;
       this.dropping.delete(name);
+      if (server.role !== 'master') continue;
       this.marks.remove(name);
-      if (server.role === 'master') this.record('dropped', name);
+      this.record('dropped', name);
     }
     server.dispatcher.endUnit(true);
   }
@@ -113,22 +162,5 @@ export class ForeignKeys {
     const { slotDeletion } = this.parts.server;
     for (const slot of this.marks.find(name)?.slots ?? []) if (slotDeletion.isPending(slot)) return true;
     return false;
-  }
-
-  private dropAll(): void {
-    for (const mark of this.marks.all) this.drop(mark);
-  }
-
-  /** A snapshot for replicas or for a log has begun. The stream and the log after it must contain the marks. */
-  private repeatRecords(): void {
-    const { server } = this.parts;
-    if (this.marks.all.length === 0 || server.role !== 'master') return;
-    server.platform.timers.endOfTurn(() => {
-      if (server.role !== 'master') return;
-      server.beginTurn();
-      for (const record of this.marks.records) server.propagation.add(0, ['REPLCONF', 'SLOT-IMPORT', record]);
-      server.dispatcher.endUnit(true);
-      server.scheduleTurnEnd();
-    });
   }
 }

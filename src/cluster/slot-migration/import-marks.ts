@@ -2,14 +2,15 @@
  * The slots of which this node has keys that are not its own: a part of an import, or what is left of slots that were moved
  * away. Their keys are hidden from clients, and deleted if the slots do not become this node's.
  *
- * A master writes each change into its replication stream and its log, as REPLCONF SLOT-IMPORT. So a replica that replaces
- * it, and the node itself after a restart, know which keys to delete. Redis ignores these records.
+ * A master records each change (move-records.ts). So a replica that replaces it, and the node itself after a restart, know
+ * which keys to delete.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { HiddenSlots } from '../../keyspace/hidden-slots.js';
+import type { RecordedState } from '../move-records.js';
 import type { SlotSet } from '../view/slots.js';
-import { formatRanges, parseRanges } from './slot-ranges.js';
+import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 
 export interface ImportMark {
   /** The name of the migration. */
@@ -29,13 +30,13 @@ export type MarkKind = 'begin' | 'left';
 /**
  * - `begin name owner ranges`: keys of these slots are about to arrive.
  * - `left name owner ranges`: the slots were moved away.
- * - `taking name epoch`: the master takes the slots now.
+ * - `taking name epoch`: the master takes the slots now. With `none` for the epoch it does not take them after all.
  * - `taken name`: it has the slots.
  * - `dropped name`: the keys are deleted.
  */
 export type RecordKind = MarkKind | 'taking' | 'taken' | 'dropped';
 
-export class ImportMarks {
+export class ImportMarks implements RecordedState {
   private readonly marks = new Map<string, ImportMark>();
 
   constructor(
@@ -69,16 +70,13 @@ export class ImportMarks {
     this.hide();
   }
 
-  /** The dataset was replaced. */
   clear(): void {
     this.marks.clear();
-    this.keyspace.loadedImports = '';
     this.hide();
   }
 
-  /** Applies a record from the master's stream or from the log. Records in an unknown form are ignored. */
+  /** Records in an unknown form are ignored. */
   apply(record: string): void {
-    this.takeLoaded();
     const [kind, name = '', ...rest] = record.split(' ');
     const mark = this.marks.get(name);
     if (kind === 'begin' || kind === 'left') {
@@ -94,20 +92,11 @@ export class ImportMarks {
     }
   }
 
-  /** The records that make the same marks in another dataset. */
   get records(): readonly string[] {
     return this.all.flatMap(({ name, owner, slots, epoch, kind }) => [
       `${kind} ${name} ${owner} ${formatRanges(slots)}`,
       ...(epoch === null ? [] : [`taking ${name} ${epoch}`]),
     ]);
-  }
-
-  /** Takes over the marks of the snapshot that was loaded last. */
-  takeLoaded(): void {
-    const { loadedImports } = this.keyspace;
-    if (loadedImports === '') return;
-    this.keyspace.loadedImports = '';
-    for (const record of loadedImports.split('\n')) this.apply(record);
   }
 
   private hide(): void {

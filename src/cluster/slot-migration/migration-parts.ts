@@ -1,11 +1,13 @@
 /** The parts that both sides of a slot migration use, and the form in which CLUSTER GETSLOTMIGRATIONS shows one. */
 import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { Persistence } from '../../persistence/persistence.js';
 import type { Replication } from '../../replication/replication.js';
 import type { Server } from '../../server/server.js';
+import type { GroupConfirmation } from '../group-confirmation.js';
 import type { ManualFailover } from '../manual-failover.js';
 import type { Messenger } from '../messenger.js';
+import type { MoveRecords } from '../move-records.js';
 import type { NodeContext } from '../node-context.js';
+import type { OpenSlots } from '../open-slots/open-slots.js';
 import type { SlotOwnership } from '../ownership.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { ExportState } from './export-state.js';
@@ -15,7 +17,9 @@ export interface MigrationParts {
   readonly server: Server;
   readonly slotIndex: SlotIndex;
   readonly replication: Replication;
-  readonly persistence: Persistence;
+  readonly records: MoveRecords;
+  readonly confirmation: GroupConfirmation;
+  readonly openSlots: OpenSlots;
   readonly context: NodeContext;
   readonly messenger: Messenger;
   readonly ownership: SlotOwnership;

@@ -19,6 +19,7 @@ import type { MigrationEntry, MigrationParts } from './migration-parts.js';
 import { Pace, QUESTIONS_UNDER_WAY } from './pace.js';
 import { OutcomeSearch, type OutcomeListener } from './outcome-search.js';
 import { formatProgress } from './progress-text.js';
+import type { RecordedGrant } from './recorded-grant.js';
 import { SlotStream } from './slot-stream.js';
 import { WritePause } from './write-pause.js';
 
@@ -40,18 +41,22 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private askedMs = 0;
   private openQuestions = 0;
   private epoch: Epoch | null = null;
+  private readonly ownShardId: string;
   private closeBehindBytes = CLOSE_BEHIND_BYTES;
   private readonly pause: WritePause;
   private pauses = 0;
   private search: OutcomeSearch | null = null;
+  private cancelTake: (() => void) | null = null;
 
   constructor(
     private readonly parts: MigrationParts,
+    private readonly recordedGrant: RecordedGrant,
     readonly entry: MigrationEntry,
     readonly slots: SlotSet,
     private readonly target: KnownNode,
     private readonly onOver: (job: SlotExport) => void,
   ) {
+    this.ownShardId = parts.context.view.myself.shardId;
     this.pause = new WritePause(parts.server);
     this.pace = new Pace(parts.server);
   }
@@ -72,7 +77,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** Ends the migration, because this node stops or has another role. */
   abandon(reason: string): void {
-    if (!isOver(this.state)) this.finish('failed', reason);
+    if (!isOver(this.state)) this.finish('failed', reason, false);
   }
 
   private get isGranted(): boolean {
@@ -87,7 +92,11 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   check(): void {
     if (!this.isGranted) return;
     const { view } = this.parts.context;
-    if (!this.slots.isSubsetOf(view.myself.slots)) this.handle('taken');
+    const { myself } = view;
+    if (this.slots.isSubsetOf(myself.slots)) return;
+    // A replica that has replaced this master inherits the grant.
+    const owner = view.ownerOf(this.slots.difference(myself.slots).first!);
+    if (owner?.shardId !== this.ownShardId) this.handle('taken');
   }
 
   /** Called ten times a second. */
@@ -117,6 +126,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   }
 
   onRefused(text: string): void {
+    // Other errors, such as UNCONFIRMED, leave open whether a successor of the target takes the slots.
+    if (this.isGranted && !text.startsWith('ERR ')) return;
     this.handle(this.isGranted ? 'not-taken' : 'failure', `the target refused: ${text}`);
   }
 
@@ -150,7 +161,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     const step = nextExportStep(this.state, event);
     if (step === null) return;
     if (step.action === 'end') {
-      this.finish(step.state, message);
+      this.finish(step.state, message, true);
       return;
     }
     this.state = step.state;
@@ -298,10 +309,14 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
       view.slotsInDoubt = this.slots;
       this.pause.end();
     });
-    this.link?.ask(['TAKE', String(epoch)], () => this.onTaken(this.target, epoch));
+    this.recordedGrant.begin(this.entry);
+    this.cancelTake = this.parts.confirmation.after(() =>
+      this.link?.ask(['TAKE', String(epoch)], () => this.onTaken(this.target, epoch)),
+    );
   }
 
-  private finish(state: ExportState, message: string): void {
+  /** @param isSettled false if it is not known who has the granted slots */
+  private finish(state: ExportState, message: string, isSettled: boolean): void {
     const { view, log } = this.parts.context;
     const { entry, stream, slots, pause } = this;
     this.state = state;
@@ -311,6 +326,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.link?.close();
     this.link = null;
     this.search?.close();
+    this.cancelTake?.();
+    if (isSettled && this.epoch !== null && view.myself.isMaster) this.recordedGrant.settle();
     if (view.slotsInDoubt === slots) view.slotsInDoubt = null;
     pause.end();
     if (state === 'success') {
@@ -333,11 +350,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   }
 
   private problem(): string | null {
-    const { context, replication, manualFailover } = this.parts;
+    const { context, manualFailover } = this.parts;
     const { view } = context;
     const { target, stream } = this;
     if (!view.myself.isMaster) return 'this node is not a master any more';
-    if (replication.group.isEnabled) return 'this node is a member of a durable group';
     if (manualFailover.isPausing) return 'a replica is taking over from this node';
     if (view.find(target.id) !== target || !target.isMaster) return 'the target is not a master any more';
     if (target.health === 'failed') return 'the target has failed';

@@ -6,7 +6,6 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
-import type { Offset } from '../../replication/identity.js';
 import type { Client } from '../../server/client.js';
 import type { SlotSet } from '../view/slots.js';
 import { ForeignKeys } from './foreign-keys.js';
@@ -14,7 +13,7 @@ import { ImportInput } from './import-input.js';
 import type { ImportMark } from './import-marks.js';
 import { grantLimitMs, refusalToTake, type ImportState } from './import-state.js';
 import type { MigrationEntry, MigrationParts } from './migration-parts.js';
-import { formatRanges } from './slot-ranges.js';
+import { formatRanges } from '../view/slot-ranges.js';
 
 /** One migration to this node. */
 interface SlotImport {
@@ -28,7 +27,7 @@ interface SlotImport {
   state: ImportState;
   preparedMs: number;
   /** The replicas should have the stream up to here before this node takes the slots. */
-  offset: Offset | null;
+  offset: number;
 }
 
 export class SlotImports {
@@ -51,11 +50,10 @@ export class SlotImports {
 
   /** Why these slots cannot be imported; null: they can. Completes the deletion of former keys. */
   refusalToBegin(sourceId: string, slots: SlotSet): string | null {
-    const { server, context, replication, slotIndex } = this.parts;
+    const { server, context, slotIndex } = this.parts;
     const { view } = context;
     const source = view.find(toNodeId(sourceId));
     if (!view.myself.isMaster) return 'ERR This node is not a master';
-    if (replication.group.isEnabled) return 'ERR Members of a durable group do not take whole slots';
     if (source === undefined) return `ERR Unknown node ${sourceId}`;
     for (const slot of slots) {
       if (view.ownerOf(slot) !== source) return `ERR Slot ${slot} does not belong to node ${sourceId}`;
@@ -93,7 +91,7 @@ export class SlotImports {
       errorsBefore: client.reply.errorCount,
       state: 'receiving-snapshot',
       preparedMs: 0,
-      offset: null,
+      offset: 0,
     });
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
   }
@@ -139,8 +137,8 @@ export class SlotImports {
   }
 
   /**
-   * Takes granted slots when all connected replicas know of it. Slow ones are not waited for, as with every write. Called
-   * at the end of each turn.
+   * Takes granted slots when all connected replicas know of it. Slow ones are not waited for, as with every write, unless a
+   * durable group needs them. Called at the end of each turn.
    */
   check(): void {
     if (this.imports.size === 0) return;
@@ -150,19 +148,21 @@ export class SlotImports {
   }
 
   private checkGranted(taking: SlotImport): void {
-    const { parts } = this;
     const refusal = this.refusalFor(taking);
     if (refusal !== null) {
       this.refuse(taking, refusal);
       return;
     }
-    const { nowMs, nodeTimeoutMs } = parts.context;
-    const offset = taking.offset ?? 0;
-    const isMissing = parts.replication.replicas.list.some(
+    if (this.areReplicasTold(taking) && !this.wouldTakeBack(taking)) this.claim(taking);
+  }
+
+  private areReplicasTold({ offset, preparedMs }: SlotImport): boolean {
+    const { context, confirmation, replication } = this.parts;
+    if (confirmation.isNeeded) return confirmation.hasReached(offset);
+    const isMissing = replication.replicas.list.some(
       ({ isOnline, isLegacy, ackOffset }) => isOnline && !isLegacy && ackOffset < offset,
     );
-    if (isMissing && nowMs - taking.preparedMs < grantLimitMs(nodeTimeoutMs) / 2) return;
-    if (!this.wouldTakeBack(taking)) this.claim(taking);
+    return !isMissing || context.nowMs - preparedMs >= grantLimitMs(context.nodeTimeoutMs) / 2;
   }
 
   /** A node claims all its slots with one epoch, also those that it has just granted to another node. */
@@ -175,6 +175,7 @@ export class SlotImports {
   tick(): void {
     this.check();
     this.foreignKeys.finishDropped();
+    this.foreignKeys.forgetEmptied();
     for (const each of [...this.imports.values()]) {
       if (each.state !== 'success' && !this.isSourceOwner(each))
         this.refuse(each, 'the source is not the owner of all slots any more');
@@ -190,16 +191,22 @@ export class SlotImports {
     const found = this.imports.get(name);
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
-    return slots.isSubsetOf(view.myself.slots);
+    const { endedImports } = this.parts.ownership;
+    // The source's successor may have outbid this node.
+    return [...slots.difference(view.myself.slots)].every((slot) => endedImports.claimantOf(slot) !== null);
   }
 
   /** Ends all imports: this node has another role, or leaves the cluster. */
   abandon(reason: string): void {
-    for (const each of [...this.imports.values()]) this.refuse(each, reason);
+    for (const each of [...this.imports.values()]) {
+      // A successor may take granted slots, so the source must ask it.
+      if (each.mark.epoch === null) this.refuse(each, reason);
+      else this.abort(each, reason);
+    }
   }
 
   private claim(taken: SlotImport): void {
-    const { server, context, messenger, scheduler } = this.parts;
+    const { server, context, messenger, scheduler, ownership, openSlots } = this.parts;
     const { view, store, log, nowMs } = context;
     const { mark, input, entry } = taken;
     const { myself } = view;
@@ -207,7 +214,10 @@ export class SlotImports {
       view.ledger.observe(mark.epoch);
       myself.configEpoch = mark.epoch;
     }
+    for (const [source, share] of view.byOwner(mark.slots))
+      if (source !== null) for (const slot of share) ownership.endedImports.add(slot, source);
     view.setOwnerOfAll(mark.slots, myself);
+    openSlots.record();
     this.change(taken, 'success');
     this.foreignKeys.marks.reveal(mark);
     store.saveBinding();
@@ -217,7 +227,7 @@ export class SlotImports {
     store.whenBindingSaved(() => {
       this.imports.delete(mark.name);
       server.beginTurn();
-      this.foreignKeys.unmark(mark);
+      if (server.role === 'master') this.foreignKeys.unmark(mark);
       input.answer((reply) => reply.simple('OK'));
     });
   }

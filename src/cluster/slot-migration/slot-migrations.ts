@@ -8,9 +8,10 @@ import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot, SlotSet } from '../view/slots.js';
 import type { MigrationEntry, MigrationParts } from './migration-parts.js';
+import { RecordedGrant } from './recorded-grant.js';
 import { SlotExport } from './slot-export.js';
 import { SlotImports } from './slot-imports.js';
-import { formatRanges } from './slot-ranges.js';
+import { formatRanges } from '../view/slot-ranges.js';
 
 /** Limit of the ended migrations that CLUSTER GETSLOTMIGRATIONS shows. */
 const MAX_ENDED = 1000;
@@ -22,11 +23,13 @@ export interface MigrationRequest {
 
 export class SlotMigrations {
   readonly imports: SlotImports;
+  private readonly grant: RecordedGrant;
   private readonly exports: SlotExport[] = [];
   private entries: MigrationEntry[] = [];
 
   constructor(private readonly parts: MigrationParts) {
     const { server } = parts;
+    this.grant = new RecordedGrant(parts);
     this.imports = new SlotImports(
       parts,
       (entry) => this.add(entry),
@@ -34,6 +37,7 @@ export class SlotMigrations {
     );
     server.cronTasks.push(() => {
       this.exports[0]?.tick();
+      this.grant.tick();
       this.imports.tick();
     });
     server.closeListeners.push(() => {
@@ -54,9 +58,44 @@ export class SlotMigrations {
   /** Why this node cannot move whole slots now; null: it can. */
   get problem(): string | null {
     if (!this.parts.context.view.myself.isMaster) return 'ERR Please use MIGRATESLOTS only with masters.';
-    return this.parts.replication.group.isEnabled
-      ? 'ERR Members of a durable group do not move whole slots. Use SETSLOT and MIGRATE, or vedette-cli --cluster reshard.'
-      : null;
+    return this.grant.isInherited ? 'TRYAGAIN The outcome of an earlier move is not known yet' : null;
+  }
+
+  /** This replica's master is taking slots. */
+  get isTaking(): boolean {
+    return this.imports.foreignKeys.marks.all.some(({ epoch }) => epoch !== null);
+  }
+
+  /** This node has loaded its dataset. A master goes on with the moves of its former process, or ends them. */
+  start(): void {
+    const { server, context, records, openSlots } = this.parts;
+    const { foreignKeys } = this.imports;
+    records.takeLoaded();
+    if (!context.view.myself.isMaster) return;
+    foreignKeys.keepUnexplained();
+    openSlots.start();
+    this.grant.inherit();
+    server.platform.timers.after(0, () => {
+      if (server.role !== 'master') return;
+      server.beginTurn();
+      foreignKeys.dropInherited();
+      server.scheduleTurnEnd();
+    });
+  }
+
+  /**
+   * This replica replaces its master, and goes on with its moves or ends them.
+   * @param hasShardData false if the dataset is from another shard, so that its keys are no part of an import
+   */
+  takeOver(hasShardData: boolean): void {
+    const { openSlots } = this.parts;
+    const { foreignKeys } = this.imports;
+    foreignKeys.claimTaken();
+    openSlots.takeOver();
+    if (hasShardData) foreignKeys.keepUnexplained();
+    openSlots.record();
+    this.grant.inherit();
+    foreignKeys.dropInherited();
   }
 
   /** Whether a slot is being moved away as part of a migration. */
@@ -82,8 +121,11 @@ export class SlotMigrations {
         message: '',
       };
       this.add(entry);
-      this.exports.push(new SlotExport(this.parts, entry, slots, target, (job) => this.exportOver(job)));
+      this.exports.push(
+        new SlotExport(this.parts, this.grant, entry, slots, target, (job) => this.exportOver(job)),
+      );
     }
+    this.parts.openSlots.record();
     if (this.exports.length === requests.length) this.exports[0]?.begin();
   }
 
@@ -126,12 +168,12 @@ export class SlotMigrations {
       job.abandon('this node has another role now');
     }
     this.imports.abandon('the target has another role now');
+    this.grant.stopSearch();
   }
 
   reset(): void {
     for (const job of [...this.exports]) job.abandon('this node left the cluster');
     this.imports.abandon('the target left the cluster');
-    this.imports.foreignKeys.marks.clear();
   }
 
   private exportOver(job: SlotExport): void {

@@ -10,6 +10,7 @@ import type { NodeId } from '../../failover/identity.js';
 import { VoteLedger } from '../../failover/vote-ledger.js';
 import { SLOT_COUNT } from '../../keyspace/key-slot.js';
 import type { KnownNode } from './node.js';
+import { SlotPeers } from './slot-peers.js';
 import { SlotSet, type Slot } from './slots.js';
 
 /** The subject of all votes in the ledger: a master has one vote per epoch for the whole cluster. */
@@ -20,9 +21,19 @@ export class ClusterView {
   private readonly owners = new Array<KnownNode | null>(SLOT_COUNT).fill(null);
   private readonly unassigned = SlotSet.all();
   /** This node's slots that are migrating, with their targets. */
-  readonly migratingTo = new Map<Slot, KnownNode>();
+  readonly migratingTo = new SlotPeers((slot) => this.onMoveChange(slot));
   /** Slots that this node is importing, with their sources. */
-  readonly importingFrom = new Map<Slot, KnownNode>();
+  readonly importingFrom = new SlotPeers((slot) => {
+    if (this.importingFrom.has(slot)) this.givenAway.delete(slot);
+    this.onMoveChange(slot);
+  });
+  /** Called when the state of a slot's move has changed. */
+  onMoveChange: (slot: Slot) => void = () => undefined;
+  /**
+   * Slots that went from this node's shard to another one, and are not being imported again. Keys of them are outdated. A
+   * master may find such keys in an old snapshot or log, and a replica may have missed their deletion.
+   */
+  readonly givenAway = new SlotSet();
   /**
    * Slots of this master that another one may have taken, while nobody can tell. Neither of them may serve the slots twice,
    * so this one does not. Null: there are none.
@@ -133,6 +144,8 @@ export class ClusterView {
   }
 
   setOwner(slot: Slot, owner: KnownNode | null): void {
+    if (this.isOfMyShard(owner)) this.givenAway.delete(slot);
+    else if (owner !== null && this.isOfMyShard(this.owners[slot])) this.givenAway.add(slot);
     this.slotsOf(this.owners[slot]).delete(slot);
     this.beforeAssigning(owner);
     this.slotsOf(owner).add(slot);
@@ -143,12 +156,18 @@ export class ClusterView {
   /** @param slots may be the set of a node */
   setOwnerOfAll(slots: SlotSet, owner: KnownNode | null): void {
     for (const [former, share] of this.byOwner(slots)) {
+      if (this.isOfMyShard(owner)) this.givenAway.deleteAll(share);
+      else if (owner !== null && this.isOfMyShard(former)) this.givenAway.addAll(share);
       this.slotsOf(former).deleteAll(share);
       this.beforeAssigning(owner);
       this.slotsOf(owner).addAll(share);
       for (const { first, last } of share.ranges()) this.owners.fill(owner, first, last + 1);
       this.unclaimed.deleteAll(share);
     }
+  }
+
+  private isOfMyShard(node: KnownNode | null): boolean {
+    return node !== null && (node === this.myMaster || node.shardId === this.myself.shardId);
   }
 
   private slotsOf(owner: KnownNode | null): SlotSet {

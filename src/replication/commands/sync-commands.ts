@@ -12,6 +12,8 @@ import { toOffset } from '../identity.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 
+/** Begins a capability that is a record about a slot move. */
+export const SLOT_RECORD_PREFIX = 'slot-move ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const BETWEEN_SERVERS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
@@ -88,13 +90,22 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
       applyRecord(replication.group, args[i + 1]);
       return;
     }
-    if (option === 'slot-import' && client.isTrusted) {
-      replication.onImportRecord(args[i + 1]);
+    const record = client.isTrusted ? slotRecordIn(option, args[i + 1]) : null;
+    if (record !== null) {
+      replication.onSlotRecord(record, client.kind === 'master');
       return;
     }
     if (!setOption(options, client, option, args[i], args[i + 1])) return;
   }
   reply.ok();
+}
+
+/** The two forms of a record about a slot move (cluster/move-records.ts); null for any other option. */
+function slotRecordIn(option: string, value: string): string | null {
+  if (option === 'slot-import') return value;
+  return option === 'capa' && value.startsWith(SLOT_RECORD_PREFIX)
+    ? value.slice(SLOT_RECORD_PREFIX.length)
+    : null;
 }
 
 /** REPLCONF ACK offset [FACK offset]: gets no reply, and is ignored if the client is no replica. */

@@ -5,7 +5,7 @@
  * the nodes differ. The source's own epoch stays below the one that it has granted, or it would take the slots back.
  */
 import { digestOfEntry } from '../../commands/debug/digest.js';
-import { parseRanges } from '../../cluster/slot-migration/slot-ranges.js';
+import { parseRanges } from '../../cluster/view/slot-ranges.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';

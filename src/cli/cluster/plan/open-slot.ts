@@ -1,10 +1,12 @@
 /**
  * Decides how to repair a slot that an interrupted move has left in state migrating or importing. The cases are those
  * of redis-cli's `fix`. Pure.
+ *
+ * One rule differs. If both ends of a move have keys, redis-cli gives the slot to the one with more keys, and clients miss the
+ * keys of the other one until these have been moved. Here the slot stays with the master that claims it, and the move goes on.
  */
 
 export interface OpenSlotFacts<Node> {
-  /** The selected owner. Every node that claims the slot or has keys of it is a candidate. */
   readonly owner: Node;
   /** The nodes with the slot in state migrating. */
   readonly migrating: readonly Node[];
@@ -49,8 +51,9 @@ export function decideOpenSlot<Node>(facts: OpenSlotFacts<Node>): OpenSlotDecisi
     return isSafe ? { kind: 'close-at-source', node: source } : { kind: 'unknown' };
   }
   if (importing.length === 1) return { kind: 'finish-move', source, target };
-  // Several nodes have keys of the slot, and the correct value of a common key cannot be determined.
-  if (importing.some((node) => facts.keyCount(node) > 0)) return { kind: 'unknown' };
+  // The source sends clients to one target only. The correct value of a key on another node cannot be determined.
+  if (importing.some((node) => node !== intendedTarget && facts.keyCount(node) > 0))
+    return { kind: 'unknown' };
   if (intendedTarget === null || !importing.includes(intendedTarget))
     return { kind: 'close-everywhere', nodes: [source, ...importing] };
   const close = importing.filter((node) => node !== intendedTarget);
@@ -67,9 +70,9 @@ export interface SlotClaim<Node> {
 }
 
 export interface OpenSlotRoles<Node> {
-  /** The nodes that own the slot or have keys of it. */
+  /** The nodes that claim the slot. If there is none, those that have keys of it. */
   readonly owners: readonly Node[];
-  /** The owner if there is exactly one. */
+  /** Null if there are several candidates, or if no node claims the slot. */
   readonly owner: Node | null;
   readonly migrating: readonly Node[];
   readonly importing: readonly Node[];
@@ -78,8 +81,14 @@ export interface OpenSlotRoles<Node> {
 }
 
 export function classifyClaims<Node>(claims: readonly SlotClaim<Node>[]): OpenSlotRoles<Node> {
-  const owners = claims.filter(({ ownsSlot, keyCount }) => ownsSlot || keyCount > 0).map(({ node }) => node);
-  const owner = owners.length === 1 ? owners[0]! : null;
+  const claimants = claims.filter(({ ownsSlot }) => ownsSlot);
+  const owners = (claimants.length > 0 ? claimants : claims.filter(({ keyCount }) => keyCount > 0)).map(
+    ({ node }) => node,
+  );
+  // The target of a move has taken the slot, and the source has not heard of it.
+  const serving = claimants.filter(({ isMigrating, keyCount }) => !isMigrating || keyCount > 0);
+  const candidates = claimants.length > 1 ? serving : claimants;
+  const owner = candidates.length === 1 ? candidates[0]!.node : null;
   const migrating = claims.filter(({ isMigrating }) => isMigrating);
   const isStray = (claim: SlotClaim<Node>): boolean =>
     !claim.isMigrating && !claim.isImporting && claim.node !== owner && claim.keyCount > 0;

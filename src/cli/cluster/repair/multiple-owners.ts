@@ -1,4 +1,7 @@
-/** Repairs a slot that several masters claim. The master with the most keys keeps it and receives the other keys. */
+/**
+ * Repairs a slot that several masters claim or have keys of. The claimant with the most keys keeps it and receives the other
+ * keys. A master that only has keys does not get the slot, because the claimant would delete those that clients use.
+ */
 import type { ClusterNode } from '../node.js';
 import { releaseSlot, takeSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
@@ -12,7 +15,10 @@ export async function repairMultipleOwners(
   session.report.info(`>>> Fixing multiple owners for slot ${slot}...`);
   const counts = new Map<ClusterNode, number>();
   for (const node of cluster.masters) counts.set(node, await node.keyCountInSlot(slot));
-  const [owner] = [...owners].sort((a, b) => counts.get(b)! - counts.get(a)!);
+  const claimants = owners.filter(({ slots }) => slots.has(slot));
+  const [owner] = [...(claimants.length > 0 ? claimants : owners)].sort(
+    (a, b) => counts.get(b)! - counts.get(a)!,
+  );
   if (owner === undefined) return false;
   session.report.info(`>>> Setting slot ${slot} owner: ${owner.address}`);
   await takeSlot(owner, slot);

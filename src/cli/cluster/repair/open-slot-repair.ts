@@ -57,7 +57,9 @@ async function selectOwner(
 ): Promise<ClusterNode | null> {
   const { report } = session;
   report.info('>>> No single clear owner for the slot, selecting an owner by # of keys...');
-  const owner = withMostKeys(claims);
+  // The keys of a claimant are those that clients use.
+  const claimants = claims.filter(({ ownsSlot }) => ownsSlot);
+  const owner = withMostKeys(claimants.length > 0 ? claimants : claims);
   if (owner === null) {
     report.error("[ERR] Can't select a slot owner. Impossible to fix.");
     return null;

@@ -12,7 +12,7 @@ import {
   type GrantFacts,
 } from '../../../../src/cluster/slot-migration/import-state.js';
 import { formatProgress, parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
-import { formatRanges, parseRanges } from '../../../../src/cluster/slot-migration/slot-ranges.js';
+import { formatRanges, parseRanges } from '../../../../src/cluster/view/slot-ranges.js';
 
 function after(...events: readonly ExportEvent[]): ExportState {
   return events.reduce<ExportState>(

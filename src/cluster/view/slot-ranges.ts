@@ -1,6 +1,6 @@
 /** Ranges of slots as text: `0-9 20-20`, as CLUSTER GETSLOTMIGRATIONS shows them. */
 import { parseInteger } from '../../commands/arguments.js';
-import { isSlot, SlotSet, type Slot } from '../view/slots.js';
+import { isSlot, SlotSet, type Slot } from './slots.js';
 
 /** Every range has both ends, also one of a single slot. */
 export function formatRanges(slots: SlotSet): string {

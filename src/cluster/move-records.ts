@@ -1,0 +1,116 @@
+/**
+ * Records about slot moves, which travel with the dataset: in the replication stream, in the log and in snapshots. So a replica
+ * that replaces its master, and a node that restarts, know the state of each move at the moment of their own data.
+ *
+ * A record is a line of words, of which the first one is its kind. Each state ignores the kinds that it does not know.
+ */
+import type { Persistence } from '../persistence/persistence.js';
+import { SLOT_RECORD_PREFIX } from '../replication/commands/sync-commands.js';
+import type { Replication } from '../replication/replication.js';
+import type { Server } from '../server/server.js';
+
+/** A state that records describe. */
+export interface RecordedState {
+  /** @param isLive the record comes from the master's stream, and not from a file or from this node */
+  apply(record: string, isLive: boolean): void;
+  /** The records that make the same state in another dataset. */
+  readonly records: readonly string[];
+  /** The dataset was replaced. */
+  clear(): void;
+}
+
+/** Replicas of earlier releases know these kinds, and expect them as REPLCONF SLOT-IMPORT. */
+const IMPORT_KINDS = /^(begin|left|taking|taken|dropped) /;
+
+export class MoveRecords {
+  private readonly states: RecordedState[] = [];
+  /** A snapshot is being loaded, or its records have not been applied. */
+  private awaitsSnapshot = true;
+
+  constructor(
+    private readonly server: Server,
+    replication: Replication,
+    { snapshots }: Persistence,
+  ) {
+    replication.onSlotRecord = (record, isLive) => {
+      this.takeLoaded();
+      this.apply(record, isLive);
+      // The log of a replica needs the record, too.
+      if (isLive) this.write(record);
+    };
+    replication.datasetListeners.push((event) => {
+      if (event === 'synchronised') this.takeLoaded();
+      else this.discard();
+    });
+    snapshots.openImports = () => this.all.join('\n');
+    snapshots.beginListeners.push(() => this.repeat());
+  }
+
+  add(state: RecordedState): void {
+    this.states.push(state);
+  }
+
+  /** A replica is taking over and must reach the end of the stream, so the stream must not grow. */
+  get isStreamFrozen(): boolean {
+    return this.server.pause.purposes.includes('failover');
+  }
+
+  /** Adds a record to the present execution unit. */
+  write(record: string): void {
+    // Redis logs an error for an unknown option of REPLCONF, but it ignores an unknown capability.
+    const words = IMPORT_KINDS.test(record) ? ['SLOT-IMPORT', record] : ['CAPA', SLOT_RECORD_PREFIX + record];
+    this.server.propagation.add(0, ['REPLCONF', ...words]);
+  }
+
+  /** Ends the execution unit, unless it belongs to a running command. */
+  send(): void {
+    const { server } = this;
+    if (server.dispatcher.isExecuting) return;
+    server.dispatcher.endUnit(true);
+    server.scheduleTurnEnd();
+  }
+
+  /** Applies the records of the snapshot that was loaded last. */
+  takeLoaded(): void {
+    const { keyspace } = this.server;
+    if (!this.awaitsSnapshot) return;
+    this.awaitsSnapshot = false;
+    const lines = keyspace.loadedImports.split('\n');
+    keyspace.loadedImports = '';
+    for (const record of lines) this.apply(record, false);
+  }
+
+  /** Forgets all states, because they belong to another dataset or another shard. */
+  clear(): void {
+    for (const state of this.states) state.clear();
+  }
+
+  private discard(): void {
+    this.clear();
+    this.server.keyspace.loadedImports = '';
+    this.awaitsSnapshot = true;
+  }
+
+  private apply(record: string, isLive: boolean): void {
+    for (const state of this.states) state.apply(record, isLive);
+  }
+
+  private get all(): readonly string[] {
+    return this.states.flatMap(({ records }) => records);
+  }
+
+  /** A snapshot has begun. The base of a log in the format of commands has no place for records, so they follow it. */
+  private repeat(): void {
+    const { server } = this;
+    if (this.all.length === 0) return;
+    server.platform.timers.endOfTurn(() => {
+      server.beginTurn();
+      const { propagation } = server;
+      const { audience } = propagation;
+      propagation.audience = this.isStreamFrozen ? 'log' : 'all';
+      for (const record of this.all) this.write(record);
+      propagation.audience = audience;
+      this.send();
+    });
+  }
+}

@@ -1,0 +1,22 @@
+/**
+ * A master that has been replaced may still send keys, or its keys may have been delayed in the network. They are older than
+ * those of its successor, so the target refuses them. It knows the sender by the name of the connection.
+ */
+import { toNodeId } from '../../failover/identity.js';
+import { shardMasterOf } from '../rules/shard-master.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { KnownNode } from '../view/node.js';
+
+const PREFIX = 'migrate-from-';
+
+export const REPLACED_SENDER = 'ERR The sender of this key is not the master of its shard';
+
+export function senderNameOf({ id }: KnownNode): string {
+  return PREFIX + id;
+}
+
+export function isReplacedSender(view: ClusterView, clientName: string): boolean {
+  if (!clientName.startsWith(PREFIX)) return false;
+  const sender = view.find(toNodeId(clientName.slice(PREFIX.length)));
+  return sender !== undefined && shardMasterOf(view, sender) !== sender;
+}

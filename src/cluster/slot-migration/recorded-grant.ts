@@ -1,0 +1,107 @@
+/**
+ * The slots that the master of this shard has granted to another one, while it does not know whether the target has taken them.
+ * The records are `granted name target ranges` and `settled name`.
+ *
+ * A replica that replaces the master, and the master after a restart, *inherit* the grant. They claim the slots with their other
+ * ones, but serve them only after the target has said that it does not have them.
+ */
+import { toNodeId } from '../../failover/identity.js';
+import type { RecordedState } from '../move-records.js';
+import type { KnownNode } from '../view/node.js';
+import { parseRanges } from '../view/slot-ranges.js';
+import { SlotSet } from '../view/slots.js';
+import type { MigrationParts } from './migration-parts.js';
+import { OutcomeSearch, type OutcomeListener } from './outcome-search.js';
+
+export interface Grant {
+  readonly name: string;
+  readonly targetId: string;
+  readonly ranges: string;
+}
+
+export class RecordedGrant implements RecordedState, OutcomeListener {
+  private grant: Grant | null = null;
+  /** Only for an inherited grant. */
+  private inherited: { readonly slots: SlotSet; readonly search: OutcomeSearch } | null = null;
+
+  constructor(private readonly parts: MigrationParts) {
+    parts.records.add(this);
+  }
+
+  get isInherited(): boolean {
+    return this.inherited !== null;
+  }
+
+  apply(record: string): void {
+    const [kind, name = '', targetId = '', ...ranges] = record.split(' ');
+    if (kind === 'granted') this.grant = { name, targetId, ranges: ranges.join(' ') };
+    else if (kind === 'settled' && name === this.grant?.name) this.grant = null;
+  }
+
+  get records(): readonly string[] {
+    const { grant } = this;
+    return grant === null ? [] : [`granted ${grant.name} ${grant.targetId} ${grant.ranges}`];
+  }
+
+  clear(): void {
+    this.stopSearch();
+    this.grant = null;
+  }
+
+  /** This master is about to grant slots. */
+  begin({ name, targetId, ranges }: Grant): void {
+    this.grant = { name, targetId, ranges };
+    for (const record of this.records) this.parts.records.write(record);
+    this.parts.records.send();
+  }
+
+  /** This master knows who has the slots. */
+  settle(): void {
+    const { grant, parts } = this;
+    if (grant === null) return;
+    this.clear();
+    parts.records.write(`settled ${grant.name}`);
+    parts.records.send();
+  }
+
+  /** This node has become a master with the dataset of another process. */
+  inherit(): void {
+    const { grant, parts } = this;
+    const { view, log } = parts.context;
+    if (grant === null) return;
+    const slots = (parseRanges(grant.ranges) ?? new SlotSet()).intersection(view.myself.slots);
+    const target = view.find(toNodeId(grant.targetId));
+    if (target === undefined || slots.size === 0) return this.settle();
+    log.warning(`Slots ${grant.ranges} were granted to ${grant.targetId}. Asking whether it has them.`);
+    view.slotsInDoubt = slots;
+    this.inherited = { slots, search: new OutcomeSearch(parts, grant, target, this) };
+  }
+
+  /** Called ten times a second. */
+  tick(): void {
+    const { inherited } = this;
+    if (inherited === null) return;
+    if (inherited.slots.intersection(this.parts.context.view.myself.slots).size === 0) this.settle();
+    else inherited.search.tick();
+  }
+
+  /** This node is not a master any more. The grant stays in the dataset until the new master settles it. */
+  stopSearch(): void {
+    if (this.inherited === null) return;
+    this.inherited.search.close();
+    this.inherited = null;
+    this.parts.context.view.slotsInDoubt = null;
+  }
+
+  onTaken(owner: KnownNode): void {
+    if (this.inherited === null) return;
+    this.parts.ownership.giveUp(this.inherited.slots, owner);
+    this.parts.scheduler.wake();
+    this.settle();
+  }
+
+  onNotTaken(reason: string): void {
+    this.parts.context.log.notice(`The granted slots stay with this node: ${reason}.`);
+    this.settle();
+  }
+}
