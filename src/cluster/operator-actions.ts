@@ -181,13 +181,13 @@ export class OperatorActions implements ClusterActions {
 
   /**
    * After a crash without the saved state the keys that have arrived show that the slot is being imported. But keys of a slot
-   * that nodes.conf calls given away would be deleted.
+   * that nodes.conf calls given away would be deleted, and a master without slots would not know that a replica may replace it.
    */
   setImporting(slot: Slot, source: KnownNode): void {
     const { server, context, ownership } = this.parts;
     ownership.endedImports.forget(slot);
     server.slotDeletion.complete(slot);
-    if (this.view.givenAway.has(slot)) context.store.saveForReply();
+    if (this.view.givenAway.has(slot) || this.view.myself.slots.size === 0) context.store.saveForReply();
     else context.store.save('later');
     this.view.importingFrom.set(slot, source);
   }

@@ -193,8 +193,9 @@ export class SlotOwnership {
     const hasLostAll = outcome.lostByShard > 0 && former !== null && former.slots.size === 0;
     const takesAll = (): boolean => new SlotSet(bitmap).size === outcome.lostByShard;
     // A shard that is importing has keys that no other shard has.
-    const mayFollow = claimant.shardId === former?.shardId || !openSlots.isImporting;
-    if (hasLostAll && mayFollow && (values['cluster-allow-replica-migration'] || takesAll())) {
+    const mayMigrate = (): boolean =>
+      !openSlots.isImporting && (values['cluster-allow-replica-migration'] || takesAll());
+    if (hasLostAll && (claimant.shardId === former.shardId || mayMigrate())) {
       log.notice(
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(claimant)}`,
       );

@@ -50,10 +50,15 @@ export function checkDurableWrites(scene: Scene): void {
 
 function missingAt(scene: Scene, { server, cluster }: DataService): Write[] {
   const [database] = server.keyspace.databases;
-  const slots = cluster?.view.myself.slots;
+  // The target of a move may have the keys of such a slot. moved-keys.ts checks that clients find them.
+  const isWhollyHere = (slot: Slot): boolean => {
+    if (cluster === null) return true;
+    const { myself, migratingTo, slotsInDoubt } = cluster.view;
+    return myself.slots.has(slot) && !migratingTo.has(slot) && slotsInDoubt?.has(slot) !== true;
+  };
   return scene.writes.all.filter(
     ({ acknowledgedMs, key }) =>
-      acknowledgedMs !== null && !database.exists(key) && slots?.has(keySlot(key) as Slot) !== false,
+      acknowledgedMs !== null && !database.exists(key) && isWhollyHere(keySlot(key) as Slot),
   );
 }
 

@@ -15,6 +15,7 @@ import { checkLogPosition } from './log-position.js';
 import { checkLostReplica } from './lost-replica.js';
 import { checkImportedSlots } from './imported-slots.js';
 import { checkMigratedKeys } from './migrated-keys.js';
+import { checkMovedKeys } from './moved-keys.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
 import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
 import { checkOneWriter } from './one-writer.js';
@@ -49,6 +50,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkMigratedKeys(scene);
   checkImportedSlots(scene);
   checkWholeSlots(scene);
+  checkMovedKeys(scene);
   checkStandstill(scene);
   checkOneWriter(scene);
   checkRecovery(scene);

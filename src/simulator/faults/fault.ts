@@ -89,6 +89,8 @@ export type FaultDetail =
   | { readonly kind: 'command'; readonly target: string; readonly args: readonly string[] }
   /** An operator begins to move a slot with its keys, and stops after `steps` of four steps. */
   | ({ readonly kind: 'slot-move' } & SlotMove)
+  /** An operator repairs the open slots, as `--cluster fix` does. */
+  | { readonly kind: 'slot-fix' }
   /** An operator moves whole slots. */
   | ({ readonly kind: 'whole-slot-move' } & WholeSlotMove);
 

@@ -24,6 +24,8 @@ export interface Operators {
   moveReplica(target: string, master: string): void;
   moveSlot(move: SlotMove, onStage: (stage: SlotMoveStage) => void): void;
   moveWholeSlots(move: WholeSlotMove): void;
+  /** Only in a cluster. */
+  fixSlots?(): void;
   /** Starts a further replica of the present master. */
   addReplica(name: string): void;
 }
@@ -232,6 +234,9 @@ export class Injection {
         return nothing;
       case 'slot-move':
         this.operators.moveSlot(fault, (stage) => this.scene.emit('slot-move', stage));
+        return nothing;
+      case 'slot-fix':
+        this.operators.fixSlots?.();
         return nothing;
       case 'whole-slot-move':
         this.operators.moveWholeSlots(fault);

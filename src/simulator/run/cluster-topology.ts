@@ -6,10 +6,12 @@ import type { LogLevel } from '../../log/logger.js';
 import { durabilityLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
 import type { WorkloadClient } from '../workload/client.js';
 import { ClusterClient, TAGS } from '../workload/cluster-client.js';
+import { PROBER } from '../workload/key-prober.js';
 import { NODE_PORT, SimulatedCluster } from '../world/simulated-cluster.js';
+import { ClusterManager } from './cluster-manager.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
-import { moveSlot, type SlotMove, type SlotMoveStage } from './slot-move.js';
+import type { SlotMove, SlotMoveStage } from './slot-move.js';
 import type { SimulatedTopology } from './topology.js';
 import { moveWholeSlots, type WholeSlotMove } from './whole-slot-move.js';
 
@@ -25,6 +27,8 @@ export class SimulatedClusterTopology implements SimulatedTopology {
   private readonly replicas = new Map<string, string>();
   /** By the number of the shard. */
   private readonly lossAcceptances: ReadonlyMap<string, LossAcceptance>;
+  private readonly manager: ClusterManager;
+  private scene: Scene | null = null;
 
   constructor(
     private readonly plan: ClusterPlan,
@@ -40,6 +44,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     this.lossAcceptances = new Map(
       topology.replicas.map((_, index) => [String(index + 1), new LossAcceptance(plan.durability)]),
     );
+    this.manager = new ClusterManager(this.world, () => this.scene?.losses?.isPromiseExceeded !== false);
     this.recoveryLimitMs = SLACK_MS + 20 * topology.nodeTimeoutMs;
   }
 
@@ -68,8 +73,12 @@ export class SimulatedClusterTopology implements SimulatedTopology {
   }
 
   clients(scene: Scene): WorkloadClient[] {
-    return Array.from({ length: this.plan.workload.clients }, (_, index) => {
-      const process = this.world.virtualWorld.createProcess(`client-${index + 1}`);
+    const { workload, durability, faults } = this.plan;
+    this.scene = scene;
+    const names = Array.from({ length: workload.clients }, (_, index) => `client-${index + 1}`);
+    if (durability !== undefined && faults.some(({ kind }) => kind === 'slot-fix')) names.push(PROBER);
+    return names.map((name) => {
+      const process = this.world.virtualWorld.createProcess(name);
       return new ClusterClient(scene, process, this.nodeNames, this.tags());
     });
   }
@@ -123,14 +132,18 @@ export class SimulatedClusterTopology implements SimulatedTopology {
   }
 
   moveSlot(move: SlotMove, onStage: (stage: SlotMoveStage) => void): void {
-    moveSlot(this.world, move, onStage);
+    this.manager.move(move, onStage);
+  }
+
+  fixSlots(): void {
+    this.manager.fix();
   }
 
   moveWholeSlots(move: WholeSlotMove): void {
     moveWholeSlots(this.world, move);
   }
 
-  /** Does what only an operator can do: closes open slots, and accepts the loss of data if a shard cannot recover. */
+  /** Does what only an operator can do: repairs open slots, and accepts the loss of data if a shard cannot recover. */
   repair(): void {
     for (const [shard, acceptance] of this.lossAcceptances) {
       const chosen = acceptance.choose(
@@ -139,18 +152,14 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       if (chosen === null) continue;
       this.world.send(chosen, ['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], () => undefined);
     }
-    for (const { name, dataService } of this.world.members) {
-      const view = dataService?.cluster?.view;
-      if (view === undefined) continue;
-      for (const slot of [...view.migratingTo.keys(), ...view.importingFrom.keys()]) {
-        this.world.send(name, ['CLUSTER', 'SETSLOT', slot, 'STABLE'], () => undefined);
-      }
-    }
+    this.manager.fix();
   }
 
   findProblem(): string | null {
     const { world } = this;
     for (const { name, isRunning } of world.members) if (!isRunning) return `${name} does not run`;
+    const [open] = this.manager.openSlots;
+    if (open !== undefined) return `slot ${open} is open`;
     const names = world.runningNames;
     const [first] = names;
     const picture = world.picture(first);

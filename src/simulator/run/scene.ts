@@ -12,6 +12,7 @@ import { BeforeRepliesRank } from '../../server/before-replies.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';
 import type { Plan } from '../plan/plan.js';
+import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { Write } from '../workload/write-ledger.js';
 import { WriteLedger } from '../workload/write-ledger.js';
@@ -57,6 +58,8 @@ export interface SceneEvents {
   'key-taken': (member: SimulatedMember, key: string, digest: string) => void;
   /** A master of a cluster is about to delete a key because it was moved; with the digest of the value. */
   'key-moved': (member: SimulatedMember, key: string, digest: string) => void;
+  /** The prober has read one of its keys from this server; null: the key was missing. */
+  'key-probed': (key: ProbedKey, value: string | null, server: string) => void;
   /** An operator has completed this stage of a slot move. */
   'slot-move': (stage: SlotMoveStage) => void;
   /** A node has taken whole slots from another one. */
@@ -79,6 +82,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly violations: Violation[] = [];
   readonly writes = new WriteLedger();
   readonly operations = new OperationLog();
+  readonly probedKeys: ProbedKey[] = [];
   readonly histories: Histories;
   /** Null in plans of plain Redis. */
   readonly losses: DataLosses | null;

@@ -2,6 +2,7 @@
 import type { Slot } from '../../cluster/view/slots.js';
 import { SLOT_COUNT } from '../../keyspace/key-slot.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
+import { ownerOf, targetOf } from './slot-move.js';
 
 export interface WholeSlotMove {
   /** The owner of this slot is the source. */
@@ -10,17 +11,16 @@ export interface WholeSlotMove {
   readonly count: number;
   /** Name of the node that shall own the slots. */
   readonly target: string;
+  /** If the target is a replica, its master shall own the slots. */
+  readonly orItsMaster?: true;
 }
 
 /** Does nothing if the move is not possible now. A node may refuse it. */
-export function moveWholeSlots(world: SimulatedCluster, { slot, count, target }: WholeSlotMove): void {
-  const to = world.member(target).dataService?.cluster?.view.myself;
-  const source = world.members.find(({ dataService }) => {
-    const myself = dataService?.cluster?.view.myself;
-    return myself !== undefined && myself.isMaster && myself.slots.has(slot as Slot);
-  });
-  const slots = source?.dataService?.cluster?.view.myself.slots;
-  if (to === undefined || source === undefined || slots === undefined || source.name === target) return;
+export function moveWholeSlots(world: SimulatedCluster, move: WholeSlotMove): void {
+  const { slot, count } = move;
+  const [source, target] = [ownerOf(world, slot), targetOf(world, move)];
+  if (source === null || target === null || source === target) return;
+  const { slots } = world.cluster(source).view.myself;
   const words: number[] = [];
   for (let each = slot; each < Math.min(SLOT_COUNT, slot + count); each++) {
     if (!slots.has(each as Slot)) continue;
@@ -28,8 +28,8 @@ export function moveWholeSlots(world: SimulatedCluster, { slot, count, target }:
     else words.push(each, each);
   }
   world.send(
-    source.name,
-    ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...words, 'NODE', to.id],
+    source,
+    ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...words, 'NODE', world.id(target)],
     () => undefined,
   );
 }

@@ -3,6 +3,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
+import { KeyProber, PROBER } from './key-prober.js';
 import { ReaderAndWriter } from './reader-and-writer.js';
 import { Writer, type ClientLoop, type Ways } from './writer.js';
 
@@ -17,7 +18,8 @@ export abstract class WorkloadClient {
     ways: Ways,
   ) {
     const parts = { scene, process, workload: scene.plan.workload, ...ways };
-    this.loop = scene.plan.durability === undefined ? new Writer(parts) : new ReaderAndWriter(parts);
+    if (process.name === PROBER) this.loop = new KeyProber(parts);
+    else this.loop = scene.plan.durability === undefined ? new Writer(parts) : new ReaderAndWriter(parts);
   }
 
   /** Name of its process. */

@@ -136,7 +136,7 @@ function resultOf({ kind }: KeyLog, value: string | null, reply: Reply): Result<
   return { kind: 'append', value, length: typeof reply === 'number' ? reply : null };
 }
 
-function outcomeOf(error: Error | null, reply: Reply): Outcome {
+export function outcomeOf(error: Error | null, reply: Reply): Outcome {
   if (error !== null) return 'unknown';
   if (!(reply instanceof ReplyError)) return 'done';
   return REFUSALS.has(reply.code) ? 'refused' : 'unknown';

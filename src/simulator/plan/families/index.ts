@@ -6,10 +6,12 @@ import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
 import type { Family } from './family.js';
 import { partialCuts, trials } from './partial-cuts.js';
+import { resharding } from './resharding.js';
 import { modeChanges, settings } from './settings.js';
 import { shutdowns, snapshotRaces } from './shutdowns.js';
 
 const FAMILIES: readonly Family[] = [
+  resharding,
   shutdowns,
   snapshotRaces,
   failedLoads,

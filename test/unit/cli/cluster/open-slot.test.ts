@@ -103,12 +103,12 @@ describe('the roles of the nodes with an open slot', () => {
     });
   });
 
-  test('there is no clear owner if two nodes have keys', () => {
+  test('the node that claims the slot stays the owner if both ends of a move have keys', () => {
     const parties = classifyClaims([
       claim('a', { ownsSlot: true }),
       claim('b', { isImporting: true, keyCount: 1 }),
     ]);
-    expect(parties).toMatchObject({ owners: ['a', 'b'], owner: null, importing: ['b'] });
+    expect(parties).toMatchObject({ owners: ['a'], owner: 'a', importing: ['b'] });
   });
 
   test('a node that has keys without an open slot counts as importing', () => {
@@ -116,7 +116,7 @@ describe('the roles of the nodes with an open slot', () => {
       claim('a', { ownsSlot: true, isMigrating: true }),
       claim('b', { keyCount: 2 }),
     ]);
-    expect(parties).toMatchObject({ owner: null, importing: ['b'], unexpectedHolders: ['b'] });
+    expect(parties).toMatchObject({ owner: 'a', importing: ['b'], unexpectedHolders: ['b'] });
   });
 
   test('the node with the most keys, or the first of equals, is chosen as the owner', () => {

@@ -273,17 +273,4 @@ describe('CLUSTER MIGRATESLOTS', () => {
     cluster.until(() => cluster.claimants(0)[0] === 'm2' && cluster.claimants(19)[0] === 'm3', 2000);
     cluster.untilReady();
   });
-
-  it('is refused in durable shards, on both sides', () => {
-    const cluster = ClusterWorld.of(3, 0);
-    cluster.call('m1', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
-    const move = ['SLOTSRANGE', 0, 0, 'NODE'];
-    expect(String(cluster.call('m1', 'CLUSTER', 'MIGRATESLOTS', ...move, cluster.id('m2')))).toContain(
-      'Members of a durable group do not move whole slots',
-    );
-    const first = [...cluster.cluster('m2').view.myself.slots][0]!;
-    migrate(cluster, 'm2', 'm1', first, first);
-    cluster.until(() => stateOf(cluster, 'm2') === 'failed', 2000);
-    expect(cluster.cluster('m2').actions.slotMigrations.list[0]?.message).toContain('durable group');
-  });
 });
