@@ -19,7 +19,8 @@ export function observeKeyMoves(scene: Scene, member: SimulatedMember, { server 
 
   const notify = server.notify.bind(server);
   server.notify = (eventClass, event, key, databaseIndex) => {
-    if (event === 'restore' && decides()) {
+    // The source of a whole slot keeps its keys until the end of the move.
+    if (event === 'restore' && decides() && keyspace.hiddenSlots?.hasKey(key) !== true) {
       scene.emit('key-taken', member, key, digestOfEntry(database.entries.get(key), hash));
     }
     notify(eventClass, event, key, databaseIndex);
