@@ -58,7 +58,8 @@ export class ReshardingWorld extends ClusterWorld {
     const find = (): string | undefined =>
       this.names.find((name) => name.startsWith(`r${shard}`) && this.cluster(name).view.myself.isMaster);
     this.untilHolds(() => find() !== undefined);
-    this.advance(1200);
+    this.advance(600);
+    this.untilHolds(() => this.names.every((name) => this.cluster(name).view.isServing));
     return find()!;
   }
 
