@@ -10,6 +10,7 @@ import { fileMutations } from './file-mutations.js';
 import { guardMutations } from './guard-mutations.js';
 import type { Mutation } from './mutation.js';
 import { mutations } from './mutations.js';
+import { reshardingMutations } from './resharding-mutations.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
@@ -29,6 +30,7 @@ const chosen = [
   ...electionMutations,
   ...guardMutations,
   ...fileMutations,
+  ...reshardingMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 
 describe('the simulator finds a violation if', () => {

@@ -1,0 +1,89 @@
+/** Deliberate faults in slot moves that show when one end of the move fails. */
+import { OpenSlots } from '../../src/cluster/open-slots/open-slots.js';
+import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js';
+import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
+import { RecordedGrant } from '../../src/cluster/slot-migration/recorded-grant.js';
+import type { Fault } from '../../src/simulator/faults/fault.js';
+import type { Plan } from '../../src/simulator/plan/plan.js';
+import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../src/simulator/scenarios/scenarios.js';
+import { patch, type Mutation } from './mutation.js';
+
+const RULES = ['moved-keys', 'durable-writes', 'linearizable'];
+const NOTHING = (): void => undefined;
+const FIX = at(3000, 0, { kind: 'slot-fix' });
+const WHOLE_MOVE = at(500, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' });
+/** Each question of m1 to m2 takes 100 ms, so that a fault can come between two steps of a move. */
+const SLOW_LINK = at(400, 1000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 50, maxMs: 50 });
+
+function planOf(seed: string, replicas: readonly number[], faults: readonly Fault[]): Plan {
+  const topology = {
+    replicas,
+    nodeTimeoutMs: 500,
+    requiresFullCoverage: false,
+    persistence: 'none',
+  } as const;
+  const plan = clusterScenario(seed, [...faults, FIX], { ...topology, electionDelay: 'fast' });
+  return { ...plan, latency: 0.5, syncLatency: 1, chaosMs: FIX.atMs + 100 };
+}
+
+function durable(faults: readonly Fault[]): Mutation['plan'] {
+  return (seed) => asDurable(planOf(seed, [2, 1, 0], faults), 1);
+}
+
+/** m2 has stored all keys, and m1 dies before it gets the replies. */
+const sourceDiesInMigrate = durable([
+  SLOW_LINK,
+  at(500, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 4 }),
+  at(790, 2000, { kind: 'kill', target: 'm1' }),
+]);
+
+export const reshardingMutations: readonly Mutation[] = [
+  {
+    name: 'the successor of a source does not know that its slot is open',
+    apply: () => patch(OpenSlots, 'takeOver', () => NOTHING),
+    plan: durable([
+      at(500, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 3 }),
+      at(700, 2000, { kind: 'kill', target: 'm1' }),
+    ]),
+    seeds: 1,
+    rules: RULES,
+  },
+  {
+    name: 'a source sends clients to the old copy of a key that they have deleted',
+    apply: () => patch(SlotTargetCopies, 'noteChange', () => NOTHING),
+    plan: sourceDiesInMigrate,
+    seeds: 3,
+    rules: ['moved-keys'],
+  },
+  {
+    name: 'a successor keeps the keys of a slot that its shard has given away',
+    apply: () => patch(ForeignKeys, 'dropInherited', () => NOTHING),
+    plan: (seed) =>
+      planOf(
+        seed,
+        [1, 0, 0],
+        [
+          at(490, 400, { kind: 'partition', left: ['m1'], right: ['r1-1'] }),
+          WHOLE_MOVE,
+          at(600, 0, { kind: 'cut', left: ['m1'], right: ['r1-1'] }),
+          at(700, 2000, { kind: 'kill', target: 'm1' }),
+        ],
+      ),
+    seeds: 2,
+    rules: ['moved-keys'],
+  },
+  {
+    name: 'a successor serves slots that its master has granted to another one',
+    apply: () => patch(RecordedGrant, 'inherit', () => NOTHING),
+    plan: durable([
+      SLOW_LINK,
+      WHOLE_MOVE,
+      at(900, 600, { kind: 'partition', left: ['r1-1', 'r1-2'], right: ['m2', 'r2-1', 'm3'] }),
+      at(1080, 2000, { kind: 'kill', target: 'm1' }),
+      at(1100, 0, { kind: 'manual-failover', target: 'r1-1', how: 'TAKEOVER' }),
+    ]),
+    seeds: 2,
+    rules: RULES,
+  },
+];
