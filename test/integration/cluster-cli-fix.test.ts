@@ -166,7 +166,7 @@ describe('an open slot', () => {
     expect(await first.call('GET', key)).toBe('stray');
   });
 
-  test('keys on both sides of an interrupted move are collected at the node with more keys', async () => {
+  test('keys on both sides of an interrupted move are collected at its target', async () => {
     const key = keys.get(SLOT.both)!;
     await first.call('SET', `a{${key}}`, '1');
     await setSlot(second, SLOT.both, 'IMPORTING', ids[0]!);
@@ -174,8 +174,8 @@ describe('an open slot', () => {
     await writeAsking(second, `b{${key}}`, '2');
     await writeAsking(second, `c{${key}}`, '3');
     const output = await fix();
-    expect(output).toContain('>>> No single clear owner for the slot, selecting an owner by # of keys...');
-    expect(output).toContain(`*** Configuring ${addressOf(second)} as the slot owner`);
+    expect(output).toContain(`>>> Case 1: Moving slot ${SLOT.both} from ${entry} to ${addressOf(second)}`);
+    expect(output).not.toContain('No single clear owner');
     expect(await second.call('MGET', `a{${key}}`, `b{${key}}`, `c{${key}}`)).toEqual(['1', '2', '3']);
   });
 });
@@ -216,11 +216,11 @@ describe('slots without an owner', () => {
 });
 
 describe('a slot that two have', () => {
-  test('a slot with two owners goes to the one with more keys', async () => {
+  test('a slot stays with the master that claims it, which gets the keys of the other one', async () => {
     const key = keys.get(TWO_OWNERS)!;
     await first.call('SET', `a{${key}}`, '1');
-    await first.call('SET', `b{${key}}`, '2');
     await setSlot(second, TWO_OWNERS, 'IMPORTING', ids[0]!);
+    await writeAsking(second, `b{${key}}`, '2');
     await writeAsking(second, key, '3');
     await setSlot(second, TWO_OWNERS, 'STABLE');
     const option = '--cluster-search-multiple-owners';

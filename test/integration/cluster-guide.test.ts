@@ -1,4 +1,4 @@
-/** Runs all commands of docs/cluster.md in order, with the configuration files of conf/cluster. */
+/** Runs all commands of docs/cluster.md in order, with the configuration files of conf/cluster, while a client writes. */
 import { execFile } from 'node:child_process';
 import {
   existsSync,
@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { Cluster } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
@@ -19,6 +20,7 @@ import { clusterEngines } from '../support/cluster-engines.js';
 import { shellBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';
+import { SteadyWriter } from '../support/steady-writer.js';
 
 const run = promisify(execFile);
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -92,6 +94,33 @@ class Guide {
       .reduce((sum, [first, last = first]) => sum + last! - first! + 1, 0);
   }
 
+  /** A client that writes until the end of the test. */
+  writer(): SteadyWriter {
+    const seeds = [7000, 7001].map((port) => ({ host: '127.0.0.1', port: this.port(port) }));
+    const writer = new SteadyWriter(new Cluster(seeds, { redisOptions: { password: 'secret' } }));
+    stops.unshift(() => writer.close());
+    return writer;
+  }
+
+  cli(port: number, command: string): Promise<string> {
+    return this.run(`vedette-cli -a secret -p ${port} ${command}`);
+  }
+
+  /** Waits until the output of a command has this text. */
+  async shows(port: number, command: string, text: string): Promise<void> {
+    await waitUntil(platform, 30_000, async () => {
+      const output = await this.cli(port, command);
+      return output.includes(text) ? null : output;
+    });
+  }
+
+  /** The port, as the guide would show it, of the replica of a master. */
+  async replicaOf(port: number): Promise<number> {
+    await this.shows(port, 'INFO replication', 'state=online');
+    const [, real] = /port=(\d+),state=online/.exec(await this.cli(port, 'INFO replication'))!;
+    return Number(real) - this.firstPort + 7000;
+  }
+
   private port(shown: number): number {
     return this.firstPort + shown - 7000;
   }
@@ -110,10 +139,23 @@ class Guide {
   }
 }
 
+/** Opens the slot of the writer's key `c`, moves that key and not another one, and lets the source's replica take over. */
+async function interruptMove(guide: Guide): Promise<void> {
+  const [source, target] = [await guide.cli(7001, 'CLUSTER MYID'), await guide.cli(7002, 'CLUSTER MYID')];
+  const replica = await guide.replicaOf(7001);
+  await guide.cli(7001, "MSET '{c}1' 1 '{c}2' 2");
+  await guide.cli(7002, `CLUSTER SETSLOT 7365 IMPORTING ${source}`);
+  await guide.cli(7001, `CLUSTER SETSLOT 7365 MIGRATING ${target}`);
+  expect(await guide.cli(7001, 'MIGRATE 127.0.0.1 7002 c 0 5000 AUTH secret')).toBe('OK\n');
+  await guide.cli(replica, 'CLUSTER FAILOVER');
+  await guide.shows(7001, 'INFO replication', 'master_link_status:up');
+  await guide.shows(7002, 'CLUSTER NODES', `[7365-<-${(await guide.cli(replica, 'CLUSTER MYID')).trim()}]`);
+}
+
 describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine) => {
   needsEngines(engine);
   test('works when all commands are run in order', { timeout: 180_000 }, async () => {
-    expect(blocks).toHaveLength(12);
+    expect(blocks).toHaveLength(14);
     const guide = await Guide.open(engine);
     const [
       startNodes,
@@ -127,6 +169,8 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
       moveBack,
       removeMaster,
       end,
+      moveWhole,
+      repair,
       follow,
     ] = blocks;
 
@@ -145,6 +189,9 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     const refused = await guide.run('vedette-cli -c -a secret -p 7000 MSET user1:name Ann user1:age 42');
     expect(refused).toContain('CROSSSLOT');
 
+    const writer = guide.writer();
+    await writer.progress();
+
     expect(await guide.run(startMore)).toContain('[OK] New node added correctly.');
     await guide.agreed(7);
     expect(await guide.run(addReplica)).toContain('[OK] New node added correctly.');
@@ -161,6 +208,22 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     expect(await guide.slotsOf(7006)).toBe(0);
     await guide.run(removeMaster);
     await guide.agreed(6);
+    if (engine === 'vedette') {
+      const before = await guide.slotsOf(7002);
+      expect(await guide.run(moveWhole!)).toContain('6000-6099 8100-8199');
+      await guide.shows(7001, 'CLUSTER GETSLOTMIGRATIONS', '6000-6099 8100-8199');
+      await waitUntil(platform, 30_000, async () =>
+        (await guide.slotsOf(7002)) === before + 200 ? null : 'not moved',
+      );
+      await guide.cli(7001, 'CLUSTER CANCELSLOTMIGRATIONS');
+      await guide.agreed(6);
+      await interruptMove(guide);
+      expect(await guide.run(repair!)).toContain('>>> Case 1: Moving slot 7365');
+      await guide.run(
+        'vedette-cli -a secret --cluster call 127.0.0.1:7000 CONFIG SET cluster-election-delay fast',
+      );
+    }
+    expect(await writer.lostWrites()).toEqual([]);
     expect(await guide.run('vedette-cli -c -a secret -p 7002 GET {user1}:age')).toBe('42\n');
     // The command runs until it is interrupted.
     expect(await guide.run(`timeout 2 ${follow!.trim()} || true`)).toContain('psubscribe');

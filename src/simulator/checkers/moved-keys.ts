@@ -12,7 +12,7 @@ import type { ProbedKey } from '../workload/key-prober.js';
 export function checkMovedKeys(scene: Scene): void {
   if (scene.plan.kind !== 'cluster') return;
   const check = (key: ProbedKey, value: string | null, server: string): void => {
-    if (scene.losses?.isPromiseExceeded !== false || value === key.acknowledged || value === key.unknown)
+    if (scene.losses?.isPromiseExceeded !== false || value === key.acknowledged || key.unknown.has(value))
       return;
     scene.violate('moved-keys', `${server} ${describe(key, value)}`);
   };
@@ -21,7 +21,7 @@ export function checkMovedKeys(scene: Scene): void {
     for (const { member, service } of finalMasters(scene)) {
       const { keyspace } = service.server;
       const isOwn = (slot: number): boolean => service.cluster?.view.myself.slots.has(slot as Slot) === true;
-      for (const key of scene.probedKeys.filter(({ name }) => isOwn(keySlot(name)))) {
+      for (const key of [...scene.probedKeys.values()].filter(({ name }) => isOwn(keySlot(name)))) {
         const entry = keyspace.databases[0].entries.get(key.name);
         check(key, entry === undefined ? null : bytesOfString(entry.value as StringValue), member.name);
       }

@@ -82,7 +82,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly violations: Violation[] = [];
   readonly writes = new WriteLedger();
   readonly operations = new OperationLog();
-  readonly probedKeys: ProbedKey[] = [];
+  readonly probedKeys = new Map<string, ProbedKey>();
   readonly histories: Histories;
   /** Null in plans of plain Redis. */
   readonly losses: DataLosses | null;

@@ -2,15 +2,13 @@
  * The loop of a client that has keys of its own in every slot, and sets, deletes and reads them one at a time. So it knows what
  * each read must return, which the checker `moved-keys` compares. Other clients never delete a key that they read.
  */
-import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
 import { outcomeOf } from './reader-and-writer.js';
-import { askOnce, type ClientLoop, type WriterParts } from './writer.js';
+import { askOnce, type ClientLoop, type Destination, type WriterParts } from './writer.js';
 
 export const PROBER = 'prober';
 
-const KEYS_OF_A_TAG = 4;
-const READ_SHARE = 0.5;
+const KEYS_OF_A_TAG = 8;
 const DELETE_SHARE = 0.4;
 const THINK_MS = 3;
 const CALM_THINK_MS = 50;
@@ -20,13 +18,12 @@ export interface ProbedKey {
   readonly name: string;
   /** The result of the last acknowledged write. */
   acknowledged: string | null;
-  /** The result of a write without a reply, which may take effect at any time. The key gets no further write then. */
-  unknown?: string | null;
+  /** The results of writes without a reply, which may take effect at any time. */
+  readonly unknown: Set<string | null>;
 }
 
 export class KeyProber implements ClientLoop {
   acknowledgedCount = 0;
-  private readonly keys = new Map<string, ProbedKey[]>();
   private number = 0;
   private timer: Timer | null = null;
   private isStopped = false;
@@ -44,35 +41,40 @@ export class KeyProber implements ClientLoop {
     this.timer?.cancel();
   }
 
+  /** A write follows only an answered read, so that few writes end without a reply. */
   private act(): void {
-    const { process, scene, drawTag, destinationOf, ask = askOnce } = this.parts;
-    const { random } = process;
+    const { scene, drawTag, destinationOf, ask = askOnce } = this.parts;
     const tag = drawTag?.() ?? '';
     const destination = destinationOf(tag);
     if (destination === null) return this.start();
     const key = this.drawKey(tag);
-    const isRead = key.unknown !== undefined || random.fraction() < READ_SHARE;
-    const value = isRead || random.fraction() < DELETE_SHARE ? null : String(++this.number);
-    const write = value === null ? ['DEL', key.name] : ['SET', key.name, value];
-    ask(destination, isRead ? ['GET', key.name] : write, (error, reply, taker) => {
+    ask(destination, ['GET', key.name], (error, reply, taker) => {
+      if (outcomeOf(error, reply) !== 'done') return this.start();
+      scene.emit('key-probed', key, reply === null ? null : String(reply), taker.server);
+      this.write(destination, key);
+    });
+  }
+
+  private write(destination: Destination, key: ProbedKey): void {
+    const { process, ask = askOnce } = this.parts;
+    if (this.isStopped) return;
+    const value = process.random.fraction() < DELETE_SHARE ? null : String(++this.number);
+    ask(destination, value === null ? ['DEL', key.name] : ['SET', key.name, value], (error, reply) => {
       const outcome = outcomeOf(error, reply);
-      if (outcome === 'done') this.acknowledgedCount++;
-      if (isRead && outcome === 'done' && !(reply instanceof ReplyError))
-        scene.emit('key-probed', key, reply === null ? null : String(reply), taker.server);
-      else if (!isRead && outcome === 'done') key.acknowledged = value;
-      else if (!isRead && outcome === 'unknown') key.unknown = value;
+      if (outcome === 'unknown') key.unknown.add(value);
+      if (outcome === 'done') {
+        key.acknowledged = value;
+        this.acknowledgedCount++;
+      }
       this.start();
     });
   }
 
   private drawKey(tag: string): ProbedKey {
-    const keys = this.keys.get(tag) ?? [];
-    this.keys.set(tag, keys);
-    if (keys.filter(({ unknown }) => unknown === undefined).length < KEYS_OF_A_TAG) {
-      const key = { name: `${tag}probe-${keys.length}`, acknowledged: null };
-      keys.push(key);
-      this.parts.scene.probedKeys.push(key);
-    }
-    return keys[this.parts.process.random.integer(keys.length)];
+    const { process, scene } = this.parts;
+    const name = `${tag}probe-${process.random.integer(KEYS_OF_A_TAG)}`;
+    const key = scene.probedKeys.get(name) ?? { name, acknowledged: null, unknown: new Set() };
+    scene.probedKeys.set(name, key);
+    return key;
   }
 }
