@@ -48,12 +48,12 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage']) => void
     expect(coverage.get('promotions')).toBe(1),
   'the target of a MIGRATE dies before it replies': (coverage) => {
     expect(coverage.get('MIGRATEs that failed')).toBe(1);
-    expect(coverage.get('keys moved by MIGRATE')).toBeUndefined();
+    expect(coverage.get('MIGRATEs done')).toBeUndefined();
     expect(coverage.get('promotions')).toBe(1);
   },
-  'the replies of a MIGRATE are lost, and the slot is moved again': (coverage) => {
-    expect(coverage.get('MIGRATEs that failed')).toBe(2);
-    expect(coverage.get('MIGRATEs done')).toBeUndefined();
+  'the replies of a MIGRATE are lost, and the keys are sent again': (coverage) => {
+    expect(coverage.get('MIGRATEs that failed')).toBeUndefined();
+    expect(coverage.get('slot moves made')).toBe(1);
     expect(coverage.get('keys moved by MIGRATE')).toBeGreaterThan(0);
   },
   'the configuration files of sentinels are mount points': (coverage) => {
@@ -63,7 +63,7 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage']) => void
   'the target of a MIGRATE is paused and replaced': (coverage) => {
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('MIGRATEs that failed')).toBe(1);
-    expect(coverage.get('keys moved by MIGRATE')).toBeUndefined();
+    expect(coverage.get('MIGRATEs done')).toBeUndefined();
   },
   'the keys of an abandoned MIGRATE arrive after those of the next one': (coverage) => {
     expect(coverage.get('MIGRATEs that failed')).toBe(1);

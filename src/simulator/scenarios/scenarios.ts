@@ -344,20 +344,12 @@ export const scenarios: readonly Scenario[] = [
     ]),
   },
   {
-    name: 'the replies of a MIGRATE are lost, and the slot is moved again',
+    name: 'the replies of a MIGRATE are lost, and the keys are sent again',
     story:
-      'The connection breaks after the target has taken the keys and before the source gets the replies. The operator closes the slot, clients continue to write to the source, and the operator moves the slot again. The target refuses the keys that it already has, and takes the others.',
+      'The connection breaks after the target has taken the keys and before the source gets the replies. The source sends the keys over a new connection, and they replace the copies at the target.',
     plan: clusterScenario('answers-lost', [
       ...SLOW_MOVE,
       at(4150, 0, { kind: 'cut', left: ['m1'], right: ['m2'] }),
-      ...['m1', 'm2'].map((target) =>
-        at(6000, 0, {
-          kind: 'command',
-          target,
-          args: ['CLUSTER', 'SETSLOT', String(MOVED_SLOT), 'STABLE'],
-        }),
-      ),
-      at(9000, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 4 }),
     ]),
   },
   {
