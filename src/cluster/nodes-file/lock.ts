@@ -3,7 +3,8 @@
  *
  * Redis uses flock(2), which Node does not have. A local socket beside the file does the same: the system frees it
  * when the process dies, and a second process that can connect to it knows that the file is in use. Without such
- * sockets, or if the path is too long for one, there is no lock; the log says so.
+ * sockets, or if the path is too long for one, there is no lock; the log says so. On Windows the platform makes a named pipe
+ * of the path.
  */
 import type { Logger } from '../../log/logger.js';
 import type { ConnectionHandler, Listener, Network } from '../../platform/platform.js';
