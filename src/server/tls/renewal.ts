@@ -15,7 +15,7 @@ export interface Renewal {
   readonly next: ServerTlsSettings;
   /** The files that `next` was made from. */
   readonly files: TlsFiles;
-  /** The certificates that an operator has asked for by name. They are taken whatever their dates are, as in Redis. */
+  /** The certificates that an operator has asked for by name. They are taken whatever their dates and signatures are, as in Redis. */
   readonly ordered: readonly CertificateUse[];
   readonly nowMs: number;
 }
@@ -83,10 +83,11 @@ function damagedAuthority({ current, next, files }: Renewal): string | null {
 }
 
 /** A certificate with a changed character can often be read, but its signature does not fit any more. */
-function wrongSignature({ current, next }: Renewal, checks: TlsChecks): string | null {
+function wrongSignature({ current, next, ordered }: Renewal, checks: TlsChecks): string | null {
   const known = new Set(flatten(current.certificates).map(({ details }) => details.pem));
   const all = flatten(next.certificates);
-  const wrong = all.find(({ details }) => {
+  const unordered = flatten(next.certificates.filter(({ use }) => !ordered.includes(use)));
+  const wrong = unordered.find(({ details }) => {
     if (known.has(details.pem)) return false;
     const issuers = all.map((each) => each.details).filter(({ subject }) => subject === details.issuer);
     return checks.hasWrongSignature(details, issuers);

@@ -3,7 +3,7 @@
  * and with the content of their files.
  *
  * New settings apply to the next connection. Established connections keep theirs. Settings that cannot be used change
- * nothing.
+ * nothing, and neither do files that would lock peers out (renewal.ts).
  */
 import type { DirectiveName } from '../../config/directives/index.js';
 import type { ServerConfig } from '../../config/server-config.js';
@@ -150,7 +150,9 @@ export class ServerTls {
   private apply(changed: ReadonlySet<DirectiveName>, done: (problem: string | null) => void): void {
     const { platform, config, log } = this.parts;
     const { isRestoring } = this;
-    const orders = isRestoring ? [] : FILE_DIRECTIVES.filter(([name]) => changed.has(name));
+    const ordered = isRestoring
+      ? []
+      : FILE_DIRECTIVES.flatMap(([name, use]) => (changed.has(name) ? [use] : []));
     this.isRestoring = false;
     const isPortOnly = changed.size === 1 && changed.has('tls-port');
     if (!this.isWanted || (isPortOnly && this.inUse !== null)) {
@@ -159,12 +161,7 @@ export class ServerTls {
     }
     const files = findFiles(config.values, platform.disk);
     const finish = (contents: FileContents): void => {
-      const problem =
-        this.use(
-          files,
-          contents,
-          orders.map(([, use]) => use),
-        )?.reason ?? null;
+      const problem = this.use(files, contents, ordered)?.reason ?? null;
       this.isRestoring = problem !== null && !isRestoring;
       if (problem !== null) log.warning(bytesFromText(problem));
       done(

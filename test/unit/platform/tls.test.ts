@@ -1,6 +1,6 @@
 /** TLS connections between listeners and clients with certificates of several authorities and times. */
 import { connect as plainConnect, createServer, type AddressInfo } from 'node:net';
-import { connect as tlsConnect, type TLSSocket } from 'node:tls';
+import { connect as tlsConnect, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, test } from 'vitest';
 import { makeLocalCertificates } from '../../../src/platform/node/certificates/local-certificates.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
@@ -288,12 +288,14 @@ describe('settings that cannot be used are refused with the part', () => {
   });
 });
 
-test.each(['DEFAULT:!MEDIUM', 'ECDHE+AESGCM:DES-CBC3-SHA:RC4-SHA:!aNULL:!EXPORT:@STRENGTH', 'HIGH, MEDIUM'])(
-  'the usual list of ciphers %s is accepted',
-  (ciphers) => {
-    expect(() => tls.check({ ...serverSettings, ciphers })).not.toThrow();
-  },
-);
+test.each([
+  'DEFAULT:!MEDIUM',
+  'ECDHE+AESGCM:DES-CBC3-SHA:RC4-SHA:!aNULL:!EXPORT:@STRENGTH',
+  'HIGH, MEDIUM',
+  DEFAULT_CIPHERS,
+])('the usual list of ciphers %s is accepted', (ciphers) => {
+  expect(() => tls.check({ ...serverSettings, ciphers })).not.toThrow();
+});
 
 test('a cipher of TLS 1.3 in the older list has no effect on TLS 1.3', () => {
   const settings = { ciphers: 'TLS_AES_256_GCM_SHA384:ECDHE+AESGCM', cipherSuites: 'TLS_AES_128_GCM_SHA256' };

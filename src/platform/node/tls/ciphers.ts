@@ -42,7 +42,8 @@ function checkedSuites(list: string): string {
 }
 
 function checkedCiphers(list: string): string[] {
-  const known = knownNames();
+  // Node's default list, which is often copied, has names that no cipher ever had.
+  const known = [...knownNames(), ...tlsLibrary().DEFAULT_CIPHERS.split(':'), 'TLSv1.3'];
   const unknown = list.split(SEPARATORS).find((word) => {
     if (word === '' || ADDS_NOTHING.test(word) || known.includes(word)) return false;
     return SUITE.test(word) || !(RETIRED.test(word) || isAlias(word));
