@@ -41,7 +41,7 @@ export async function recordDurableGroup(work, target) {
     await first.call('FAILOVER', 'TO', master.host, master.port);
     await until(async () => (await info(master, 'durable_state')) === 'leading');
     await third.call('REPLICAOF', master.host, master.port);
-    await until(async () => (await info(master, 'durable_members_connected')) === '2');
+    await until(async () => (await info(master, 'durable_survives_failure')) === '1');
     for (const server of servers) await until(() => hasCompleteLog(server));
     await write(master, 'second');
     for (const server of servers)

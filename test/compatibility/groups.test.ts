@@ -100,7 +100,7 @@ describe.each(releases)('with the files of release %s', (release) => {
     await copy('durable');
     const servers = await Promise.all(durable.servers.map((name) => start(name)));
     const master = servers.find(({ name }) => name === durable.master)!;
-    await until(async () => (await field(master, 'durable_members_connected')) === '2', master);
+    await until(async () => (await field(master, 'durable_survives_failure')) === '1', master);
     for (const server of servers) {
       expect(await field(server, 'durable_group')).toBe(durable.group);
       expect(Number(await field(server, 'durable_term'))).toBeGreaterThanOrEqual(durable.term);
