@@ -15,7 +15,7 @@ import { GroupLineage, replicationIdsOf } from './group-lineage.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
-import { isStrangerTo, type DurableReport } from './durable-report.js';
+import { isFormed, isStrangerTo, type DurableReport } from './durable-report.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceWatcher } from './instance.js';
 import type { InstanceLink } from './instance-link.js';
@@ -59,6 +59,8 @@ export class MonitoredMaster extends ServerInstance {
   private replicationIds: readonly string[] = [];
   /** The replicas in its last INFO. */
   private connected: InfoReport['replicas'] = [];
+  /** Since when it has reported a durable group that is too small to acknowledge writes. */
+  private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
   private followed: { readonly host: string; readonly port: number } | null = null;
   /** The last published reason against a failover. Repetitions are not published. */
@@ -217,6 +219,8 @@ export class MonitoredMaster extends ServerInstance {
     this.takeReport(report, text, askedMs, nowMs);
     this.replicationIds = replicationIdsOf(report);
     this.connected = report.replicas;
+    const isUnformed = report.durable !== null && !isFormed(report.durable);
+    this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;
     if (this.hasLostData) this.disownData();
     else if (report.role === 'master') this.lineage.add(this.replicationIds);
     const { masterHost: host, masterPort: port } = report;
@@ -227,7 +231,19 @@ export class MonitoredMaster extends ServerInstance {
   override suspicionDueMs(): number | null {
     if (this.hasLostData) return 0;
     if (this.isOnlyUnresolved) return null;
-    return earlier(super.suspicionDueMs(), earlier(this.wrongRoleDueMs(), this.rebootDueMs()));
+    const otherDueMs = earlier(this.wrongRoleDueMs(), earlier(this.rebootDueMs(), this.strangerDueMs()));
+    return earlier(super.suspicionDueMs(), otherDueMs);
+  }
+
+  /** An empty server in the place of a durable master does not know of the group while the replicas cannot reach it. */
+  private strangerDueMs(): number | null {
+    const sinceMs = this.unformedSinceMs;
+    if (sinceMs === null) return null;
+    for (const { durable, infoAsOfMs, suspected } of this.replicas.values()) {
+      const isNew = !suspected && infoAsOfMs !== null && infoAsOfMs > sinceMs;
+      if (isNew && isStrangerTo(this.durable, durable)) return sinceMs + this.downAfterMs;
+    }
+    return null;
   }
 
   /** This sentinel has no IP address of the master, but a replica has its link to it. So only the name service is down. */

@@ -86,6 +86,15 @@ describe('a master of a durable group that is lost', () => {
     expect(group.nowMs - faultMs).toBeLessThan(DOWN_AFTER_MS + 4000);
   });
 
+  it('it is replaced when it is back empty and its replicas cannot reach it', () => {
+    const group = durableGroup();
+    expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
+    group.virtualWorld.network.partition(['server-1'], ['server-2', 'server-3']);
+    group.member('server-1').replaceMachine();
+    group.restart('server-1');
+    expect(group.call(untilReplaced(group, 'server-1'), 'GET', 'key')).toBe('value');
+  });
+
   it('it is not replaced while a write could be on the missing members alone, and is as soon as one comes back', () => {
     const group = durableGroup();
     group.kill('server-1');
