@@ -1,0 +1,56 @@
+/** The state machine of a durable group without a server. The test is its driver. */
+import { GroupMachine } from '../../src/failover/durable/group-machine.js';
+import type {
+  AskResult,
+  GroupAction,
+  GroupEvent,
+  GroupOutput,
+  ServerFacts,
+} from '../../src/failover/durable/steps.js';
+import { SeededRandom } from '../../src/platform/virtual/index.js';
+
+const FACTS: ServerFacts = {
+  acknowledgements: 1,
+  master: null,
+  isLinkUp: false,
+  offset: 0,
+  address: { host: 'self', port: 6379 },
+  replicas: [],
+  isClusterNode: false,
+  mayAppend: true,
+  logsEveryWrite: false,
+  boundForMs: 0,
+  hasLostMaster: false,
+};
+
+export class DrivenMachine {
+  readonly machine: GroupMachine;
+  nowMs = 0;
+  facts: ServerFacts;
+  private last: GroupOutput = { persist: null, actions: [] };
+
+  constructor(facts: Partial<ServerFacts> = {}, seed = 'group machine') {
+    this.machine = new GroupMachine(new SeededRandom(seed));
+    this.facts = { ...FACTS, ...facts };
+  }
+
+  /** @param changes facts that hold from this event on */
+  send(event: GroupEvent, changes: Partial<ServerFacts> = {}): GroupOutput {
+    this.facts = { ...this.facts, ...changes };
+    this.last = this.machine.step(event, this.nowMs, this.facts);
+    return this.last;
+  }
+
+  /** The actions of one kind in the last output. */
+  actions<Kind extends GroupAction['do']>(kind: Kind): Extract<GroupAction, { do: Kind }>[] {
+    return this.last.actions.filter(
+      (action): action is Extract<GroupAction, { do: Kind }> => action.do === kind,
+    );
+  }
+
+  /** Answers the last output's question to one host. */
+  answer(host: string, result: AskResult): GroupOutput {
+    const { poll, address } = this.actions('ask').find((ask) => ask.address.host === host)!;
+    return this.send({ kind: 'answered', poll, address, result });
+  }
+}
