@@ -247,7 +247,7 @@ export class Replication {
       onReplaced: () => this.acknowledged.stop(),
       onChange: () => {
         // In a planned failover reads wait from this moment on, not only from the end of the turn.
-        if (!this.group.isLeading) server.pause.extendToReads('failover');
+        if (this.role === null && !this.group.isLeading) server.pause.extendToReads('failover');
         turnEnd.noteProgress();
       },
     });

@@ -20,6 +20,7 @@ import {
   cutOffScenario,
   durableScenario,
   LONGER_OLD_HISTORY,
+  masterAloneWithLogScenario,
   PROMISE_NEEDED,
   STRANGER_JOINS,
   strangersScenario,
@@ -289,6 +290,21 @@ export const durableMutations: readonly Mutation[] = [
           },
       ),
     plan: replicasAtOneAddress,
+    seeds: 3,
+    rules: RULES,
+  },
+  {
+    name: 'a master keeps its id with any log',
+    apply: () =>
+      patch(
+        GroupMachine,
+        'step',
+        (original) =>
+          function (this: GroupMachine, event, nowMs, facts) {
+            return original.call(this, event, nowMs, { ...facts, logsEveryWrite: true });
+          },
+      ),
+    plan: (seed) => masterAloneWithLogScenario(seed, 'aof-everysec'),
     seeds: 3,
     rules: RULES,
   },

@@ -3,7 +3,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import { RUN_KINDS, type RunKind } from '../../src/simulator/plan/plan.js';
 import { run } from '../../src/simulator/run/run.js';
-import { cutOffScenario } from '../../src/simulator/scenarios/durable-scenarios.js';
+import {
+  cutOffScenario,
+  masterAloneWithLogScenario,
+} from '../../src/simulator/scenarios/durable-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
@@ -97,3 +100,7 @@ it.each(['1', '2', '3'])(
     expect(violations).toHaveLength(4);
   },
 );
+
+it('a master that goes on with its log after a power failure has every acknowledged write', () => {
+  expect(run(masterAloneWithLogScenario('whole-log', 'aof-always')).violations).toEqual([]);
+});

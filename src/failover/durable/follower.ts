@@ -75,8 +75,11 @@ export class Follower {
 
   takeRecord(step: Step, record: GroupRecord): void {
     const group = this.master?.record?.group;
-    // The backlog can have records of a group that the master has ended before the handshake.
-    if (group !== undefined && group !== record.group) return;
+    if (group !== undefined && group !== record.group) {
+      // The master has had another group before the handshake, or has begun one since. The next handshake tells which.
+      this.#reconnect(step);
+      return;
+    }
     if (record.acknowledgements === 0) {
       this.master = null;
       this.member.forgetGroup();

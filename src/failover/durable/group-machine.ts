@@ -137,7 +137,7 @@ export class GroupMachine {
       case 'vote-requested':
         return this.voter.takeRequest(step, event.request, event.term);
       case 'answered':
-        return this.#poller.take(event.poll, event.address, event.answer);
+        return this.#poller.take(event.poll, event.address, event.result);
       case 'appended':
         return this.leader?.noteAppended(event.offset);
       case 'record-received':
@@ -353,7 +353,7 @@ export class GroupMachine {
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
     this.#leave(step);
-    if (step.facts.master === null) this.member.thawOffset();
+    this.member.thawOffset();
   }
 
   #leave(step: Step): void {

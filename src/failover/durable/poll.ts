@@ -1,7 +1,7 @@
 /** One question to several members of a durable group, and their answers. */
 import type { GroupAnswer } from './answer.js';
 import { formatAddress, type MemberAddress } from './group-record.js';
-import type { Step } from './steps.js';
+import type { AskResult, Step } from './steps.js';
 import type { Term } from './term.js';
 
 /** Members that have not answered after this time count as unreachable. */
@@ -14,6 +14,7 @@ export interface AddressedAnswer {
 
 export class Poll {
   readonly answers: AddressedAnswer[] = [];
+  readonly refusing: MemberAddress[] = [];
   /** The number of addresses that have refused, or could not be reached. */
   failures = 0;
   readonly #awaited: Set<string>;
@@ -35,10 +36,11 @@ export class Poll {
     return this.isComplete ? Infinity : this.deadlineMs;
   }
 
-  take(address: MemberAddress, answer: GroupAnswer | null): void {
+  take(address: MemberAddress, result: AskResult): void {
     if (!this.#awaited.delete(formatAddress(address))) return;
-    if (answer === null) this.failures++;
-    else this.answers.push({ address, answer });
+    if (typeof result === 'string') this.failures++;
+    else this.answers.push({ address, answer: result });
+    if (result === 'refused') this.refusing.push(address);
   }
 
   /** Gives up the missing answers. */
@@ -65,8 +67,8 @@ export class Poller {
     return poll;
   }
 
-  take(id: number, address: MemberAddress, answer: GroupAnswer | null): void {
-    if (this.#current?.id === id) this.#current.take(address, answer);
+  take(id: number, address: MemberAddress, result: AskResult): void {
+    if (this.#current?.id === id) this.#current.take(address, result);
   }
 
   advance(step: Step): void {

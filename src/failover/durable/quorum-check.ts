@@ -5,6 +5,7 @@
  *   isolated, and must be replaced if the others can go on.
  * - Members that answer and follow another address only need an order to follow this master. Sentinels give that order
  *   only while the master looks healthy, so these members do not make it isolated.
+ * - Members that refuse to answer could not vote for another master either.
  * - Another id at a member's address can mean that the member's machine was replaced.
  */
 import { addressesOf, isSameAddress, isSameLocation } from './addresses.js';
@@ -32,8 +33,8 @@ interface Shortage {
   readonly sinceMs: number;
   nextPollMs: number;
   poll: Poll | null;
-  /** The result of the last poll; null before the first one has ended. */
-  answers: readonly AddressedAnswer[] | null;
+  /** The last poll that has ended. */
+  lastPoll: Poll | null;
 }
 
 export class QuorumCheck {
@@ -71,7 +72,7 @@ export class QuorumCheck {
       this.isIsolated = false;
       return;
     }
-    this.#shortage ??= { sinceMs: nowMs, nextPollMs: nowMs + PATIENCE_MS, poll: null, answers: null };
+    this.#shortage ??= { sinceMs: nowMs, nextPollMs: nowMs + PATIENCE_MS, poll: null, lastPoll: null };
     const shortage = this.#shortage;
     if (shortage.poll === null && nowMs >= shortage.nextPollMs) {
       const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
@@ -79,14 +80,14 @@ export class QuorumCheck {
       shortage.nextPollMs = nowMs + INTERVAL_MS;
     }
     if (shortage.poll?.isComplete === true) {
-      shortage.answers = shortage.poll.answers;
+      shortage.lastPoll = shortage.poll;
       shortage.poll = null;
       this.poller.end(step);
     }
     this.isIsolated =
-      shortage.answers !== null &&
+      shortage.lastPoll !== null &&
       nowMs >= shortage.sinceMs + PATIENCE_MS &&
-      this.#lacksQuorum(record, (each) => isConnected(each) || this.#followsAnother(each));
+      this.#lacksQuorum(record, (each) => isConnected(each) || this.#isWithinReach(each));
   }
 
   /** Whether a member has answered that it leads the group in a later term. */
@@ -119,10 +120,12 @@ export class QuorumCheck {
   }
 
   get #answers(): readonly AddressedAnswer[] {
-    return this.#shortage?.answers ?? [];
+    return this.#shortage?.lastPoll?.answers ?? [];
   }
 
-  #followsAnother(missing: GroupMember): boolean {
+  #isWithinReach(missing: GroupMember): boolean {
+    if (this.#shortage?.lastPoll?.refusing.some((address) => isSameAddress(address, missing)) === true)
+      return true;
     return this.#answers.some(({ address, answer }) => {
       if (this.member.isOwn(answer.id) || answer.masterId === this.member.id) return false;
       return answersFor(answer, missing.id) || isSameAddress(address, missing);

@@ -14,6 +14,9 @@ import type { MemberId, Term } from './term.js';
  */
 export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent';
 
+/** A server refuses while it loads its dataset, cannot save a promise, or is not in durable mode. */
+export type AskResult = GroupAnswer | 'refused' | 'unreachable';
+
 /** One connection of a replica to this server. */
 export interface ReplicaLink {
   /** Identifies the connection. A replica can have two while the end of the older one is unnoticed. */
@@ -73,12 +76,12 @@ export type GroupEvent =
   | { readonly kind: 'left' }
   /** REPLCONF PREPARE. The action `vote` replies. */
   | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
-  /** The result of the action `ask`. `answer` is null if the server cannot be reached or refuses. */
+  /** The result of the action `ask`. */
   | {
       readonly kind: 'answered';
       readonly poll: number;
       readonly address: MemberAddress;
-      readonly answer: GroupAnswer | null;
+      readonly result: AskResult;
     }
   /** The result of the action `append`: the offset after the record. */
   | { readonly kind: 'appended'; readonly offset: number }

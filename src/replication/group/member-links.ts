@@ -1,12 +1,12 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import { CommandLink } from '../../client/command-link.js';
-import { parseAnswer, type GroupAnswer } from '../../failover/durable/answer.js';
+import { parseAnswer } from '../../failover/durable/answer.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
 import type { Server } from '../../server/server.js';
 
-/** Gets null if the server cannot be reached, does not know the command, or refuses it. */
-type AnswerCallback = (answer: GroupAnswer | null) => void;
+type AnswerCallback = (result: AskResult) => void;
 
 interface MemberLink {
   readonly link: CommandLink;
@@ -22,7 +22,7 @@ export class MemberLinks {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
     link.send(['REPLCONF', 'PREPARE', formatTerm(term)], (reply) => {
-      waiting.shift()?.(typeof reply === 'string' ? parseAnswer(reply) : null);
+      waiting.shift()?.((typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused');
     });
   }
 
@@ -45,7 +45,7 @@ export class MemberLinks {
         onConnect: () => undefined,
         onClose: () => {
           this.links.delete(name);
-          for (const done of waiting) done(null);
+          for (const done of waiting) done('unreachable');
         },
       },
     );

@@ -70,3 +70,13 @@ export function strangersScenario(seed: string): Plan {
   ];
   return asDurable(sentinelScenario(seed, faults, { downAfterMs: 500, failoverTimeoutMs: 2000 }), 2);
 }
+
+/** The master loses power while one replica is behind and the other one hangs. Only its log can tell what it had. */
+export function masterAloneWithLogScenario(seed: string, persistence: 'aof-always' | 'aof-everysec'): Plan {
+  const faults = [
+    at(500, 1000, { kind: 'partition', left: ['server-1'], right: ['server-2'] }),
+    at(1400, 50, { kind: 'power-loss', target: 'server-1', torn: false }),
+    at(1400, 4000, { kind: 'pause', target: 'server-3' }),
+  ];
+  return asDurable(replicationScenario(seed, faults, { persistence }), 1);
+}

@@ -50,6 +50,13 @@ describe('a master without its replicas', () => {
     expect(pingAsSentinel(group, 'b')).toBe('PONG');
   });
 
+  it('stays up for sentinels while the mode is off at its replicas', () => {
+    const group = new Group(['a', 'b', 'c']);
+    for (const name of ['b', 'c']) group.call(name, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 0);
+    group.advance(3000);
+    expect(pingAsSentinel(group, 'a')).toBe('PONG');
+  });
+
   it('follows its successor as soon as it reaches it', () => {
     const group = new Group(['a', 'b', 'c']);
     const heal = group.virtualWorld.network.partition(['a'], ['b', 'c']);
