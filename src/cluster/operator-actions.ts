@@ -185,7 +185,8 @@ export class OperatorActions implements ClusterActions {
    */
   setImporting(slot: Slot, source: KnownNode): void {
     const { server, context, ownership } = this.parts;
-    ownership.endedImports.forget(slot);
+    // A repair repeats this order for an import that was opened again, which must still end by itself.
+    if (!this.view.importingFrom.has(slot)) ownership.endedImports.forget(slot);
     server.slotDeletion.complete(slot);
     if (this.view.givenAway.has(slot) || this.view.myself.slots.size === 0) context.store.saveForReply();
     else context.store.save('later');

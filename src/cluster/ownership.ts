@@ -13,6 +13,7 @@ import type { OwnRole } from './own-role.js';
 import type { RecalledSlots } from './recalled-slots.js';
 import { applyDemotion } from './rules/demotion.js';
 import type { EndedImports } from './rules/ended-imports.js';
+import { shardMasterOf } from './rules/shard-master.js';
 import {
   applyClaims,
   betterOwner,
@@ -182,8 +183,8 @@ export class SlotOwnership {
   }
 
   private applyClaims(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
-    const { context, events, role, openSlots } = this.parts;
-    const { view, store, values, log } = context;
+    const { context, events, role } = this.parts;
+    const { view, store, log } = context;
     const former = view.myMaster;
     this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
@@ -191,19 +192,37 @@ export class SlotOwnership {
     if (outcome.rebound > 0) store.save('later');
     for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
     const hasLostAll = outcome.lostByShard > 0 && former !== null && former.slots.size === 0;
-    const takesAll = (): boolean => new SlotSet(bitmap).size === outcome.lostByShard;
-    // A shard that is importing has keys that no other shard has.
-    const mayMigrate = (): boolean =>
-      !openSlots.isImporting && (values['cluster-allow-replica-migration'] || takesAll());
-    if (hasLostAll && (claimant.shardId === former.shardId || mayMigrate())) {
+    const master = hasLostAll ? this.masterAfter(former, claimant, outcome.lostByShard, bitmap) : null;
+    if (master !== null) {
       log.notice(
-        `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(claimant)}`,
+        `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(master)}`,
       );
-      role.follow(claimant);
+      role.follow(master);
       store.saveBinding();
       return;
     }
     if (!role.leaveDemotedMaster() && outcome.lost.length > 0) this.dropLost(outcome.lost);
+  }
+
+  /**
+   * The node to follow when the master of this node's shard has lost its last slots to a claimant; null: none.
+   * @param lostCount the number of these slots
+   */
+  private masterAfter(
+    former: KnownNode,
+    claimant: KnownNode,
+    lostCount: number,
+    bitmap: Uint8Array,
+  ): KnownNode | null {
+    const { context, openSlots } = this.parts;
+    if (claimant.shardId === former.shardId) return claimant;
+    // The successor has given these slots away while the former master was absent.
+    const successor = shardMasterOf(context.view, former);
+    if (successor !== former && successor.slots.size > 0) return successor;
+    // A shard that is importing has keys that no other shard has.
+    if (openSlots.isImporting) return null;
+    const takesAll = new SlotSet(bitmap).size === lostCount;
+    return context.values['cluster-allow-replica-migration'] || takesAll ? claimant : null;
   }
 
   /** Another master has these slots with their keys, although this one claims them with a greater epoch. */

@@ -50,10 +50,13 @@ export class SlotImports {
 
   /** Why these slots cannot be imported; null: they can. Completes the deletion of former keys. */
   refusalToBegin(sourceId: string, slots: SlotSet): string | null {
-    const { server, context, slotIndex } = this.parts;
+    const { server, context, replication, slotIndex } = this.parts;
+    const { group } = replication;
     const { view } = context;
     const source = view.find(toNodeId(sourceId));
     if (!view.myself.isMaster) return 'ERR This node is not a master';
+    if (group.connectedMembers < group.acknowledgements)
+      return 'ERR Too few replicas of this durable shard are connected';
     if (source === undefined) return `ERR Unknown node ${sourceId}`;
     for (const slot of slots) {
       if (view.ownerOf(slot) !== source) return `ERR Slot ${slot} does not belong to node ${sourceId}`;

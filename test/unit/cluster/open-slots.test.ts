@@ -51,6 +51,27 @@ describe('an open slot', () => {
     expectMoveGoesOn(world, 'm1', 'm2');
   });
 
+  it.each([1, 2])(
+    'is completed while the master of shard %i is dead, which then returns to its shard',
+    (shard) => {
+      const world = halfMove(withKeys(1, ['cluster-allow-replica-migration no']));
+      world.kill(`m${shard}`);
+      const successor = world.successorIn(shard);
+      const [source, target] = shard === 1 ? [successor, 'm2'] : ['m1', successor];
+      expectMoveGoesOn(world, source, target);
+      // The former master hears its successor first, and the new owner of the slot last.
+      world.virtualWorld.network.partition(
+        `m${shard}`,
+        world.names.filter((name) => name !== successor),
+      );
+      world.restart(`m${shard}`);
+      world.advance(100);
+      world.heal();
+      world.untilReady();
+      expect(world.cluster(`m${shard}`).view.myself.master?.id).toBe(world.id(successor));
+    },
+  );
+
   it('cannot change while a replica takes over', () => {
     const world = halfMove(withKeys(1));
     world.pause('m2');

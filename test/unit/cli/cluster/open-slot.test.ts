@@ -111,6 +111,14 @@ describe('the roles of the nodes with an open slot', () => {
     expect(parties).toMatchObject({ owners: ['a'], owner: 'a', importing: ['b'] });
   });
 
+  test('a target that has taken the slot is the owner, although the source still claims it', () => {
+    const parties = classifyClaims([
+      claim('a', { ownsSlot: true, isMigrating: true }),
+      claim('b', { ownsSlot: true }),
+    ]);
+    expect(parties).toMatchObject({ owners: ['a', 'b'], owner: 'b' });
+  });
+
   test('a node that has keys without an open slot counts as importing', () => {
     const parties = classifyClaims([
       claim('a', { ownsSlot: true, isMigrating: true }),

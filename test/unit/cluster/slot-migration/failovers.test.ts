@@ -32,6 +32,13 @@ describe('whole slots of a durable shard', () => {
     expect(world.routed('INCR', KEY)).toBe(1001);
   });
 
+  it('are refused by a durable master without replicas', () => {
+    const world = withKey(0);
+    world.call('m2', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
+    moveUntil(world, () => stateAt(world, 'm1') === 'failed');
+    expect(world.cluster('m1').actions.slotMigrations.list[0]?.message).toContain('Too few replicas');
+  });
+
   it('are not granted before the group of the source knows of it', () => {
     const world = withKey(2, DURABLE);
     moveUntil(world, () => stateAt(world, 'm2') === 'receiving-snapshot');
