@@ -22,6 +22,7 @@ import {
   type FailoverTarget,
   type RoleChanger,
 } from './coordinated-failover.js';
+import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DurableGroup } from './group/durable-group.js';
 import { Announcement } from './group/announcement.js';
@@ -82,8 +83,9 @@ export class Replication {
       turnEnd.onStreamAppended,
     );
     this.replicas = new Replicas(server, () => turnEnd.noteProgress());
-    this.origins = new DatasetOrigins(server, persistence, this.history, this.replicas);
-    this.guard = new MasterGuard(server, this.history);
+    const record = new DatasetRecord(server);
+    this.origins = new DatasetOrigins(server, persistence, this.history, this.replicas, record);
+    this.guard = new MasterGuard(server, this.history, record);
     this.ownRole = new ServerRole({
       server,
       persistence,
@@ -95,7 +97,6 @@ export class Replication {
       onChange: parts.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronised') {
-          this.origins.noteSynchronised();
           this.guard.noteSynchronised();
           this.group.onSynchronised();
         } else this.group.onDatasetGivenUp();
@@ -315,7 +316,7 @@ export class Replication {
     const session = this.replicas.of(client);
     if (session !== undefined) {
       this.replicas.remove(session);
-      this.origins.noteGone(session);
+      this.origins.noteGone(client);
       this.group.noteSessions();
       this.fullSync.onReplicaGone(session);
       this.turnEnd.noteProgress();

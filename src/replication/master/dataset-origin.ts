@@ -1,10 +1,16 @@
 /** What this master tells its replicas about its dataset, so that they do not copy a loss of data (failover/empty-master.ts). */
-import { formatOrigin } from '../../failover/empty-master.js';
+import {
+  formatOrigin,
+  parseQuestion,
+  type DatasetOrigin,
+  type OriginQuestion,
+} from '../../failover/empty-master.js';
 import type { Persistence } from '../../persistence/persistence.js';
 import type { Server } from '../../server/server.js';
 import type { Client } from '../../server/client.js';
+import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
-import type { ReplconfOptions, ReplicaSession } from './replica-session.js';
+import type { ReplconfOptions } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
 /**
@@ -21,16 +27,16 @@ export interface AskingReplica {
   readonly address: string;
   readonly port: number;
   readonly askedMs: number;
+  /** The connection of its last question. */
+  readonly client: Client;
 }
 
 export class DatasetOrigins {
-  /** By address and port. */
+  /** By the replica's run id, because several replicas can have one address. */
   private readonly asking = new Map<string, AskingReplica>();
-  /** The addresses of disconnected replicas that have had the data of this process. */
-  private readonly served = new Set<string>();
-  private hasSynchronised = false;
-  /** When the process began without data; null if it had some, or has not loaded them yet. */
-  private emptySinceMs: number | null = null;
+  /** When the dataset began, on the monotonic clock. */
+  private beganMs = -Infinity;
+  private hasStartedEmpty = false;
   private changesAtStart = 0;
 
   constructor(
@@ -38,37 +44,39 @@ export class DatasetOrigins {
     private readonly persistence: Pick<Persistence, 'hasFoundLog'>,
     private readonly history: History,
     private readonly replicas: Replicas,
+    private readonly record: DatasetRecord,
   ) {}
 
   /** The dataset has been loaded. */
   begin(): void {
     const { platform, keyspace } = this.server;
-    const isEmpty = keyspace.databases.every(({ size }) => size === 0);
-    if (isEmpty && !this.persistence.hasFoundLog) this.emptySinceMs = platform.clock.monotonicMs();
+    const { clock } = platform;
+    this.hasStartedEmpty = keyspace.databases.every(({ size }) => size === 0);
+    this.record.begin(this.hasStartedEmpty, this.persistence.hasFoundLog);
+    this.beganMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - this.record.facts.beganAtMs);
     this.changesAtStart = keyspace.dirty;
   }
 
-  /** This server has taken the dataset of a master. */
-  noteSynchronised(): void {
-    this.hasSynchronised = true;
+  /** A replica that followed this master has disconnected. */
+  noteGone(client: Client): void {
+    for (const [id, replica] of this.asking) if (replica.client === client) this.asking.delete(id);
   }
 
-  /** A replica has disconnected. */
-  noteGone(session: ReplicaSession): void {
-    if (this.emptySinceMs !== null && session.hasApplied(0)) this.served.add(session.name);
-  }
-
-  /** @param position what the replica has: a replication id and an offset */
-  textFor(client: Client, options: ReplconfOptions, position: string): string {
-    const { server, history } = this;
+  /** Answers REPLCONF DATASET-ORIGIN. */
+  textFor(client: Client, options: ReplconfOptions, questionText: string): string {
+    const { server, history, record } = this;
+    const question = parseQuestion(questionText);
     const address = options.announcedAddress ?? client.connection?.remoteAddress ?? '';
     const { listeningPort: port } = options;
-    const name = `${address}:${port}`;
+    const askedMs = server.platform.clock.monotonicMs();
     this.forgetSilent();
-    this.asking.set(name, { address, port, askedMs: server.platform.clock.monotonicMs() });
-    const isEmpty = this.isNewlyEmpty && !this.hasServed(name);
-    const state = this.hasSynchronised ? 'copied' : isEmpty && !this.hadAll(position) ? 'empty' : 'kept';
-    return formatOrigin({ process: server.runId, replicationId: history.identity.replid, state });
+    this.asking.set(question.process ?? `${address}:${port}`, { address, port, askedMs, client });
+    const origin = { process: server.runId, replicationId: history.identity.replid };
+    const state = this.stateFor(question);
+    if (question.process !== null) return formatOrigin({ ...origin, state, dataset: record.facts.id });
+    // Without the id of the dataset a replica would take any restart of a young dataset for a loss.
+    const isKept = state === 'restored' || (state === 'empty' && !this.hasStartedEmpty);
+    return formatOrigin({ ...origin, state: isKept ? 'kept' : state, dataset: null });
   }
 
   /**
@@ -77,38 +85,31 @@ export class DatasetOrigins {
    */
   refusingReplicas(): AskingReplica[] {
     this.forgetSilent();
-    for (const { name } of this.replicas.all()) this.asking.delete(name);
-    return [...this.asking.values()];
+    return [...this.asking.values()].filter(({ client }) => this.replicas.of(client) === undefined);
   }
 
   private forgetSilent(): void {
     const nowMs = this.server.platform.clock.monotonicMs();
-    for (const [name, { askedMs }] of this.asking) if (nowMs - askedMs > ASKING_MS) this.asking.delete(name);
+    for (const [id, { askedMs }] of this.asking) if (nowMs - askedMs > ASKING_MS) this.asking.delete(id);
   }
 
-  private get isNewlyEmpty(): boolean {
-    const { emptySinceMs, server, changesAtStart } = this;
-    if (emptySinceMs === null) return false;
-    const isYoung = server.platform.clock.monotonicMs() - emptySinceMs < RETURN_MS;
-    return isYoung || server.keyspace.dirty === changesAtStart;
+  private stateFor(question: OriginQuestion): DatasetOrigin['state'] {
+    const { facts, isGuardOn } = this.record;
+    if (facts.began === 'copied') return 'copied';
+    // Without the setting there is no record, so loaded data may have been written after an empty start.
+    if (this.continuesHistoryOf(question) || (facts.began === 'loaded' && isGuardOn)) return 'restored';
+    return facts.began === 'empty' && this.isYoungOrUnused ? 'empty' : 'kept';
   }
 
-  /**
-   * Whether the replica had the data of this process before. It has restarted then, and may not know that any more. The
-   * connection of a replica that has lost power seems to be up for a while.
-   */
-  private hasServed(name: string): boolean {
-    if (this.served.has(name)) return true;
-    for (const session of this.replicas.all()) {
-      if (session.name === name && session.hasApplied(0)) return true;
-    }
-    return false;
+  private get isYoungOrUnused(): boolean {
+    const { platform, keyspace } = this.server;
+    const isUnused = this.hasStartedEmpty && keyspace.dirty === this.changesAtStart;
+    return isUnused || platform.clock.monotonicMs() - this.beganMs < RETURN_MS;
   }
 
-  /** An empty snapshot from after a FLUSHALL that the replica has missed. */
-  private hadAll(position: string): boolean {
+  /** An empty dataset counts only if it is ahead of the replica, as after a FLUSHALL that the replica has missed. */
+  private continuesHistoryOf({ replicationId, offset }: OriginQuestion): boolean {
     const { previous } = this.history.identity;
-    const [replicationId, offset] = position.split(':');
-    return previous !== null && previous.replid === replicationId && Number(offset) < previous.end;
+    return previous?.replid === replicationId && (offset < previous.end || !this.hasStartedEmpty);
   }
 }

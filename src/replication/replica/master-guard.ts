@@ -5,8 +5,9 @@
  * the data which this replica holds. INFO tells that, so sentinels and the nodes of the cluster replace the master. In a
  * durable group the members see to this themselves.
  */
-import { hasLostData, parseOrigin, type DatasetOrigin } from '../../failover/empty-master.js';
+import { formatQuestion, hasLostData, parseOrigin, type DatasetOrigin } from '../../failover/empty-master.js';
 import type { Server } from '../../server/server.js';
+import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
 import { announceChange } from '../group/announcement.js';
 import type { MasterCheck } from './handshake.js';
@@ -23,11 +24,11 @@ export class MasterGuard {
   private isFromMaster = false;
   private introduced: DatasetOrigin | null = null;
   private synchronisedProcess: string | null = null;
-  private refusedProcess: string | null = null;
 
   constructor(
     private readonly server: Server,
     private readonly history: History,
+    private readonly record: DatasetRecord,
   ) {
     server.config.onChange('replica-refuse-empty-master', (isOn) => {
       if (!isOn) this.forgetRefusal();
@@ -40,23 +41,23 @@ export class MasterGuard {
   }
 
   get isOn(): boolean {
-    const { values } = this.server.config;
-    return values['replica-refuse-empty-master'] && values['min-replicas-to-acknowledge'] === 0;
+    return this.record.isGuardOn;
   }
 
   /** The question for a handshake; null if the setting is off. */
   get check(): MasterCheck | null {
     const { identity, offset } = this.history;
-    return this.isOn
-      ? { position: `${identity.replid}:${offset}`, refusal: (reply) => this.judge(reply) }
-      : null;
+    // The answer of an earlier handshake says nothing about this one.
+    this.introduced = null;
+    const position = formatQuestion({ replicationId: identity.replid, offset, process: this.server.runId });
+    return this.isOn ? { position, refusal: (reply) => this.judge(reply) } : null;
   }
 
   /** This server begins to follow a master. @param isFromMaster the present dataset came from that master */
   begin(isFromMaster: boolean): void {
     this.isFromMaster = isFromMaster;
     this.introduced = null;
-    this.forgetRefusal();
+    if (!isFromMaster || !this.isOn) this.forgetRefusal();
   }
 
   /** This server is a master. */
@@ -69,6 +70,7 @@ export class MasterGuard {
     this.isFromMaster = true;
     this.isRefusingMaster = false;
     this.synchronisedProcess = this.introduced?.process ?? null;
+    this.record.noteCopied(this.introduced?.dataset ?? null);
   }
 
   private get holdsData(): boolean {
@@ -77,20 +79,27 @@ export class MasterGuard {
 
   private forgetRefusal(): void {
     this.isRefusingMaster = false;
-    this.refusedProcess = null;
+    this.record.setRefusedMaster(null);
   }
 
   /** @param reply null if the master does not know the question */
   private judge(reply: string | null): string | null {
     const master = reply === null ? null : parseOrigin(reply);
     this.introduced = master;
-    const { synchronisedProcess, refusedProcess, history } = this;
-    const held = { process: synchronisedProcess, replicationId: history.identity.replid, refusedProcess };
+    const { replicaof } = this.server.config.values;
+    const configured = `${replicaof?.host}:${replicaof?.port}`;
+    const { id, refusedMaster } = this.record.facts;
+    const held = {
+      process: this.synchronisedProcess,
+      replicationId: this.history.identity.replid,
+      dataset: id,
+      hasRefused: refusedMaster === configured,
+    };
     if (master === null || !this.holdsData || !hasLostData(master, held)) {
       this.isRefusingMaster = false;
       return null;
     }
-    this.refusedProcess = master.process;
+    this.record.setRefusedMaster(configured);
     if (!this.isRefusingMaster) {
       this.isRefusingMaster = true;
       announceChange(this.server.pubsub);
