@@ -1,12 +1,68 @@
-/** Deliberate faults in the elections of a cluster with `cluster-election-delay fast`. */
+/** Deliberate faults in the elections of sentinels with many masters, and of a cluster with `cluster-election-delay fast`. */
 import { Placement } from '../../src/cluster/placement.js';
 import { Ballot } from '../../src/failover/candidacy.js';
-import { at, clusterScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { Commitment } from '../../src/failover/commitment.js';
+import { VoteLedger } from '../../src/failover/vote-ledger.js';
+import type { Plan } from '../../src/simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
+import { all, patch, type Mutation } from './mutation.js';
 
 const DEATH = at(3000, 9000, { kind: 'kill', target: 'm1' });
 
+const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+
+/** Several masters die together. Announcements between the sentinels are late, so all of them stand for election. */
+function mastersDieTogether(seed: string): Plan {
+  const faults = [
+    at(0, 3000, { kind: 'slow-link', left: SENTINELS, right: SENTINELS, minMs: 5, maxMs: 120 }),
+    at(100, 2500, { kind: 'other-masters-die' }),
+  ];
+  const plan = sentinelScenario(seed, faults, { otherMasters: 4, replicas: 1, upstreams: ['server-1'] });
+  return { ...plan, chaosMs: 3000, workload: { ...plan.workload, clients: 1, thinkMs: 500 } };
+}
+
+/** Each election opens an epoch of its own, so the sentinels get into different epochs. */
+function separateEpochs(): () => void {
+  return patch(
+    VoteLedger,
+    'stand',
+    (original) =>
+      function (this: VoteLedger, subject, self) {
+        return original.call(this, subject, self);
+      },
+  );
+}
+
 export const electionMutations: readonly Mutation[] = [
+  {
+    name: 'the election for one master voids those for the others',
+    apply: () =>
+      all(
+        separateEpochs(),
+        patch(
+          VoteLedger,
+          'request',
+          (original) =>
+            function (this: VoteLedger, subject, epoch, candidate) {
+              return original.call(this, subject, epoch, candidate);
+            },
+        ),
+      ),
+    plan: mastersDieTogether,
+    seeds: 3,
+    rules: ['separate-elections'],
+  },
+  {
+    name: 'a sentinel votes for a second candidate while the first one is at work',
+    apply: () =>
+      all(
+        separateEpochs(),
+        patch(Commitment, 'excludes', () => () => false),
+      ),
+    plan: mastersDieTogether,
+    seeds: 5,
+    rules: ['one-leader-at-a-time'],
+  },
   {
     name: 'a fast replica does not give way to one with more data',
     apply: () => patch(Placement, 'standing', () => () => ({ rank: 0, isRankCertain: true, queue: 0 })),

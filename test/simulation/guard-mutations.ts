@@ -1,17 +1,19 @@
 /** Deliberate faults in the guards against failovers that go wrong. */
 import { Persistence } from '../../src/persistence/persistence.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
+import { DECIDERS, type Fault } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
 import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
 import { LostInstances } from '../../src/sentinel/lost-instances.js';
 import { MasterGuard } from '../../src/replication/replica/master-guard.js';
+import { DatasetRecord } from '../../src/replication/dataset-record.js';
 import {
+  at,
   clusterScenario,
   EMPTY_MASTER,
   sentinelScenario,
   WITHOUT_PERSISTENCE,
 } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { patch, patchGetter, type Mutation } from './mutation.js';
 
 function copyEverything(): () => void {
   return patch(MasterGuard, 'judge' as never, () => (() => null) as never);
@@ -54,7 +56,33 @@ function minorityWithServers(seed: string): Plan {
   return { ...sentinelScenario(seed, faults, topology), hasGuards: true };
 }
 
+/** Nobody can replace a master that has lost its disk, and it starts a second time. */
+function secondEmptyStart(seed: string): Plan {
+  const faults = [
+    at(1000, 4000, { kind: 'partition', left: [DECIDERS], right: null }),
+    at(1000, 100, { kind: 'replacement', target: 'server-1' }),
+    at(2500, 100, { kind: 'shutdown', target: 'server-1', how: 'SIGTERM' }),
+  ];
+  return { ...sentinelScenario(seed, faults), hasGuards: true };
+}
+
 export const guardMutations: readonly Mutation[] = [
+  {
+    name: 'a master that has come back empty takes its new log for the old data',
+    apply: () =>
+      patch(
+        DatasetRecord,
+        'begin',
+        (original) =>
+          function (this: DatasetRecord, isEmpty, hasFoundLog) {
+            original.call(this, isEmpty, hasFoundLog);
+            if (hasFoundLog) this.noteCopied(null);
+          },
+      ),
+    plan: secondEmptyStart,
+    seeds: 1,
+    rules: ['empty-master'],
+  },
   {
     name: 'sentinels forget all others that they do not reach',
     apply: () => patch(LostInstances, 'isLeftOver' as never, () => (() => true) as never),
@@ -64,11 +92,7 @@ export const guardMutations: readonly Mutation[] = [
   },
   {
     name: 'a replica replaces a master with a full disk although its own disk is full',
-    apply: () => {
-      const descriptor = Object.getOwnPropertyDescriptor(Persistence.prototype, 'worksOnDisk')!;
-      Object.defineProperty(Persistence.prototype, 'worksOnDisk', { ...descriptor, get: () => true });
-      return () => Object.defineProperty(Persistence.prototype, 'worksOnDisk', descriptor);
-    },
+    apply: () => patchGetter(Persistence, 'worksOnDisk', () => true),
     plan: fullDisks,
     seeds: 3,
     rules: ['writable-successor'],

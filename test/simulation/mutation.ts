@@ -26,3 +26,19 @@ export function patch<Class, Name extends keyof Class>(
     prototype[name] = original;
   };
 }
+
+/** Replaces a getter of a class until the returned function is called. */
+export function patchGetter<Class, Name extends keyof Class>(
+  { prototype }: { readonly prototype: Class },
+  name: Name,
+  get: () => Class[Name],
+): () => void {
+  const original = Object.getOwnPropertyDescriptor(prototype, name)!;
+  Object.defineProperty(prototype, name, { ...original, get });
+  return () => Object.defineProperty(prototype, name, original);
+}
+
+/** Joins the functions that remove several patches. */
+export function all(...removals: readonly (() => void)[]): () => void {
+  return () => removals.forEach((remove) => remove());
+}

@@ -9,6 +9,7 @@ import { electionMutations } from './election-mutations.js';
 import { fileMutations } from './file-mutations.js';
 import { guardMutations } from './guard-mutations.js';
 import type { Mutation } from './mutation.js';
+import { nameMutations } from './name-mutations.js';
 import { mutations } from './mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
 
@@ -29,6 +30,7 @@ const chosen = [
   ...durableMutations,
   ...electionMutations,
   ...guardMutations,
+  ...nameMutations,
   ...fileMutations,
   ...reshardingMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);

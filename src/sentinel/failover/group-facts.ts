@@ -96,10 +96,13 @@ export function leadershipFacts(
 ): LeadershipFacts {
   const { failoverTimeoutMs, parallelSyncs } = master.settings;
   const promoted = master.promotedReplica;
+  // A replica's name may have resolved only after the election, and its INFO then shows that the master is alive.
+  const isMasterAlive = master.isOnlyUnresolved && !master.election.forced;
   return {
     acting,
     replicas: [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, failoverTimeoutMs),
+      ...(isMasterAlive ? { promotionRefused: 'the master is alive, only its name does not resolve' } : {}),
       reportNumber: replica.reportNumber,
       // A server of a durable group is of use only when it leads.
       reportsMaster:

@@ -331,12 +331,12 @@ export class InstanceLink {
     if (this.#lookUp === 'fresh') this.#lookUp = 'none';
     else if (this.#lookUp === 'none' && !isNumericAddress(this.#address.host)) {
       this.#lookUp = 'under way';
-      this.#parts.resolve(this.#address, (resolved) => this.#takeAddress(resolved));
+      this.#parts.resolve(this.#address, (resolved) => this.takeAddress(resolved));
     }
     return this.#address.ip !== '';
   }
 
-  #takeAddress(resolved: InstanceAddress | null): void {
+  private takeAddress(resolved: InstanceAddress | null): void {
     this.#lookUp = 'none';
     if (this.#closed) return;
     if (resolved !== null && resolved.ip !== this.#address.ip) {

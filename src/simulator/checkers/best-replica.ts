@@ -16,7 +16,7 @@ export function checkBestReplica(scene: Scene): void {
   if (scene.plan.durability !== undefined) return;
   const origins = followOrigins(scene);
   scene.on('failover-event', (member, event) => {
-    if (event.kind !== 'replica-chosen') return;
+    if (event.kind !== 'replica-chosen' || event.master.name !== MASTER_NAME) return;
     const sentinel = member.sentinelService?.sentinel;
     const master = sentinel?.masters.get(MASTER_NAME);
     if (sentinel === undefined || master === undefined) return;

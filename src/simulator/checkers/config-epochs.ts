@@ -5,18 +5,24 @@
  * A failover that an operator forces takes its epoch without votes, so in such runs two masters may have the same
  * epoch. There only the end is checked.
  */
+import { otherMasterNames } from '../world/other-masters.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkConfigEpochs(scene: Scene): void {
   const { plan } = scene;
   if (plan.kind !== 'sentinel') return;
-  const hasForced = plan.faults.some(({ kind }) => kind === 'manual-failover');
+  for (const name of [MASTER_NAME, ...otherMasterNames(plan.topology.otherMasters ?? 0)])
+    checkMaster(scene, name);
+}
+
+function checkMaster(scene: Scene, masterName: string): void {
+  const hasForced = scene.plan.faults.some(({ kind }) => kind === 'manual-failover');
   const latest = new Map<string, bigint>();
   const masters = new Map<bigint, string>();
   scene.on('composed', (member) => latest.delete(member.name));
   scene.on('failover-event', (member, event) => {
-    if (event.kind !== 'switched') return;
+    if (event.kind !== 'switched' || event.master.name !== masterName) return;
     const { configEpoch, to } = event;
     const former = latest.get(member.name);
     if (former !== undefined && configEpoch < former) {
@@ -36,7 +42,7 @@ export function checkConfigEpochs(scene: Scene): void {
   scene.on('settled', () => {
     const greatest = [...masters.keys()].reduce((a, b) => (a > b ? a : b), 0n);
     for (const member of scene.world.members) {
-      const held = member.sentinelService?.sentinel.masters.get(MASTER_NAME)?.configEpoch;
+      const held = member.sentinelService?.sentinel.masters.get(masterName)?.configEpoch;
       if (held === undefined || held >= greatest) continue;
       scene.violate(
         'config-epochs',

@@ -3,7 +3,6 @@
  * would leave it contains the epoch.
  */
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
-import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from '../run/scene.js';
 
@@ -17,7 +16,7 @@ export function checkDurableVotes(scene: Scene): void {
     if (event.kind !== 'vote-cast' && event.kind !== 'vote-received') return;
     const voter = event.kind === 'vote-cast' ? member : members.get(event.voter);
     if (voter === undefined) return;
-    const durable = durableVoteEpoch(voter, scene.plan.kind === 'cluster');
+    const durable = durableVoteEpoch(voter, scene.plan.kind === 'cluster', event.master.name);
     if (durable >= event.votedEpoch) return;
     const text = `${voter.name} has voted in epoch ${event.votedEpoch}; the durable epoch is ${durable}`;
     scene.violate('durable-votes', text);
@@ -25,9 +24,9 @@ export function checkDurableVotes(scene: Scene): void {
 }
 
 /** The epoch of the last vote that would survive a power failure. */
-function durableVoteEpoch(voter: SimulatedMember, isClusterNode: boolean): bigint {
+function durableVoteEpoch(voter: SimulatedMember, isClusterNode: boolean, masterName: string): bigint {
   const file = voter.durableText(isClusterNode ? `/${voter.name}/nodes.conf` : voter.configPath);
   const text = textOfReplacedFile(Buffer.from(file ?? '', 'latin1')).latin1Slice();
-  const pattern = isClusterNode ? /lastVoteEpoch (\d+)/ : new RegExp(`leader-epoch ${MASTER_NAME} (\\d+)`);
+  const pattern = isClusterNode ? /lastVoteEpoch (\d+)/ : new RegExp(`leader-epoch ${masterName} (\\d+)`);
   return BigInt(pattern.exec(text)?.[1] ?? 0);
 }

@@ -64,6 +64,15 @@ export type FaultDetail =
       readonly minMs: number;
       readonly maxMs: number;
     }
+  /** Look-ups of these names (null: of all) take this long, and may then fail. */
+  | {
+      readonly kind: 'look-ups';
+      readonly names: readonly string[] | null;
+      readonly delayMs: number;
+      readonly fails: boolean;
+    }
+  /** The further masters of the sentinels end as by SIGKILL, and are restarted at the end. */
+  | { readonly kind: 'other-masters-die' }
   /** The operation fails on the target's disk. */
   | {
       readonly kind: 'disk';

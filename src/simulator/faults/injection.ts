@@ -28,6 +28,8 @@ export interface Operators {
   fixSlots?(): void;
   /** Starts a further replica of the present master. */
   addReplica(name: string): void;
+  /** Only sentinels monitor further masters. */
+  killOtherMasters?(): Undo;
 }
 
 const POSTPONE_MS = 20;
@@ -203,6 +205,10 @@ export class Injection {
         network.setLatency(left, right, { minMs: fault.minMs, maxMs: fault.maxMs });
         return () => network.setLatency(left, right, null);
       }
+      case 'look-ups':
+        return network.names.addFault({ ...fault, names: fault.names && this.targets.namesOf(fault.names) });
+      case 'other-masters-die':
+        return this.operators.killOtherMasters?.() ?? null;
       case 'disk':
         return this.onMember(fault.target, (member) => this.failDisk(member, fault));
       case 'failed-load':

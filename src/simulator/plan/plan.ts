@@ -35,6 +35,8 @@ export interface PlannedSentinelGroup extends PlannedServers {
   readonly copies?: readonly string[];
   /** Adds a master that no sentinel monitors, `stranger-1`, with a replica, `stranger-2`. */
   readonly hasOtherGroup?: true;
+  /** How many further masters the sentinels monitor: `other-1`, `other-2`... */
+  readonly otherMasters?: number;
 }
 
 export interface PlannedCluster {
@@ -83,6 +85,8 @@ interface Conditions {
   readonly durability?: Durability;
   /** Whether the members guard against failovers that go wrong; absent: as in Redis. */
   readonly hasGuards?: true;
+  /** Whether the members know each other by host names; absent: by IP addresses. */
+  readonly hasNames?: true;
   readonly workload: Workload;
   readonly latency: Duration;
   readonly syncLatency: Duration;

@@ -37,6 +37,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     const { seed, latency, syncLatency, splitsChunks, topology } = plan;
     this.world = new SimulatedCluster({ seed: `cluster/${seed}`, latency, syncLatency, shuffleTies: true });
     this.world.virtualWorld.network.splitChunks = splitsChunks;
+    this.world.usesNames = plan.hasNames === true;
     this.masterNames = topology.replicas.map((_, index) => `m${index + 1}`);
     topology.replicas.forEach((count, index) => {
       for (let j = 1; j <= count; j++) this.replicas.set(`r${index + 1}-${j}`, `m${index + 1}`);

@@ -78,7 +78,7 @@ export class FailoverOperator {
 
   /** Orders every server that does not follow the master to do so, and ends the connections of its clients. */
   correctReplicas(): void {
-    const host = this.world.address(this.masterName);
+    const host = this.world.hostOf(this.masterName);
     for (const name of this.serverNames()) {
       const replication = this.world.member(name).dataService?.replication;
       if (name === this.masterName || replication === undefined || replication.role?.link.host === host)

@@ -33,6 +33,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
       shuffleTies: true,
     });
     this.world.virtualWorld.network.splitChunks = splitsChunks;
+    this.world.usesNames = plan.hasNames === true;
     this.operator =
       plan.durability === undefined
         ? null
@@ -68,7 +69,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     const { world } = this;
     const masterName = this.master();
     if (target === masterName || !world.runningNames.includes(masterName)) return;
-    const to = ['TO', world.address(target), SERVER_PORT];
+    const to = ['TO', world.hostOf(target), SERVER_PORT];
     world.send(masterName, ['FAILOVER', ...to, 'TIMEOUT', COORDINATED_TIMEOUT_MS], (reply) => {
       if (reply === 'OK') this.watchHandover(target, COORDINATED_TIMEOUT_MS * 2);
     });
@@ -136,7 +137,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
   }
 
   private follow(name: string, master: string): void {
-    this.order(name, ['REPLICAOF', this.world.address(master), SERVER_PORT]);
+    this.order(name, ['REPLICAOF', this.world.hostOf(master), SERVER_PORT]);
   }
 
   private order(name: string, args: readonly (string | number)[]): void {

@@ -4,6 +4,7 @@ import type { LogLevel } from '../../log/logger.js';
 import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { WorkloadClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
+import { OtherMasters } from '../world/other-masters.js';
 import { MASTER_NAME, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
@@ -20,6 +21,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   readonly world: SimulatedSentinels;
   readonly recoveryLimitMs: number;
   private readonly lossAcceptance: LossAcceptance;
+  private readonly otherMasters: OtherMasters;
 
   constructor(
     private readonly plan: SentinelPlan,
@@ -34,6 +36,8 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       shuffleTies: true,
     });
     this.world.virtualWorld.network.splitChunks = splitsChunks;
+    this.world.usesNames = plan.hasNames === true;
+    this.otherMasters = new OtherMasters(this.world);
     const { failoverTimeoutMs, downAfterMs } = topology;
     this.recoveryLimitMs = TILT_MS + SLACK_MS + 6 * failoverTimeoutMs + 10 * downAfterMs;
   }
@@ -43,10 +47,12 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     const { quorum, downAfterMs, failoverTimeoutMs, parallelSyncs } = topology;
     startServers(this.world, this.plan, this.logLevel);
     if (topology.hasOtherGroup === true) startOtherGroup(this.world, this.logLevel);
+    this.otherMasters.start(topology.otherMasters ?? 0, this.logLevel);
     const lines = [
       `sentinel parallel-syncs ${MASTER_NAME} ${parallelSyncs}`,
       ...this.knownReplicas(),
       ...this.guards(),
+      ...this.otherMasters.sentinelLines(topology),
     ];
     const settings = { quorum, downAfterMs, failoverTimeoutMs, lines, logLevel: this.logLevel };
     for (const name of this.sentinelNames) {
@@ -79,7 +85,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     const { durability, topology } = this.plan;
     if (durability === undefined) return [];
     return topology.upstreams.map((_, index) => {
-      const address = this.world.address(`server-${index + 2}`);
+      const address = this.world.hostOf(`server-${index + 2}`);
       return `sentinel known-replica ${MASTER_NAME} ${address} ${SERVER_PORT}`;
     });
   }
@@ -105,6 +111,10 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     this.world.send(target, ['SENTINEL', 'FAILOVER', MASTER_NAME], () => undefined);
   }
 
+  killOtherMasters(): () => void {
+    return this.otherMasters.killAll();
+  }
+
   promote(): void {
     throw new Error('sentinels promote replicas themselves');
   }
@@ -116,7 +126,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
 
   moveReplica(target: string, master: string): void {
     if (!this.world.member(target).isRunning) return;
-    this.world.send(target, ['REPLICAOF', this.world.address(master), SERVER_PORT], () => undefined);
+    this.world.send(target, ['REPLICAOF', this.world.hostOf(master), SERVER_PORT], () => undefined);
   }
 
   moveSlot(): void {
@@ -151,13 +161,17 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       // Sentinels may know more peers than exist, because of forged hellos.
       if (group.peers.size < this.knownPeers) return `${name} knows ${group.peers.size} sentinels`;
     }
-    return replicationProblem(this.world, master);
+    return this.serversProblem();
   }
 
   /** The reason why the servers do not all follow the present master; null: they do. */
   private serversProblem(): string | null {
     const master = this.master();
-    return master === null ? 'no running sentinel knows a master' : replicationProblem(this.world, master);
+    if (master === null) return 'no running sentinel knows a master';
+    return this.sentinelNames.reduce(
+      (problem, name) => problem ?? this.otherMasters.findProblem(name, this.knownPeers),
+      replicationProblem(this.world, master),
+    );
   }
 
   /**

@@ -17,7 +17,7 @@ export class DiscoveringClient extends WorkloadClient {
       leave: () => this.connection?.close(),
     });
     this.discovery = new MasterDiscovery(process, {
-      sentinels: sentinels.map((name) => ({ host: scene.world.address(name), port: SENTINEL_PORT })),
+      sentinels: sentinels.map((name) => ({ host: scene.world.hostOf(name), port: SENTINEL_PORT })),
       name: MASTER_NAME,
     });
     this.discovery.on('lost', () => this.connection?.close());

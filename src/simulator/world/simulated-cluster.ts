@@ -53,6 +53,7 @@ export class SimulatedCluster extends SimulatedWorld {
       'cluster-enabled yes',
       `cluster-config-file /${name}/nodes.conf`,
       'cluster-node-timeout 1000',
+      ...(this.usesNames ? [`cluster-announce-ip ${name}`] : []),
       ...(options.directives ?? []),
     ];
     const { logLevel, clock } = options;
@@ -80,11 +81,11 @@ export class SimulatedCluster extends SimulatedWorld {
 
   /** The entry of a node in the view of another node. */
   seen(by: string, name: string): KnownNode {
-    const { address } = this.member(name);
     const { view } = this.cluster(by);
     if (by === name) return view.myself;
     for (const node of view.nodes) {
-      if (node.host === address && node !== view.myself && node.membership === 'member') return node;
+      if (this.nameOf(node.host) === name && node !== view.myself && node.membership === 'member')
+        return node;
     }
     throw new Error(`${by} does not know ${name}`);
   }
@@ -164,8 +165,7 @@ export class SimulatedCluster extends SimulatedWorld {
   }
 
   private isKnown(by: string, name: string): boolean {
-    const { address } = this.member(name);
-    return [...this.cluster(by).view.nodes].some(({ host }) => host === address);
+    return [...this.cluster(by).view.nodes].some(({ host }) => this.nameOf(host) === name);
   }
 
   private knows(name: string, count: number): boolean {

@@ -37,6 +37,19 @@ export interface SentinelSettings extends MemberSettings {
   readonly master?: string;
 }
 
+/** @param masterHost null: the server is a master */
+export function basicServerLines(masterHost: string | null): string[] {
+  return [
+    `port ${SERVER_PORT}`,
+    'bind *',
+    'protected-mode no',
+    'save ""',
+    'repl-diskless-sync-delay 0',
+    'enable-debug-command yes',
+    ...(masterHost === null ? [] : [`replicaof ${masterHost} ${SERVER_PORT}`]),
+  ];
+}
+
 export class SimulatedSentinels extends SimulatedWorld {
   /** All messages that the sentinels published, in order. */
   readonly published: Published[] = [];
@@ -62,15 +75,9 @@ export class SimulatedSentinels extends SimulatedWorld {
     directives: readonly string[] = [],
     settings: MemberSettings = {},
   ): void {
-    const follow = masterName === null ? [] : [`replicaof ${this.address(masterName)} ${SERVER_PORT}`];
     const lines = [
-      `port ${SERVER_PORT}`,
-      'bind *',
-      'protected-mode no',
-      'save ""',
-      'repl-diskless-sync-delay 0',
-      'enable-debug-command yes',
-      ...follow,
+      ...basicServerLines(masterName === null ? null : this.hostOf(masterName)),
+      ...(this.usesNames ? [`replica-announce-ip ${name}`] : []),
       ...directives,
     ];
     this.add({ name, kind: 'server', port: SERVER_PORT, ...settings, lines });
@@ -85,7 +92,7 @@ export class SimulatedSentinels extends SimulatedWorld {
       logLevel,
       clock,
     } = settings;
-    const master = this.address(settings.master ?? 'server-1');
+    const master = this.hostOf(settings.master ?? 'server-1');
     const own = [
       '# how this sentinel came about',
       `port ${SENTINEL_PORT}`,
@@ -93,6 +100,13 @@ export class SimulatedSentinels extends SimulatedWorld {
       `sentinel monitor ${MASTER_NAME} ${master} ${SERVER_PORT} ${quorum}`,
       `sentinel down-after-milliseconds ${MASTER_NAME} ${downAfterMs}`,
       `sentinel failover-timeout ${MASTER_NAME} ${failoverTimeoutMs}`,
+      ...(this.usesNames
+        ? [
+            'sentinel resolve-hostnames yes',
+            'sentinel announce-hostnames yes',
+            `sentinel announce-ip ${name}`,
+          ]
+        : []),
       ...lines,
     ];
     this.add({ name, kind: 'sentinel', port: SENTINEL_PORT, lines: own, logLevel, clock });

@@ -19,6 +19,8 @@ const LOOK_MS = 20;
 
 export class SimulatedWorld {
   readonly virtualWorld: VirtualWorld;
+  /** Whether the members that start from now on are known by host names. */
+  usesNames = false;
   /** Called for every process as soon as it is composed, before it runs. */
   readonly onComposed: ((member: SimulatedMember, service: MemberService) => void)[] = [];
   /** Called for every process that has loaded its data and serves clients. */
@@ -90,10 +92,16 @@ export class SimulatedWorld {
     return this.virtualWorld.host(name).address;
   }
 
-  /** The member that has an address. */
-  nameOf(ip: string): string {
-    const member = this.members.find(({ address }) => address === ip);
-    return member?.name ?? `unknown (${ip})`;
+  /** The host under which members and clients know a member: its name or its address. */
+  hostOf(name: string): string {
+    const address = this.address(name);
+    return this.usesNames ? name : address;
+  }
+
+  /** The member that has an address or a host name. */
+  nameOf(host: string): string {
+    const member = this.membersByName.get(host) ?? this.members.find(({ address }) => address === host);
+    return member?.name ?? `unknown (${host})`;
   }
 
   /** Ends a process at once, as SIGKILL does. Written data stay on the disk. */

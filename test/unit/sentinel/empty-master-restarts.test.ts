@@ -122,7 +122,7 @@ it('a replica keeps its data over further starts of a master that does not have 
 it('a replica follows a master that has got a backup of their data', () => {
   const group = pairWith([GUARD, ...SNAPSHOTS]);
   group.call('server-1', 'SAVE');
-  const backup = group.processOf('server-1').disk.readFileSync('dump.rdb');
+  const backup = group.processOf('server-1').disk.readFileSync('dump.rdb').toString('latin1');
   group.call('server-1', 'SET', 'later', 'value');
   loseDisk(group);
   stop(group, 'server-1');

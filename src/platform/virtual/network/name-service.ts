@@ -4,10 +4,8 @@ import { systemError } from '../system-error.js';
 import type { VirtualProcess } from '../virtual-process.js';
 
 export interface LookUpFault {
-  /** The processes whose look-ups it affects; all if absent. */
-  readonly askers?: readonly string[];
-  /** The names that it affects; all if absent. */
-  readonly names?: readonly string[];
+  /** The names that it affects; null: all. */
+  readonly names: readonly string[] | null;
   /** How long a look-up takes. */
   readonly delayMs: number;
   /** Whether the look-up then fails. */
@@ -37,9 +35,7 @@ export class NameService {
   }
 
   lookUp(asker: VirtualProcess, name: string, callback: AddressesCallback): void {
-    const fault = [...this.faults].find(
-      ({ askers, names }) => askers?.includes(asker.name) !== false && names?.includes(name) !== false,
-    );
+    const fault = [...this.faults].find(({ names }) => names === null || names.includes(name));
     asker.post(() => {
       const address = this.addressOf(name);
       if (fault?.fails === true) callback(systemError('EAI_AGAIN', 'getaddrinfo', name), []);

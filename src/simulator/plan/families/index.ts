@@ -4,7 +4,10 @@ import type { Plan } from '../plan.js';
 import { relocations, sharedAddresses } from './addresses.js';
 import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
+import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
+import { manyMasters } from './many-masters.js';
+import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
 import { resharding } from './resharding.js';
 import { modeChanges, settings } from './settings.js';
@@ -22,6 +25,9 @@ const FAMILIES: readonly Family[] = [
   durableDisks,
   partialCuts,
   trials,
+  emptyStarts,
+  manyMasters,
+  nameOutages,
 ];
 
 export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);

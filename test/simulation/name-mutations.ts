@@ -1,0 +1,65 @@
+/** Deliberate faults in the use of host names. */
+import { HostNames } from '../../src/platform/host-names.js';
+import { withIp, type InstanceAddress } from '../../src/sentinel/instances/address.js';
+import { InstanceLink } from '../../src/sentinel/instances/instance-link.js';
+import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
+import type { Fault } from '../../src/simulator/faults/fault.js';
+import {
+  at,
+  clusterScenario,
+  replicationScenario,
+  sentinelScenario,
+} from '../../src/simulator/scenarios/scenarios.js';
+import { all, patch, patchGetter, type Mutation } from './mutation.js';
+
+const OUTAGE = at(500, 5000, { kind: 'look-ups', names: null, delayMs: 1, fails: true });
+
+function connectionsBreak(name: string): Fault[] {
+  return [OUTAGE, at(1000, 0, { kind: 'cut', left: [name], right: null })];
+}
+
+function forgetAddresses(): () => void {
+  return patch(HostNames, 'lastAnswer' as never, () => (() => undefined) as never);
+}
+
+function dropAddress(original: (resolved: InstanceAddress | null) => void) {
+  return function (this: InstanceLink, resolved: InstanceAddress | null): void {
+    original.call(this, resolved ?? withIp(this.address, ''));
+  };
+}
+
+export const nameMutations: readonly Mutation[] = [
+  {
+    name: 'a sentinel gives up the address of a master whose look-up fails',
+    apply: () =>
+      all(
+        forgetAddresses(),
+        patch(InstanceLink, 'takeAddress' as never, dropAddress as never),
+        patchGetter(MonitoredMaster, 'isOnlyUnresolved', () => false),
+      ),
+    plan: (seed) => {
+      const kill = at(1000, 0, {
+        kind: 'command',
+        target: 'server-1',
+        args: ['CLIENT', 'KILL', 'TYPE', 'normal'],
+      });
+      return { ...sentinelScenario(seed, [OUTAGE, kill]), hasNames: true };
+    },
+    seeds: 1,
+    rules: ['name-outage'],
+  },
+  {
+    name: 'a replica forgets the last address of its master',
+    apply: forgetAddresses,
+    plan: (seed) => ({ ...replicationScenario(seed, connectionsBreak('server-1')), hasNames: true }),
+    seeds: 1,
+    rules: ['name-outage'],
+  },
+  {
+    name: 'a cluster node forgets the last addresses of the others',
+    apply: forgetAddresses,
+    plan: (seed) => ({ ...clusterScenario(seed, connectionsBreak('m1')), hasNames: true }),
+    seeds: 1,
+    rules: ['name-outage'],
+  },
+];
