@@ -72,6 +72,8 @@ export type LeadershipAction =
   /** Order the live master to hand over to the replica. */
   | { readonly do: 'hand-over'; readonly replica: string; readonly timeoutMs: number }
   | { readonly do: 'cancel-hand-over' }
+  /** The master and this replica have exchanged their roles by themselves, which neither their files nor their clients know. */
+  | { readonly do: 'complete-hand-over'; readonly replica: string }
   /** Write the configuration with this replica as master and `epoch` to disk, then pass `then` in. */
   | {
       readonly do: 'persist';

@@ -29,7 +29,7 @@ import { compareReplicas, rankReplicas, type EligibilityLimits } from './replica
 
 /** How long the choice waits for missing INFO replies when one eligible replica has replied. */
 export const FRESH_REPORT_TIMEOUT_MS = 50;
-/** How long the choice waits when no eligible replica has replied. */
+/** How long the choice waits when no eligible replica has replied, and before a hand-over. */
 const ANY_REPORT_TIMEOUT_MS = 1000;
 /** The wait before the next attempt to write the configuration. */
 const RECORD_RETRY_MS = 100;
@@ -193,6 +193,8 @@ export class Leadership {
           entered('reconfiguring', stage.replica),
           { do: 'advertise', replica: stage.replica },
         );
+        if (this.#succession === 'hand-over')
+          actions.push({ do: 'complete-hand-over', replica: stage.replica });
         return;
       case 'configuration-not-recorded':
         if (stage.name === 'recording') this.#stage = { ...stage, retryAtMs: nowMs + RECORD_RETRY_MS };
@@ -261,7 +263,9 @@ export class Leadership {
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
     const awaited = refused.some(({ refusal }) => refusal.kind === 'stale-info');
     const best = ranked[0];
-    const patienceMs = best === undefined ? ANY_REPORT_TIMEOUT_MS : FRESH_REPORT_TIMEOUT_MS;
+    // Before a hand-over the master still serves, and the late replica may be the one that the operator wants.
+    const isUrgent = best !== undefined && this.#succession !== 'hand-over';
+    const patienceMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;
     if (awaited && nowMs < stage.sinceMs + patienceMs) return;
     if (best === undefined) {
       const refusals = refused.map(({ replica, refusal }) => ({ replica: replica.name, refusal }));

@@ -26,6 +26,7 @@ import { durableOutlook, type DurableOutlook } from './durable-outlook.js';
 import { GroupFacts, leadershipFacts, rankGroup, successionOf } from './group-facts.js';
 import {
   becomeMaster,
+  completeHandOver,
   disconnectClients,
   followLeader,
   followMaster,
@@ -212,6 +213,9 @@ export class Failovers {
         return;
       case 'cancel-hand-over':
         master.send('FAILOVER', ['ABORT'], NOTHING, null);
+        return;
+      case 'complete-hand-over':
+        completeHandOver(master, action.replica);
         return;
       case 'persist':
         this.sentinel.store.save((saved) =>

@@ -15,6 +15,7 @@ import type { ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NOTHING, type Disclosure, type DisclosedConfiguration } from '../configuration/persistent-state.js';
 import { announcedHost, type InstanceAddress } from '../instances/address.js';
+import type { MonitoredMaster } from '../instances/master.js';
 import type { ServerInstance } from '../instances/server-instance.js';
 
 /** Orders a server to become a master. False without a connection. {@link sendRole} describes `onRefused`. */
@@ -66,6 +67,18 @@ export function saveRole(server: ServerInstance): void {
 
 export function disconnectClients(server: ServerInstance): void {
   for (const command of DISCONNECTING) server.send(...command, NOTHING, null);
+}
+
+/**
+ * Lets both servers of a hand-over save their roles, or a restart would bring the former ones back. The former master's clients
+ * must ask for the master again. In a durable group the new master saves its role later, and the former one sees to its clients.
+ */
+export function completeHandOver(former: MonitoredMaster, promotedName: string): void {
+  if (former.isDurable) return;
+  const promoted = former.replicas.get(promotedName);
+  if (promoted !== undefined) saveRole(promoted);
+  saveRole(former);
+  disconnectClients(former);
 }
 
 /**
