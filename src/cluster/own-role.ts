@@ -31,7 +31,12 @@ export class OwnRole {
   /** Called when this replica replaces its master, before the other nodes learn of it. */
   onTakeOver: (hasShardData: boolean) => void = () => undefined;
 
-  constructor(private readonly parts: OwnRoleParts) {}
+  /** The node that replication follows, at whatever address. */
+  private followed: KnownNode | null;
+
+  constructor(private readonly parts: OwnRoleParts) {
+    this.followed = parts.context.view.myself.master;
+  }
 
   /** Makes this node a replica of a master. */
   follow(master: KnownNode): void {
@@ -78,7 +83,9 @@ export class OwnRole {
     const { master } = context.view.myself;
     if (master === null || master.host === '' || master.hasNoAddress) return;
     const port = replicationPortOf(master, context.view);
-    if (!lineage.isFollowingMaster) replication.follow({ host: master.host, port });
+    const isSameMaster = master === this.followed && replication.role !== null;
+    this.followed = master;
+    if (!lineage.isFollowingMaster) replication.follow({ host: master.host, port }, isSameMaster);
     else if (replication.role?.link.isUp === true) lineage.noteSynchronised();
   }
 

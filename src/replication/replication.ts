@@ -165,9 +165,9 @@ export class Replication {
     return this.ownRole.dataAgeMs;
   }
 
-  /** Makes this server a replica. It keeps and serves its dataset until it has received that of the master. */
-  follow(target: FailoverTarget): void {
-    this.ownRole.follow(target);
+  /** As {@link ServerRole.follow}. */
+  follow(target: FailoverTarget, isSameMaster = false): void {
+    this.ownRole.follow(target, isSameMaster);
   }
 
   /** Makes this server a master with its present dataset. */

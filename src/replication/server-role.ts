@@ -120,8 +120,11 @@ export class ServerRole {
     return link.brokenSinceMs === 0 ? null : Math.max(0, nowMs - link.brokenSinceMs);
   }
 
-  /** Makes this server a replica. It keeps and serves its dataset until it has received that of the master. */
-  follow(target: FailoverTarget): void {
+  /**
+   * Makes this server a replica. It keeps and serves its dataset until it has received that of the master.
+   * @param isSameMaster the present master has moved to this address
+   */
+  follow(target: FailoverTarget, isSameMaster = false): void {
     const { server, history } = this.context;
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
@@ -146,7 +149,8 @@ export class ServerRole {
         : this.replicaRole.currentResumePoint;
     server.replicationOffset = history.offset;
     server.config.assign('replicaof', target);
-    this.context.guard.begin(false);
+    if (isSameMaster) this.context.guard.noteMoved();
+    else this.context.guard.begin(false);
     this.startRole(target, resume, staleSinceMs);
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }

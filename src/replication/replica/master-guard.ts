@@ -60,6 +60,11 @@ export class MasterGuard {
     if (!isFromMaster || !this.isOn) this.forgetRefusal();
   }
 
+  /** The master has another address. The guard goes on, because it is the same server. */
+  noteMoved(): void {
+    if (this.record.facts.refusedMaster !== null) this.record.setRefusedMaster(this.configuredMaster);
+  }
+
   /** This server is a master. */
   end(): void {
     this.begin(false);
@@ -71,6 +76,11 @@ export class MasterGuard {
     this.isRefusingMaster = false;
     this.synchronisedProcess = this.introduced?.process ?? null;
     this.record.noteCopied(this.introduced?.dataset ?? null);
+  }
+
+  private get configuredMaster(): string {
+    const { replicaof } = this.server.config.values;
+    return `${replicaof?.host}:${replicaof?.port}`;
   }
 
   private get holdsData(): boolean {
@@ -86,20 +96,18 @@ export class MasterGuard {
   private judge(reply: string | null): string | null {
     const master = reply === null ? null : parseOrigin(reply);
     this.introduced = master;
-    const { replicaof } = this.server.config.values;
-    const configured = `${replicaof?.host}:${replicaof?.port}`;
     const { id, refusedMaster } = this.record.facts;
     const held = {
       process: this.synchronisedProcess,
       replicationId: this.history.identity.replid,
       dataset: id,
-      hasRefused: refusedMaster === configured,
+      hasRefused: refusedMaster === this.configuredMaster,
     };
     if (master === null || !this.holdsData || !hasLostData(master, held)) {
       this.isRefusingMaster = false;
       return null;
     }
-    this.record.setRefusedMaster(configured);
+    this.record.setRefusedMaster(this.configuredMaster);
     if (!this.isRefusingMaster) {
       this.isRefusingMaster = true;
       announceChange(this.server.pubsub);

@@ -28,6 +28,16 @@ describe('a master of a cluster that comes back empty', () => {
     expect(cluster.service('m1').server.keyspace.databases[0].exists(KEY)).toBe(true);
   });
 
+  it('is replaced also if it comes back at a new address', () => {
+    const cluster = clusterOf('replica-refuse-empty-master yes');
+    cluster.losePower('m1', false);
+    cluster.virtualWorld.changeAddress('m1');
+    cluster.member('m1').appendConfiguration([`cluster-announce-ip ${cluster.address('m1')}`]);
+    cluster.restart('m1');
+    cluster.until(() => cluster.claimants(0).some((name) => name !== 'm1'), 4000);
+    expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(true);
+  });
+
   it('is replaced by a replica that has restarted with a snapshot, too', () => {
     const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'replica-refuse-empty-master yes']);
     cluster.call('m1', 'SET', KEY, 'value');
