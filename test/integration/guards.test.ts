@@ -1,138 +1,184 @@
-/** The guards of docs/guards.md with real processes. */
-import { mkdtempSync, rmSync } from 'node:fs';
+/** The procedures of docs/guards.md with real processes, while a client writes. */
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
-import { fieldsOf, type Reply } from '../../src/client/reply.js';
+import { Cluster } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/topologies/member.js';
 import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import type { Topology } from '../../src/topologies/topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import {
+  LIMIT_MS,
+  quotesOf,
+  replicasAt,
+  send,
+  waitFor,
+  waitForMaster,
+  writeThrough,
+} from '../support/procedures.js';
+import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
-const LIMIT_MS = 30_000;
-/** Longer than a test, so that a failover within the test does not come from silence. */
-const LONG_MS = 60_000;
-const ours = 'vedette';
-let topology: Topology | null = null;
+const quote = quotesOf('docs/guards.md');
+/** Longer than a test, so that a failover does not come from silence. */
+const LONG_MS = 300_000;
+const TEST = { timeout: 2 * LIMIT_MS };
+const GUARD = quote('replica-refuse-empty-master yes');
+/** In a cluster the key is in a slot of the first master. */
+const KEY = '{b}key';
 
-afterEach(async () => {
-  await topology?.close();
-  topology = null;
-});
+async function hasRole(server: Member, role: 'master' | 'slave'): Promise<boolean> {
+  return (await server.info('role', 'replication')) === role;
+}
 
-test('a master without persistence that restarts is replaced by sentinels, and no data are lost', async () => {
+async function isLinked(replica: Member): Promise<boolean> {
+  return (await replica.info('master_link_status', 'replication')) === 'up';
+}
+
+async function writeKey(master: Member, replicas: number): Promise<void> {
+  await master.call('SET', KEY, 'value');
+  expect(await master.call('WAIT', String(replicas), '9000')).toBe(replicas);
+}
+
+/** The server starts again as if its disk had been replaced. */
+async function comeBackEmpty(server: Member): Promise<void> {
+  await server.kill();
+  for (const name of ['appendonlydir', 'dump.rdb', 'dump.rdb.origin']) {
+    rmSync(join(server.directory, name), { recursive: true, force: true });
+  }
+  await server.start(LIMIT_MS);
+}
+
+test('with sentinels: an empty master, a preferred zone, and addresses that are gone', TEST, async () => {
   const group = await startSentinelTopology(platform, {
     downAfterMs: LONG_MS,
-    serverDirectives: ['replica-refuse-empty-master yes'],
-  });
-  topology = group;
-  const former = await group.master();
-  await former.call('SET', 'key', 'value');
-  expect(await former.call('WAIT', '2', '5000')).toBe(2);
-  await former.restart();
-  await waitUntil(platform, LIMIT_MS, async () =>
-    (await group.master()) === former ? 'not replaced' : null,
-  );
-  expect(await (await group.master()).call('GET', 'key')).toBe('value');
-  await waitUntil(platform, LIMIT_MS, async () =>
-    (await former.call('GET', 'key')) === 'value' ? null : 'the former master has not got the data back',
-  );
-});
-
-test('a master of a cluster without persistence that restarts is replaced, and no data are lost', async () => {
-  const cluster = await startClusterTopology(platform, {
-    masters: [ours, ours, ours],
-    replicas: [ours, ours, ours],
-    nodeTimeoutMs: LONG_MS,
-    serverDirectives: ['replica-refuse-empty-master yes'],
-  });
-  topology = cluster;
-  const [former, , , replica] = cluster.nodes;
-  // The key is in a slot of the first master.
-  await former.call('SET', '{b}key', 'value');
-  expect(await former.call('WAIT', '1', '5000')).toBe(1);
-  await former.restart();
-  await waitUntil(platform, LIMIT_MS, async () =>
-    (await replica.info('role', 'replication')) === 'master' ? null : 'not replaced',
-  );
-  expect(await replica.call('GET', '{b}key')).toBe('value');
-});
-
-test('sentinels promote in the preferred zone, and forget a replica that is gone', async () => {
-  const group = await startSentinelTopology(platform, {
-    downAfterMs: 1000,
-    serverDirectives: (index) => [`availability-zone ${index === 2 ? 'east' : 'west'}`],
+    serverDirectives: (index) => [
+      GUARD,
+      index === 0 ? quote('availability-zone east') : 'availability-zone west',
+    ],
     sentinelDirectives: [
-      'sentinel preferred-zone mymaster east',
-      'sentinel forget-after-milliseconds mymaster 2000',
+      quote('sentinel preferred-zone mymaster east'),
+      quote('sentinel forget-after-milliseconds mymaster 3600000'),
     ],
   });
-  topology = group;
-  const [first, second, third] = group.servers;
-  const [sentinel] = group.sentinels;
-  await first.kill();
-  await waitUntil(platform, LIMIT_MS, async () => ((await group.master()) === third ? null : 'not promoted'));
-  const addressesOf = async (): Promise<string> =>
-    JSON.stringify(await sentinel.call('SENTINEL', 'REPLICAS', 'mymaster'));
+  onTestFinished(() => group.close());
+  const { sentinels, servers } = group;
+  const [east, ...west] = servers;
+  const toAll = async (line: string): Promise<void> => {
+    for (const sentinel of sentinels) expect(await send(sentinel, line)).toBe('OK');
+  };
+  await toAll('SENTINEL DEBUG info-period 200 publish-period 200');
+  let writer = await writeThrough(sentinels);
+
+  await writeKey(east, 2);
+  await comeBackEmpty(east);
+  await waitFor(async () => (await isLinked(east)) && (await east.call('GET', KEY)) === 'value');
+  await waitForMaster(sentinels, await group.master());
+  await writer.progress();
+  writer.close();
+
+  await (await group.master()).call('DEL', 'a', 'b', 'c', 'd');
+  writer = await writeThrough(sentinels);
+  await toAll(quote('SENTINEL SET mymaster preferred-zone east'));
+  await waitFor(
+    async () => (await replicasAt(sentinels[0])).get(east.address.port)?.get('master-link-status') === 'ok',
+  );
+  expect(await send(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'))).toBe('OK');
+  await waitForMaster(sentinels, east);
+  expect(await writer.lostWrites()).toEqual([]);
+
+  writer = await writeThrough(sentinels);
+  await east.call(quote('FLUSHALL'));
+  await waitFor(async () => (await west[0].call('GET', KEY)) === null);
+
   // A sentinel forgets only a replica that it has seen following the present master.
-  await waitUntil(platform, LIMIT_MS, async () => {
-    const replicas = (await sentinel.call('SENTINEL', 'REPLICAS', 'mymaster')) as Reply[][];
-    const fields = replicas.map((reply) => fieldsOf(reply));
-    const found = fields.find((each) => each?.get('port') === String(second.address.port));
-    return found?.get('master-port') === String(third.address.port) ? null : 'follows another master';
-  });
-  await second.kill();
-  await waitUntil(platform, LIMIT_MS, async () =>
-    (await addressesOf()).includes(`:${second.address.port}"`) ? 'still known' : null,
+  const { port } = west[1].address;
+  await waitFor(
+    async () => (await replicasAt(sentinels[0])).get(port)?.get('master-port') === String(east.address.port),
   );
-  expect(await addressesOf()).toContain(`:${first.address.port}"`);
+  await west[1].kill();
+  const forgetSoon = quote('SENTINEL SET mymaster forget-after-milliseconds 3600000').replace(
+    '3600000',
+    '200',
+  );
+  await send(sentinels[0], `${forgetSoon} down-after-milliseconds 1000`);
+  await waitFor(async () => !(await replicasAt(sentinels[0])).has(port));
+  expect(await send(sentinels[1], quote('SENTINEL RESET mymaster'))).toBe(1);
+  await waitFor(
+    async () => [...(await replicasAt(sentinels[1])).keys()].join() === String(west[0].address.port),
+  );
+
+  await writeKey(east, 1);
+  // Nobody can replace the master with this quorum.
+  await toAll('SENTINEL SET mymaster quorum 4');
+  await comeBackEmpty(east);
+  await east.restart(LIMIT_MS);
+  await writer.progress();
+  await waitFor(async () =>
+    String(await west[0].call('INFO', 'replication')).includes(quote('empty_master:refused')),
+  );
+  expect(await west[0].call('GET', KEY)).toBe('value');
+  await send(west[0], quote('CONFIG SET replica-refuse-empty-master no'));
+  await waitFor(async () => (await isLinked(west[0])) && (await west[0].call('GET', KEY)) === null);
 });
 
-test('a master of a cluster that cannot save its data is replaced', async () => {
-  const cluster = await startClusterTopology(platform, {
-    serverDirectives: ['cluster-replace-unwritable-master yes', 'enable-protected-configs yes', 'save 1 1'],
-  });
-  topology = cluster;
-  const [former, , , replica] = cluster.nodes;
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-guards-'));
-  expect(await former.call('CONFIG', 'SET', 'dir', directory)).toBe('OK');
-  rmSync(directory, { recursive: true });
-  await former.call('SET', '{b}key', 'value');
-  await waitUntil(platform, LIMIT_MS, async () =>
-    (await replica.info('role', 'replication')) === 'master' ? null : 'not replaced',
-  );
-  expect(await replica.call('GET', '{b}key')).toBe('value');
-  expect(await replica.call('SET', '{b}key', 'new')).toBe('OK');
-});
-
-test.each([
-  { directives: [], gets: 'the writes that it has missed', fullSyncs: '0' },
-  { directives: ['aof-resume-replication no'], gets: 'all data', fullSyncs: '1' },
-])(
-  'a replica in a cluster that restarts from its log with $directives gets $gets',
-  async ({ directives, fullSyncs }) => {
+test(
+  'in a cluster: a replica that restarts, an empty master, a full disk, and a node that is gone',
+  TEST,
+  async () => {
     const cluster = await startClusterTopology(platform, {
-      replicas: [ours],
+      replicas: ['vedette'],
       nodeTimeoutMs: LONG_MS,
-      serverDirectives: ['appendonly yes', ...directives],
+      serverDirectives: [
+        GUARD,
+        quote('availability-zone east'),
+        quote('cluster-preferred-zone east'),
+        quote('cluster-replace-unwritable-master yes'),
+        quote('cluster-forget-timeout 3600000'),
+        'appendonly yes',
+        'enable-protected-configs yes',
+      ],
     });
-    topology = cluster;
-    const [master, , , replica] = cluster.nodes;
-    await master.call('SET', '{b}before', 'value');
-    await waitUntil(platform, LIMIT_MS, async () =>
-      String(await master.call('WAITAOF', '1', '1', '100')) === '1,1'
-        ? null
-        : 'the write is not in both logs',
+    onTestFinished(() => cluster.close());
+    const [first, voter, , second] = cluster.nodes;
+    const id = String(await send(second, 'CLUSTER MYID'));
+    const writer = new SteadyWriter(new Cluster([voter.address]));
+    onTestFinished(() => writer.close());
+
+    for (const [line, fullSyncs] of [
+      ['', '0'],
+      [quote('aof-resume-replication no'), '1'],
+    ]) {
+      await writer.progress();
+      await waitFor(async () => {
+        await first.call('SET', KEY, 'value');
+        return String(await first.call('WAITAOF', '0', '1', '1500')).endsWith(',1');
+      });
+      await second.kill();
+      await first.call('CONFIG', 'RESETSTAT');
+      appendFileSync(second.configurationFile, `${line}\n`);
+      await second.start(LIMIT_MS);
+      await waitFor(() => isLinked(second));
+      expect(await first.info('sync_full', 'stats')).toBe(fullSyncs);
+    }
+
+    await comeBackEmpty(first);
+    await waitFor(async () => (await hasRole(second, 'master')) && (await isLinked(first)));
+    expect(await second.call('GET', KEY)).toBe('value');
+    await writer.progress();
+
+    for (const node of cluster.nodes) await send(node, 'CONFIG SET cluster-node-timeout 1500');
+    const directory = mkdtempSync(join(tmpdir(), 'vedette-guards-'));
+    expect(await second.call('CONFIG', 'SET', 'appendonly', 'no', 'dir', directory, 'save', '1 1')).toBe(
+      'OK',
     );
-    await replica.kill();
-    await master.call('CONFIG', 'RESETSTAT');
-    await master.call('SET', '{b}missed', 'value');
-    await replica.start(LIMIT_MS);
-    await waitUntil(platform, LIMIT_MS, async () =>
-      (await replica.call('DBSIZE')) === 2 ? null : 'a key is missing',
-    );
-    expect(await master.info('sync_full', 'stats')).toBe(fullSyncs);
+    rmSync(directory, { recursive: true });
+    await waitFor(() => hasRole(first, 'master'));
+    expect(await writer.lostWrites()).toEqual([]);
+
+    await second.kill();
+    await send(voter, 'CONFIG SET cluster-forget-timeout 200');
+    await waitFor(async () => !String(await send(voter, 'CLUSTER NODES')).includes(id));
   },
 );

@@ -3,22 +3,41 @@ import { Placement } from '../../src/cluster/placement.js';
 import { Ballot } from '../../src/failover/candidacy.js';
 import { Commitment } from '../../src/failover/commitment.js';
 import { VoteLedger } from '../../src/failover/vote-ledger.js';
+import type { Fault } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
 import { all, patch, type Mutation } from './mutation.js';
 
 const DEATH = at(3000, 9000, { kind: 'kill', target: 'm1' });
 
-const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+function slow(left: string[], right: string[], ms: number): Fault {
+  return at(0, 3000, { kind: 'slow-link', left, right, minMs: ms, maxMs: ms });
+}
 
-/** Several masters die together. Announcements between the sentinels are late, so all of them stand for election. */
-function mastersDieTogether(seed: string): Plan {
-  const faults = [
-    at(0, 3000, { kind: 'slow-link', left: SENTINELS, right: SENTINELS, minMs: 5, maxMs: 120 }),
-    at(100, 2500, { kind: 'other-masters-die' }),
-  ];
-  const plan = sentinelScenario(seed, faults, { otherMasters: 4, replicas: 1, upstreams: ['server-1'] });
+/** Three masters die together, and one sentinel is enough to agree on that. */
+function mastersDie(seed: string, slowLinks: readonly Fault[]): Plan {
+  const topology = { otherMasters: 3, quorum: 1, replicas: 1, upstreams: ['server-1'] };
+  const plan = sentinelScenario(seed, [...slowLinks, at(100, 2500, { kind: 'other-masters-die' })], topology);
   return { ...plan, chaosMs: 3000, workload: { ...plan.workload, clients: 1, thinkMs: 500 } };
+}
+
+/** The first sentinel stands for one master, and its requests are late. The second one stands for the two others. */
+function candidatesForDifferentMasters(seed: string): Plan {
+  return mastersDie(seed, [
+    slow(['sentinel-1'], ['sentinel-2', 'sentinel-3'], 100),
+    slow(['sentinel-1', 'sentinel-3'], ['other-2-a', 'other-3-a'], 300),
+    slow(['sentinel-2', 'sentinel-3'], ['other-1-a'], 300),
+  ]);
+}
+
+/** Two sentinels hear late from each other, so both stand for election. Each of them sees another master die last. */
+function candidatesInDifferentEpochs(seed: string): Plan {
+  return mastersDie(seed, [
+    slow(['sentinel-1'], ['sentinel-2'], 200),
+    slow(['sentinel-1'], ['other-2-a'], 5),
+    slow(['sentinel-2'], ['other-1-a'], 5),
+    slow(['sentinel-1', 'sentinel-2'], ['other-1-b', 'other-2-b', 'other-3-b'], 100),
+  ]);
 }
 
 /** Each election opens an epoch of its own, so the sentinels get into different epochs. */
@@ -48,7 +67,7 @@ export const electionMutations: readonly Mutation[] = [
             },
         ),
       ),
-    plan: mastersDieTogether,
+    plan: candidatesForDifferentMasters,
     seeds: 3,
     rules: ['separate-elections'],
   },
@@ -59,7 +78,7 @@ export const electionMutations: readonly Mutation[] = [
         separateEpochs(),
         patch(Commitment, 'excludes', () => () => false),
       ),
-    plan: mastersDieTogether,
+    plan: candidatesInDifferentEpochs,
     seeds: 5,
     rules: ['one-leader-at-a-time'],
   },

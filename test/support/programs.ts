@@ -40,6 +40,14 @@ const PROGRAMS = {
     howToGet: 'apt-get install bsdutils',
     isInstalled: () => isOnPath('script') && versionText('script').includes('util-linux'),
   },
+  namespaces: {
+    name: 'network and mount namespaces',
+    howToGet: 'apt-get install iproute2, on a Linux that lets users make namespaces',
+    isInstalled: () => {
+      const commands = 'ip link set lo up && mount --bind /etc/hosts /etc/hosts';
+      return spawnSync('unshare', ['--map-root-user', '--net', '--mount', 'sh', '-c', commands]).status === 0;
+    },
+  },
   'node-releases': {
     name: 'other releases of Node',
     howToGet: 'npm run fetch-node-releases (Linux on x64)',

@@ -31,6 +31,22 @@ describe('the vote ledger', () => {
     expect(ledger.currentEpoch).toBe(9n);
   });
 
+  it('an own vote that was taken back can go to a rival once, unless a reply has named it', () => {
+    const ledger = new VoteLedger();
+    const epoch = ledger.stand('untold', SELF)!;
+    expect(ledger.stand('told', SELF, epoch)).toBe(epoch);
+    ledger.request('told', epoch, A);
+    for (const subject of ['untold', 'told']) ledger.retract(subject, epoch);
+    expect([A, B].map((rival) => ledger.request('untold', epoch, rival).granted)).toEqual([true, false]);
+    expect(ledger.request('told', epoch, A).vote.candidate).toBe(SELF);
+  });
+
+  it('a subject does not share an epoch in which it has a vote, or one that is past', () => {
+    const ledger = new VoteLedger();
+    const epoch = ledger.stand('m', SELF);
+    expect([ledger.stand('m', SELF, epoch), ledger.stand('other', SELF, epoch)]).toEqual([2n, 3n]);
+  });
+
   it('after a restart the vote of the restored epoch is used, and its candidate is not named', () => {
     const ledger = new VoteLedger();
     ledger.observe(toEpoch(5));

@@ -1,0 +1,71 @@
+/** One look-up for each name, and the last address meanwhile. */
+import { expect, test } from 'vitest';
+import { FRESH_ANSWER_MS, HostNames, type AddressesCallback } from '../../../src/platform/host-names.js';
+import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { connect, listen } from './virtual-fixture.js';
+
+function fixture() {
+  const world = new VirtualWorld();
+  const lookUps: AddressesCallback[] = [];
+  const answers: string[] = [];
+  const names = new HostNames(
+    (_name, callback) => lookUps.push(callback),
+    world.createProcess('asker').timers,
+  );
+  const ask = () =>
+    names.resolveOne('db', (error, address, isLastKnown) =>
+      answers.push(error?.message ?? `${address}${isLastKnown ? ' (last)' : ''}`),
+    );
+  return { world, lookUps, answers, ask };
+}
+
+test('callers share a look-up, and one that has cancelled gets no answer', () => {
+  const { lookUps, answers, ask } = fixture();
+  ask();
+  ask().cancel();
+  ask();
+  expect(lookUps).toHaveLength(1);
+  lookUps[0](null, ['10.0.0.1', '10.0.0.2']);
+  expect(answers).toEqual(['10.0.0.1', '10.0.0.1']);
+});
+
+test('a failure is passed on only for a name that has never resolved', () => {
+  const { lookUps, answers, ask } = fixture();
+  for (const addresses of [[], ['10.0.0.1'], []]) {
+    ask();
+    lookUps.pop()?.(addresses.length === 0 ? new Error('no answer') : null, addresses);
+  }
+  expect(answers).toEqual(['no answer', '10.0.0.1', '10.0.0.1 (last)']);
+});
+
+test('only the first caller waits for a late answer, and a later one gets it', () => {
+  const { world, lookUps, answers, ask } = fixture();
+  ask();
+  lookUps.pop()?.(null, ['10.0.0.1']);
+  ask();
+  world.advance(FRESH_ANSWER_MS - 1);
+  expect(answers).toHaveLength(1);
+  world.advance(1);
+  ask();
+  world.advance(1);
+  expect(answers.slice(1)).toEqual(['10.0.0.1 (last)', '10.0.0.1 (last)']);
+  expect(lookUps).toHaveLength(1);
+  lookUps.pop()?.(null, ['10.0.0.2']);
+  ask();
+  lookUps.pop()?.(new Error('no answer'), []);
+  expect(answers.slice(3)).toEqual(['10.0.0.2 (last)']);
+});
+
+test('a connection attempt to the last address ends when the name turns out to have moved', () => {
+  const world = new VirtualWorld();
+  const client = world.createProcess('client');
+  listen(world.createProcess('db'), { host: '0.0.0.0', port: 1 });
+  connect(client, { host: 'db', port: 1 });
+  world.advance(10);
+  world.network.partition('db');
+  world.network.names.set('db', '10.9.9.9');
+  world.network.names.addFault({ names: null, delayMs: 1000, fails: false });
+  const attempt = connect(client, { host: 'db', port: 1 });
+  world.advance(1010);
+  expect(attempt.closeError?.message).toBe('db has another address now');
+});

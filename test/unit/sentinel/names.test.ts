@@ -1,0 +1,60 @@
+/** Sentinels and servers that know each other by host names, while look-ups fail or hang. */
+import { expect, it } from 'vitest';
+import { MASTER_NAME, SentinelWorld } from '../../support/sentinel-world.js';
+
+const HANGING = { delayMs: 30_000, fails: true };
+
+function namedGroup(servers: number, sentinels: number): SentinelWorld {
+  const group = new SentinelWorld();
+  group.usesNames = true;
+  for (let i = 1; i <= servers; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1');
+  group.advance(500);
+  for (let i = 1; i <= sentinels; i++)
+    group.startSentinel(`sentinel-${i}`, { quorum: Math.min(2, sentinels) });
+  group.untilReady(servers - 1, sentinels - 1);
+  return group;
+}
+
+it('all sentinels name the new master at once while every look-up hangs', () => {
+  const group = namedGroup(2, 3);
+  group.virtualWorld.network.names.addFault({ names: null, ...HANGING });
+  group.kill('server-1');
+  group.advance(1200);
+  expect(group.sentinelNames().map((name) => group.masterAt(name))).toEqual(Array(3).fill('server-2'));
+});
+
+it('a sentinel that starts without the address of the master judges it by its replica', () => {
+  const group = namedGroup(2, 1);
+  group.virtualWorld.network.names.addFault({ names: ['server-1'], ...HANGING });
+  group.kill('sentinel-1');
+  group.restart('sentinel-1');
+  group.advance(5000);
+  expect(group.has('+sdown')).toBe(false);
+  group.kill('server-1');
+  group.advance(2200);
+  expect(group.masterAt('sentinel-1')).toBe('server-2');
+});
+
+it('a sentinel does not promote a replica whose name resolves before that of the healthy master', () => {
+  const group = namedGroup(2, 1);
+  const { names } = group.virtualWorld.network;
+  names.addFault({ names: ['server-1'], ...HANGING });
+  names.addFault({ names: ['server-2'], delayMs: 1300, fails: false });
+  group.kill('sentinel-1');
+  group.restart('sentinel-1');
+  group.advance(5000);
+  expect(group.has('+elected-leader')).toBe(true);
+  expect(group.role('server-2')).toBe('slave');
+});
+
+it('a replica that is known by its address and listed by its name counts once', () => {
+  const group = namedGroup(2, 1);
+  expect(group.call('sentinel-1', 'SENTINEL', 'CONFIG', 'SET', 'announce-hostnames', 'no')).toBe('OK');
+  group.kill('sentinel-1');
+  group.restart('sentinel-1');
+  group.advance(1000);
+  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toHaveLength(1);
+  group.kill('server-1');
+  group.advance(12_000);
+  expect(group.role('server-2')).toBe('master');
+});
