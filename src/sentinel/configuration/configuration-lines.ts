@@ -16,13 +16,13 @@ export function configurationLines(
   configuration: SentinelConfiguration,
   formerMasters: Iterable<string>,
 ): OptionLines[] {
-  return [
-    ...globalLines(configuration),
-    ...configuration.masters.flatMap(masterLines),
-    ...[...formerMasters].flatMap((name) =>
-      MASTER_OPTIONS.map((option) => ({ option: `sentinel ${option} ${name}`, lines: [] })),
-    ),
-  ];
+  // Plain loops, because a sentinel with hundreds of masters does this for each vote.
+  const all = globalLines(configuration);
+  for (const master of configuration.masters) addMasterLines(all, master);
+  for (const name of formerMasters) {
+    for (const option of MASTER_OPTIONS) all.push({ option: `sentinel ${option} ${name}`, lines: [] });
+  }
+  return all;
 }
 
 function globalLines({ myId, currentEpoch, options }: SentinelConfiguration): OptionLines[] {
@@ -58,38 +58,34 @@ const MASTER_OPTIONS: readonly string[] = [
   'known-sentinel',
 ];
 
-function masterLines(master: MasterConfiguration): OptionLines[] {
+function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
   const { name, settings } = master;
-  const lines = (
-    option: string,
-    values: readonly (readonly (string | number | bigint)[])[],
-  ): OptionLines => ({
-    option: `sentinel ${option} ${name}`,
-    lines: values.map((words): RewriteLine => ({
-      text: ['sentinel', option, word(name), ...words.map(word)].join(' '),
-      force: true,
-    })),
-  });
-  return [
-    lines('monitor', [[master.host, master.port, settings.quorum]]),
-    ...MASTER_SETTINGS.flatMap((setting) =>
-      setting.readLine === null || setting === RENAMED_COMMANDS
-        ? []
-        : [lines(setting.name, setting.lines(settings))],
-    ),
-    lines('config-epoch', [[master.configEpoch]]),
-    lines('leader-epoch', [[master.leaderEpoch]]),
-    lines(
-      'known-replica',
-      master.replicas.map(({ host, port }) => [host, port]),
-    ),
-    lines(
-      'known-sentinel',
-      master.sentinels.map(({ host, port, runId }) => [host, port, runId]),
-    ),
-    // Redis Sentinel writes these lines last.
-    lines(RENAMED_COMMANDS.name, RENAMED_COMMANDS.lines(settings)),
-  ];
+  const nameWord = word(name);
+  const add = (option: string, values: readonly (readonly (string | number | bigint)[])[]): void => {
+    const lines: RewriteLine[] = [];
+    for (const words of values) {
+      let text = `sentinel ${option} ${nameWord}`;
+      for (const each of words) text += ` ${word(each)}`;
+      lines.push({ text, force: true });
+    }
+    all.push({ option: `sentinel ${option} ${name}`, lines });
+  };
+  add('monitor', [[master.host, master.port, settings.quorum]]);
+  for (const setting of MASTER_SETTINGS) {
+    if (setting.readLine !== null && setting !== RENAMED_COMMANDS) add(setting.name, setting.lines(settings));
+  }
+  add('config-epoch', [[master.configEpoch]]);
+  add('leader-epoch', [[master.leaderEpoch]]);
+  add(
+    'known-replica',
+    master.replicas.map(({ host, port }) => [host, port]),
+  );
+  add(
+    'known-sentinel',
+    master.sentinels.map(({ host, port, runId }) => [host, port, runId]),
+  );
+  // Redis Sentinel writes these lines last.
+  add(RENAMED_COMMANDS.name, RENAMED_COMMANDS.lines(settings));
 }
 
 /** A value as one word of a line. */
