@@ -82,6 +82,6 @@ export const PING_GAP_PER_MASTER_MS = { master: 2, replica: 5, sentinel: 0 } as 
  */
 export function pingGapMs(periods: Periods, downAfterMs: number, wantedMs = 0): number {
   const usualMs = Math.min(downAfterMs / 10, LONGEST_PING_GAP_MS);
-  const sparingMs = Math.min(downAfterMs / 4, wantedMs);
+  const sparingMs = Math.min(downAfterMs / 3, wantedMs);
   return Math.max(SHORTEST_PING_GAP_MS, Math.min(periods.pingMs, Math.max(usualMs, sparingMs)));
 }

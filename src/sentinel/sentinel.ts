@@ -34,6 +34,7 @@ import { GROUP_CHANGED } from './hello.js';
 import { Hellos } from './hellos.js';
 import type { InstanceWatcher, WatchedInstance } from './instances/instance.js';
 import type { PingAnswer } from './instances/instance-link.js';
+import { InputClock } from './input-clock.js';
 import { LostInstances } from './lost-instances.js';
 import { Links } from './instances/links.js';
 import { MonitoredMaster } from './instances/master.js';
@@ -97,6 +98,7 @@ export class Sentinel implements InstanceWatcher {
   readonly lostInstances: LostInstances = new LostInstances(this);
 
   readonly #detector: Detector;
+  readonly #inputClock: InputClock;
   readonly #scheduler: InstanceScheduler<WatchedInstance>;
   readonly #port: () => number;
   #heartbeat: Timer | null = null;
@@ -131,6 +133,7 @@ export class Sentinel implements InstanceWatcher {
       publish: (occurrence) => this.events.publish(occurrence),
     });
     this.resolver = new Resolver(this.network, this.options, log);
+    this.#inputClock = new InputClock(platform, 2 * TILT_HEARTBEAT_MS);
     this.#detector = new Detector(this.events, periods);
     this.#scheduler = new InstanceScheduler(
       platform,
@@ -147,7 +150,11 @@ export class Sentinel implements InstanceWatcher {
     // The time that this start took must not count as silence of the instances.
     for (const { link } of this.#scheduler.all) link.suspicion.restart(this.nowMs());
     for (const master of this.masters.values()) this.#publishMonitoring(master);
-    this.#heartbeat = this.platform.timers.every(TILT_HEARTBEAT_MS, () => this.tilt.look());
+    this.#inputClock.tick();
+    this.#heartbeat = this.platform.timers.every(TILT_HEARTBEAT_MS, () => {
+      this.tilt.look();
+      this.#inputClock.tick();
+    });
   }
 
   /** Stops monitoring and closes all links. The process continues. */
@@ -197,7 +204,7 @@ export class Sentinel implements InstanceWatcher {
     this.tilt.look();
     const master = groupOf(instance);
     const nowMs = this.nowMs();
-    if (instance.link.isRunBy(instance)) instance.link.runDue(nowMs);
+    if (instance.link.isRunBy(instance)) instance.link.runDue(nowMs, this.#inputClock.limit(nowMs));
     if (instance.role !== 'sentinel') this.reports.runDue(instance, nowMs);
     this.hellos.runDue(instance, master, nowMs);
     if (this.tilt.isActive || this.lostInstances.runDue(instance, nowMs)) return;
@@ -205,7 +212,7 @@ export class Sentinel implements InstanceWatcher {
   }
 
   #judge(instance: WatchedInstance, master: MonitoredMaster, nowMs: number): void {
-    const changed = this.#detector.judge(instance, master, nowMs);
+    const changed = this.#detector.judge(instance, master, nowMs, this.#inputClock.limit(nowMs));
     if (instance.role === 'sentinel') this.downQueries.runDue(instance, nowMs);
     if (instance !== master) {
       if (changed) this.failovers.look(master);

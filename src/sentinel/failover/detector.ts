@@ -16,10 +16,13 @@ export class Detector {
     private readonly periods: Periods,
   ) {}
 
-  /** Updates the suspicion of an instance. True if it changed. */
-  judge(instance: Instance, master: MonitoredMaster, nowMs: number): boolean {
+  /**
+   * Updates the suspicion of an instance. True if it changed.
+   * @param readMs the time up to which replies have been read
+   */
+  judge(instance: Instance, master: MonitoredMaster, nowMs: number, readMs: number): boolean {
     const dueMs = instance.suspicionDueMs();
-    const suspected = dueMs !== null && nowMs >= dueMs;
+    const suspected = dueMs !== null && readMs >= dueMs;
     if (suspected === instance.suspected) return false;
     const peer = instance.reference;
     if (suspected) {

@@ -250,10 +250,13 @@ export class InstanceLink {
     this.owners.clear();
   }
 
-  /** Does what is due: connects, gives up dead connections, sends PING. */
-  runDue(nowMs: number): void {
+  /**
+   * Does what is due: connects, gives up dead connections, sends PING.
+   * @param readMs the time up to which replies have been read
+   */
+  runDue(nowMs: number, readMs = nowMs): void {
     if (this.#closed || this.#address.port === 0) return;
-    this.#giveUpDeadConnections(nowMs);
+    this.#giveUpDeadConnections(readMs);
     if (isAttemptDue(this.#command, nowMs) && this.#findAddress()) this.#openCommandLink();
     if (this.#needsSubscription && isAttemptDue(this.#subscription, nowMs)) this.#openSubscription();
     if (this.isUp && this.#pingsPending === 0 && nowMs >= this.#lastPingMs + this.#pingGapMs()) this.#ping();
@@ -279,7 +282,9 @@ export class InstanceLink {
   /** While connections to a server fail, attempts for one of the two are enough. */
   get #needsSubscription(): boolean {
     if (!this.#parts.subscribes || this.#address.ip === '') return false;
-    return this.#subscription.link !== null || this.isUp || this.#command.failures <= 1;
+    if (this.#subscription.link !== null || this.isUp) return true;
+    // The first attempt after a loss is for both, unless many masters may be lost at once.
+    return this.#command.failures <= (this.#parts.masterCount() > 1 ? 0 : 1);
   }
 
   #shortestDownAfterMs(): number {

@@ -2,6 +2,8 @@
 import { expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';
+import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { InputClock } from '../../../src/sentinel/input-clock.js';
 import { OtherMasters } from '../../../src/simulator/world/other-masters.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 
@@ -98,4 +100,17 @@ it('a sentinel is still watched when the master that its link was opened for is 
   group.advance(1200);
   const flags = group.maps('sentinel-1', 'SENTINELS', 'other-2').map((peer) => peer.flags);
   expect(flags.sort()).toEqual(['s_down,sentinel', 'sentinel']);
+});
+
+it('the clock for silence stays behind while a turn of the event loop has not read its input', () => {
+  const world = new VirtualWorld();
+  const process = world.createProcess('sentinel');
+  const clock = new InputClock(process, 200);
+  const startMs = process.clock.monotonicMs();
+  clock.tick();
+  world.advance(3000);
+  clock.tick();
+  expect([startMs + 150, startMs + 3000].map((nowMs) => clock.limit(nowMs) - startMs)).toEqual([150, 200]);
+  world.advance(0);
+  expect(clock.limit(startMs + 3000) - startMs).toBe(3000);
 });

@@ -1,0 +1,28 @@
+/**
+ * The time up to which this process has read its input.
+ *
+ * A turn of an overloaded sentinel can take seconds, and replies wait unread meanwhile. By the real time it would suspect healthy
+ * instances and replace their connections, which adds to the load. So silence is measured by this clock, which stays behind then.
+ */
+import type { Platform } from '../platform/platform.js';
+
+export class InputClock {
+  #readMs = Infinity;
+
+  /** @param leadMs how far the clock may be ahead of the last reading; more than the time between two calls of {@link tick} */
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'timers'>,
+    private readonly leadMs: number,
+  ) {}
+
+  /** Called by a timer. Input that has arrived before it is read by the end of the turn. */
+  tick(): void {
+    const nowMs = this.platform.clock.monotonicMs();
+    this.platform.timers.endOfTurn(() => (this.#readMs = nowMs));
+  }
+
+  /** The monotonic time, unless the process is behind with its input. */
+  limit(nowMs: number): number {
+    return Math.min(nowMs, this.#readMs + this.leadMs);
+  }
+}
