@@ -99,8 +99,8 @@ export const durableMutations: readonly Mutation[] = [
             this.reachedOffset = Infinity;
           },
       ),
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => cutOffScenario(seed, 1),
+    seeds: 3,
     rules: RULES,
   },
   {
@@ -205,8 +205,8 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a replica that loads a snapshot counts as if it had the data',
     apply: () => patch(ReplicaSession, 'confirmedOffset', () => () => Infinity),
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => cutOffScenario(seed, 1),
+    seeds: 3,
     rules: RULES,
   },
   {

@@ -1,9 +1,11 @@
-/** Sends the commands that docs/durability.md lists for a hand-over and for a forced promotion, while a client writes. */
+/** Sends the commands that docs/durability.md lists for a hand-over, a forced promotion and a replacement, while a client writes. */
 import { describe, expect, it } from 'vitest';
 import type { SimulatedWorld } from '../../../src/simulator/world/simulated-world.js';
-import { ClusterWorld } from '../../support/cluster-world.js';
+import { ClusterWorld, PORT } from '../../support/cluster-world.js';
 import { codeBlocks } from '../../support/documentation.js';
 import { Group } from '../../support/simulated-group.js';
+
+const DURABLE = 'min-replicas-to-acknowledge 1';
 
 interface Setting {
   readonly world: SimulatedWorld;
@@ -24,7 +26,7 @@ function commandsOf(name: string): string[][] {
 
 function settingFor(place: string): Setting {
   if (place.includes('cluster')) {
-    const world = ClusterWorld.of(1, 2, ['min-replicas-to-acknowledge 1']);
+    const world = ClusterWorld.of(1, 2, [DURABLE]);
     return { world, servers: ['m1', 'r1-1', 'r1-2'], target: 'r1-1' };
   }
   const world = new Group(['a', 'b', 'c']);
@@ -36,13 +38,17 @@ function settingFor(place: string): Setting {
 }
 
 function leaderOf({ world, servers }: Setting): string | undefined {
-  return servers.find((name) => world.member(name).dataService?.replication.group.isLeading === true);
+  return servers.find((name) => {
+    const group = world.member(name).dataService?.replication.group;
+    return group?.isLeading === true && (group.servesAlone || group.record?.members.length !== 1);
+  });
 }
 
 /** Waits until the group has formed, then writes at its leader all the time. Returns the list of acknowledged keys. */
 function write(setting: Setting): string[] {
   const { world, servers } = setting;
-  world.untilHolds(() => world.service(servers[0]).replication.group.survivesFailure);
+  const { group } = world.service(servers[0]).replication;
+  world.untilHolds(() => group.survivesFailure || servers.length === 1);
   const acknowledged: string[] = [];
   const next = (count: number): void => {
     const key = `{a}${count}`;
@@ -56,6 +62,13 @@ function write(setting: Setting): string[] {
   return acknowledged;
 }
 
+function expectAllAfterMoreWrites(setting: Setting, acknowledged: readonly string[]): void {
+  const before = acknowledged.length;
+  setting.world.untilHolds(() => acknowledged.length > before + 3);
+  const keys = [...acknowledged];
+  expect(setting.world.call(leaderOf(setting)!, 'EXISTS', ...keys)).toBe(keys.length);
+}
+
 describe('docs/durability.md', () => {
   it.each(commandsOf('hand-over'))('%s %s hands over without a loss', (command, place) => {
     const setting = settingFor(place);
@@ -63,10 +76,7 @@ describe('docs/durability.md', () => {
     const acknowledged = write(setting);
     expect(world.call(target, ...command.split(' '))).toBe('OK');
     world.untilHolds(() => ![undefined, servers[0]].includes(leaderOf(setting)));
-    const before = acknowledged.length;
-    world.untilHolds(() => acknowledged.length > before + 3);
-    const keys = [...acknowledged];
-    expect(world.call(leaderOf(setting)!, 'EXISTS', ...keys)).toBe(keys.length);
+    expectAllAfterMoreWrites(setting, acknowledged);
   });
 
   it.each(commandsOf('accept-loss'))('%s %s promotes the last server with its data', (command, place) => {
@@ -82,4 +92,40 @@ describe('docs/durability.md', () => {
     world.advance(6000);
     expect(world.call(servers[1], 'EXISTS', ...keys)).toBe(keys.length);
   });
+
+  it('a dead replica of a shard is replaced at a new address, and the master may die then', () => {
+    const world = ClusterWorld.of(1, 2, [DURABLE]);
+    const setting = { world, servers: ['m1', 'r1-1', 'new'], target: 'r1-1' };
+    world.start('new', [DURABLE]);
+    const acknowledged = write(setting);
+    world.kill('r1-2');
+    world.call('new', 'CLUSTER', 'MEET', world.address('m1'), PORT);
+    const masterId = String(world.call('m1', 'CLUSTER', 'MYID'));
+    world.untilHolds(() => world.call('new', 'CLUSTER', 'REPLICATE', masterId) === 'OK');
+    world.untilHolds(() => world.service('m1').replication.group.survivesFailure);
+    world.kill('m1');
+    world.advance(100);
+    // This cluster has no other master that could vote.
+    world.call('r1-1', 'CLUSTER', 'FAILOVER', 'TAKEOVER');
+    expectAllAfterMoreWrites(setting, acknowledged);
+  });
+
+  it.each(['before the old one stops', 'with ACCEPT-LOSS'])(
+    'a group of two gets another replica %s',
+    (how) => {
+      const world = new Group(['a', 'b']);
+      const setting = { world, servers: ['a'], target: 'a' };
+      const acknowledged = write(setting);
+      if (how === 'with ACCEPT-LOSS') world.kill('b');
+      world.addReplica('c', 'a');
+      if (how === 'with ACCEPT-LOSS') {
+        world.untilHolds(() => world.info('a').durable_isolated === '1');
+        expect(world.call('a', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
+      } else {
+        world.untilMembers('a', 3);
+        world.kill('b');
+      }
+      expectAllAfterMoreWrites(setting, acknowledged);
+    },
+  );
 });
