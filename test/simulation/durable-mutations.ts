@@ -164,8 +164,7 @@ export const durableMutations: readonly Mutation[] = [
     rules: RULES,
   },
   {
-    // With a new id the promise alone would not matter: nobody counts the server before it is a member again.
-    name: 'a restarted member keeps its id and forgets whom it has promised to ignore',
+    name: 'a restarted member forgets whom it has promised to ignore',
     apply: () =>
       patch(
         MemberState,
@@ -173,8 +172,6 @@ export const durableMutations: readonly Mutation[] = [
         (original) =>
           function (this: MemberState, saved, ...rest) {
             original.call(this, { ...saved, promised: NO_TERM }, ...rest);
-            this.id = saved.id;
-            this.formerIds = [];
           },
       ),
     plan: (seed) => durableScenario(seed, PROMISE_NEEDED),

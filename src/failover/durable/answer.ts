@@ -37,6 +37,8 @@ export interface GroupAnswer {
   readonly boundForMs: number;
   /** All ids that the server has given up. */
   readonly formerIds?: readonly MemberId[];
+  /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
+  readonly inheritedIds?: readonly MemberId[];
   /** The server has kept its id over a restart, and has only loaded its log since then. */
   readonly isRestored?: boolean;
   /** The server cannot write its file, so it cannot vote. */
@@ -101,6 +103,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
   const { formerIds, dissolved } = fields;
   return {
     formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
+    inheritedIds: parseMemberIds(fields.inheritedIds),
     isRestored: fields.isRestored === true,
     cannotSave: fields.cannotSave === true,
     masterId: parseMemberId(fields.masterId) ?? undefined,

@@ -47,6 +47,7 @@ export class Leader {
   readonly #absentSinceMs = new Map<MemberId, number>();
   /** Ids of the record that no server will use again. */
   #retired = new Set<MemberId>();
+  #heirs: ReadonlyMap<MemberId, MemberId> = new Map();
   #lookAtMs = Infinity;
 
   /** Begins the term with its first record. The promise for the term is on disk, unless the group is new. */
@@ -118,6 +119,7 @@ export class Leader {
     this.#noteRetired(facts, responsive);
     const present = this.#present(facts.replicas, nowMs);
     this.#noteAbsent(present, nowMs);
+    this.#heirs = heirsAmong(present);
     if (this.#recordOffset !== Infinity && facts.mayAppend) {
       this.#changeMembers(step, present);
       if (this.#replicas.needsRecord) this.#append(step);
@@ -205,7 +207,7 @@ export class Leader {
   }
 
   #confirmations(informed: ReadonlySet<MemberId>): Confirmations {
-    return { informed, retired: this.#retired, formerIds: this.member.formerIds };
+    return { informed, heirs: this.#heirs, retired: this.#retired, formerIds: this.member.formerIds };
   }
 
   #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
@@ -242,4 +244,12 @@ export class Leader {
 
 function idsOf(replicas: readonly ReplicaLink[]): Set<MemberId> {
   return new Set(replicas.map(({ introduction }) => introduction.id));
+}
+
+function heirsAmong(replicas: readonly ReplicaLink[]): Map<MemberId, MemberId> {
+  return new Map(
+    replicas.flatMap(({ introduction: { id, inheritedIds = [] } }) =>
+      inheritedIds.map((old) => [old, id] as const),
+    ),
+  );
 }

@@ -21,6 +21,7 @@ export class MemberState {
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
   #recordOffset = 0;
+  #inheritedIds: readonly MemberId[] = [];
   /** The id while the dataset is discarded and its replacement is not complete; null at other times. */
   #temporaryId: MemberId | null = null;
   /**
@@ -61,7 +62,15 @@ export class MemberState {
     const { id, formerIds, promised } = this;
     const record = this.proposal ?? this.record;
     const [recordOffset, loggedFromOffset] = [this.#recordOffset, this.#loggedFromOffset];
-    return { id, formerIds, promised, record, recordOffset, loggedFromOffset };
+    return {
+      id,
+      formerIds,
+      inheritedIds: this.#inheritedIds,
+      promised,
+      record,
+      recordOffset,
+      loggedFromOffset,
+    };
   }
 
   /** The part of this server's answer that does not depend on its role. */
@@ -77,6 +86,7 @@ export class MemberState {
       offset: this.#frozenOffset ?? facts.offset,
       boundForMs: facts.boundForMs,
       formerIds,
+      inheritedIds: this.#temporaryId === null ? this.#inheritedIds : [this.id, ...this.#inheritedIds],
       isRestored: this.#isRestored,
       cannotSave: this.saves.isFailing,
       hasLostMaster: facts.hasLostMaster,
@@ -100,6 +110,7 @@ export class MemberState {
     this.promised = saved.promised;
     this.record = saved.record;
     this.formerIds = saved.formerIds;
+    this.#inheritedIds = saved.inheritedIds;
     this.#recordOffset = recordOffset;
     this.#loggedFromOffset = loggedFromOffset;
     if (loggedFromOffset !== null && logsEveryWrite && datasetOffset > 0) {
@@ -147,6 +158,7 @@ export class MemberState {
   forgetGroup(): void {
     this.record = null;
     this.promised = NO_TERM;
+    this.#inheritedIds = [];
     this.saves.noteChange();
   }
 
@@ -203,5 +215,6 @@ export class MemberState {
     this.formerIds = [id, ...this.formerIds].filter(
       (each, index) => index < KEPT_FORMER_IDS || members.some((member) => member.id === each),
     );
+    this.#inheritedIds = [id, ...this.#inheritedIds].filter((each) => this.formerIds.includes(each));
   }
 }

@@ -15,6 +15,8 @@ export interface PersistentState {
   readonly id: MemberId;
   /** The ids that the server has given up, the latest first. */
   readonly formerIds: readonly MemberId[];
+  /** The former ids whose promises are included in `promised`. */
+  readonly inheritedIds: readonly MemberId[];
   readonly promised: Term;
   readonly record: GroupRecord | null;
   /** The offset of the record in the stream. A dataset with a lower offset may be from another history. */
@@ -33,12 +35,13 @@ export function mainFormerId(formerIds: readonly MemberId[], record: GroupRecord
 }
 
 export function formatState(state: PersistentState): string {
-  const { id, formerIds, promised, record, recordOffset, loggedFromOffset } = state;
+  const { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset } = state;
   const fields = {
     format: 1,
     member: id,
     formerMember: mainFormerId(formerIds, record),
     formerMembers: formerIds,
+    inheritedMembers: inheritedIds,
     promised: formatTerm(promised),
     record: record === null ? null : (JSON.parse(formatRecord(record)) as unknown),
     recordOffset,
@@ -59,7 +62,8 @@ export function parseState(text: string): PersistentState | null {
   if (record === null && fields.record !== null) return null;
   const formerIds = parseMemberIds(fields.formerMembers ?? [fields.formerMember]);
   const loggedFromOffset = parseOffset(fields.loggedFromOffset);
-  return { id, formerIds, promised, record, recordOffset, loggedFromOffset };
+  const inheritedIds = parseMemberIds(fields.inheritedMembers);
+  return { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset };
 }
 
 function parseOffset(value: unknown): number | null {

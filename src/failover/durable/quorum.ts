@@ -1,11 +1,19 @@
 /** How many members of a durable group each decision needs. Members are counted by id, never by address. */
-import { hasMember, membershipsOf, type GroupRecord, type Membership } from './group-record.js';
+import {
+  hasMember,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+  type Membership,
+} from './group-record.js';
 import type { MemberId } from './term.js';
 
 /** What the master knows about the members when it counts them. */
 export interface Confirmations {
   /** The replicas that have the record. */
   readonly informed: ReadonlySet<MemberId>;
+  /** For a retired id, the id of the replica that has inherited its promises and follows this master. */
+  readonly heirs?: ReadonlyMap<MemberId, MemberId>;
   /** Ids that no server will use again. */
   readonly retired: ReadonlySet<MemberId>;
   /** The ids that the master itself has had. */
@@ -48,18 +56,20 @@ export function isCommitted(record: GroupRecord, confirmations: Confirmations): 
 /**
  * Whether as many replicas of one membership have the record as must have a write, or all of them in a smaller group.
  *
- * A retired id never votes again, so it may count too. But it may have voted before it was retired. So it counts only if
- * the members without the record are too few to have acknowledged a write under another master.
+ * A retired id never votes again. If its heir follows this master, it has not voted for a later one either, so the heir
+ * stands in for it. Any other retired id may have voted before. It counts only if the members without the record are too
+ * few to have acknowledged a write under another master.
  */
 export function hasQuorum(
   record: GroupRecord,
   membership: Membership,
-  { informed, retired, formerIds }: Confirmations,
+  { informed, heirs, retired, formerIds }: Confirmations,
 ): boolean {
   const others = membership.members.filter(({ id }) => id !== record.master);
   const needed = Math.min(acknowledgementsNeeded(record, membership, formerIds), others.length);
-  const uninformed = others.filter(({ id }) => !informed.has(id));
-  const count = others.length - uninformed.length;
+  const serverOf = ({ id }: GroupMember): MemberId => heirs?.get(id) ?? id;
+  const uninformed = others.filter((member) => !informed.has(serverOf(member)));
+  const count = new Set(others.map(serverOf).filter((id) => informed.has(id))).size;
   if (count >= needed) return true;
   const retiredCount = uninformed.filter(({ id }) => retired.has(id)).length;
   return count + retiredCount >= needed && uninformed.length <= membership.acknowledgements;

@@ -100,6 +100,43 @@ describe('a dead replica', () => {
     expect(group.info('d').durable_members).toBe('3');
   });
 
+  it('does not keep the other replica from joining again after a restart', () => {
+    const group = new Group(['a', 'b', 'c']);
+    group.advance(100);
+    group.kill('c');
+    group.kill('b');
+    group.restart('b');
+    group.untilWrites('a');
+  });
+
+  it.each<[string, (group: Group) => void]>([
+    [
+      'a restart without its file',
+      (group) => {
+        group.member('b').replaceMachine();
+        group.restart('b');
+      },
+    ],
+    [
+      'a change of the mode',
+      (group) => {
+        for (const value of [0, 1]) group.call('b', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', value);
+      },
+    ],
+  ])('is waited for if the other replica has forgotten its votes in %s', (_title, forget) => {
+    const group = new Group(['a', 'b', 'c']);
+    group.advance(100);
+    group.virtualWorld.network.partition(['a'], ['b']);
+    group.virtualWorld.network.partition(['a'], ['c']);
+    expect(group.call('c', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.kill('c');
+    forget(group);
+    group.virtualWorld.network.heal();
+    group.untilUp('b');
+    group.advance(3000);
+    expect(group.call('a', 'SET', 'key', 'value')).not.toBe('OK');
+  });
+
   it('leaves a group that is large enough without it', () => {
     const group = new Group(['a', 'b', 'c', 'd']);
     group.kill('d');
