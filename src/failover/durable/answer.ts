@@ -49,6 +49,8 @@ export interface GroupAnswer {
   readonly hasLostMaster?: boolean;
   /** In the introduction of a replica: the address that it sees itself. */
   readonly local?: MemberAddress;
+  /** In the introduction of a replica: the address to which it has connected. */
+  readonly masterAddress?: MemberAddress;
   readonly dissolved?: readonly DissolvedGroup[];
 }
 
@@ -62,12 +64,13 @@ export function answersFor(answer: GroupAnswer, id: MemberId): boolean {
 }
 
 export function formatAnswer(answer: GroupAnswer): string {
-  const { promised, record, local, dissolved } = answer;
+  const { promised, record, local, masterAddress, dissolved } = answer;
   return JSON.stringify({
     ...answer,
     promised: formatTerm(promised),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
+    masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
     dissolved: dissolved?.map(({ group, term }) => ({ group, term: formatTerm(term) })),
   });
 }
@@ -109,6 +112,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     masterId: parseMemberId(fields.masterId) ?? undefined,
     hasLostMaster: fields.hasLostMaster === true,
     local: parseAddress(fields.local) ?? undefined,
+    masterAddress: parseAddress(fields.masterAddress) ?? undefined,
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
 }

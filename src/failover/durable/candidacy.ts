@@ -19,7 +19,7 @@ import type { Poll, Poller } from './poll.js';
 import { membersNeeded } from './quorum.js';
 import type { CampaignCause, GroupRandom, Step } from './steps.js';
 import { decideSuccession, type SuccessionManner, type SuccessionRefusal } from './succession.js';
-import { compareTerms, NO_TERM, termAfter, type Term } from './term.js';
+import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
 
 /** How often a candidate begins again after another candidate has outbid it. */
 const RETRIES = 5;
@@ -32,6 +32,7 @@ export interface Victory {
   /** The latest record of the group. */
   readonly record: GroupRecord;
   readonly manner: SuccessionManner;
+  readonly voters: readonly MemberId[];
   /** The addresses of other members at which the candidate itself has answered. */
   readonly ownAddresses: readonly MemberAddress[];
 }
@@ -143,7 +144,15 @@ export class Candidacy {
     const decision = decideSuccession(presentId, term, this.#answers(step, poll), poll.isComplete);
     if (decision.kind === 'succeed') {
       const { record, manner } = decision;
-      const victory: Victory = { kind: 'won', term, record, manner, ownAddresses: this.#ownAddresses };
+      const voters = poll.answers.map(({ answer }) => answer.id);
+      const victory: Victory = {
+        kind: 'won',
+        term,
+        record,
+        manner,
+        voters,
+        ownAddresses: this.#ownAddresses,
+      };
       this.#phase = { kind: 'lease-wait', poll, victory, untilMs: step.nowMs + decision.waitMs };
       return null;
     }

@@ -23,7 +23,7 @@ export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRe
 export function successorRecord(
   member: MemberState,
   facts: ServerFacts,
-  { record, term, manner, ownAddresses }: Victory,
+  { record, term, manner, voters, ownAddresses }: Victory,
 ): GroupRecord {
   const { id } = member;
   const { acknowledgements, members } = record;
@@ -38,5 +38,9 @@ export function successorRecord(
   const self = { ...(recorded ?? facts.address), id };
   if (manner === 'alone') return { ...next, members: [self], former: null };
   const others = members.filter((each) => !isPredecessor(each));
-  return { ...next, members: [self, ...others], former: { acknowledgements, members } };
+  // A server at a new address replaces a member that has not voted. A member that was only late joins again.
+  const isSurplus = others.length === members.length && others.length > 2 * acknowledgements;
+  const replaced = isSurplus ? others.find((each) => !voters.includes(each.id)) : undefined;
+  const kept = others.filter((each) => each !== replaced);
+  return { ...next, members: [self, ...kept], former: { acknowledgements, members } };
 }

@@ -223,7 +223,14 @@ export class GroupMachine {
     if (!this.#isEnabled || member.record === null) return;
     const term = termAfter(member.presentId, [member.promised]);
     member.promise(term);
-    const victory: Victory = { kind: 'won', term, record: member.record, manner: 'alone', ownAddresses: [] };
+    const victory: Victory = {
+      kind: 'won',
+      term,
+      record: member.record,
+      manner: 'alone',
+      voters: [],
+      ownAddresses: [],
+    };
     this.#setRole(step, { kind: 'elected', victory, isForced: true });
   }
 

@@ -21,7 +21,7 @@ export interface MemberAddress {
  */
 export interface GroupMember extends MemberAddress {
   readonly id: MemberId;
-  /** The address that the server itself sees, if it is another one. */
+  /** The server's address without the proxy or NAT, if it is another one. */
   readonly local?: MemberAddress;
 }
 

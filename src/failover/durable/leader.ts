@@ -4,7 +4,7 @@
  * A change of members is on this server's disk before it is in the stream. Otherwise the master could restart with an
  * older record, and lead without asking the members that have the acknowledged writes.
  */
-import { haveOwnAddresses } from './addresses.js';
+import { haveOwnAddresses, isSameAddress } from './addresses.js';
 import { formerIdsOf } from './answer.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { MemberState } from './member-state.js';
@@ -237,8 +237,12 @@ export class Leader {
     );
   }
 
-  #self({ address }: ServerFacts): GroupMember {
-    return { id: this.member.id, ...address };
+  /** Behind a sidecar the master sees itself at the address of its replicas. They know another address of it. */
+  #self({ address, replicas }: ServerFacts): GroupMember {
+    const self = { id: this.member.id, ...address };
+    const local = replicas.find((replica) => isSameAddress(replica.address, address))?.introduction
+      .masterAddress;
+    return local === undefined || isSameAddress(local, address) ? self : { ...self, local };
   }
 }
 

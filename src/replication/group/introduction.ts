@@ -23,8 +23,9 @@ export function groupIntroduction(
   group.onHandshake();
   if (!group.isEnabled) return null;
   const local = { host: localHost, port: replicationPort(server.config.values) };
+  const masterAddress = server.config.values.replicaof ?? undefined;
   return {
-    text: formatAnswer({ ...group.answer, local }),
+    text: formatAnswer({ ...group.answer, local, masterAddress }),
     refusal: (reply) => {
       const refusal = group.onMasterIntroduced(reply === null ? null : parseAnswer(reply));
       return refusal === null ? null : describeFollowingRefusal(refusal);
