@@ -32,7 +32,7 @@ interface Flags {
 
 const DEFAULT_SEEDS = 100;
 
-const DEFAULT_FAMILIES: readonly string[] = ['none'];
+const DEFAULT_FAMILIES: readonly string[] = ['random'];
 
 /** Runs the simulator with its command-line arguments. Returns the exit status: 1 when a rule was broken. */
 export function runSimulator(platform: Platform, terminal: Terminal, args: readonly string[]): number {

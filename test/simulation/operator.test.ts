@@ -10,6 +10,7 @@ import { run, type RunOutcome } from '../../src/simulator/run/run.js';
 import { durableScenario } from '../../src/simulator/scenarios/durable-scenarios.js';
 import { operatorScenarios } from '../../src/simulator/scenarios/operator-scenarios.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
@@ -42,6 +43,12 @@ describe('the scenario', () => {
     if (plan.seed.endsWith('cut-from-replicas'))
       expect(failoverMs(outcome)).toBeLessThan(LONGEST_FAILOVER_MS);
   });
+});
+
+describe.each(RUN_KINDS)('%s seeds with an operator break no rule:', (kind) => {
+  it.each(['1', '2', '3'])('%s', (seed) =>
+    expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
+  );
 });
 
 describe('the families', () => {

@@ -55,7 +55,7 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 
 describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
   it.each(coveringSeeds(kind))('%s', (seed) =>
-    expectNothingBroken(drawPlan(kind, seed), `--kind ${kind} --seed ${seed}`),
+    expectNothingBroken(drawPlan(kind, seed), `--kind ${kind} --seed ${seed} --operator none`),
   );
 });
 
@@ -69,6 +69,9 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['1472', "a former master's claims got the epoch of its successor"],
     ['1588', 'the source of a move key by key outbid the target, and then nobody had the slot'],
   ])('cluster %s: %s', (seed) =>
-    expectNothingBroken(drawFastMovesPlan('cluster', seed), `--kind cluster --seed ${seed} --fast-moves`),
+    expectNothingBroken(
+      drawFastMovesPlan('cluster', seed),
+      `--kind cluster --seed ${seed} --fast-moves --operator none`,
+    ),
   );
 });

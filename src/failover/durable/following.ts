@@ -54,6 +54,12 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
   );
 }
 
+/** Whether the server's record is that of a group which it has begun itself, and which never had enough members to serve. */
+export function hasLedAlone(server: GroupAnswer): boolean {
+  const { record } = server;
+  return record !== null && answersFor(server, record.master) && !membershipsOf(record).some(isFormed);
+}
+
 /**
  * Whether the server was a member of a group with enough replicas to acknowledge writes. Empty servers that find only
  * each other begin a smaller group, and must be able to leave it.

@@ -9,7 +9,7 @@ import type { DissolvedGroup, GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
-import { hasDissolved } from './following.js';
+import { hasDissolved, hasLedAlone } from './following.js';
 import { formatAddress, membershipsOf, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
 import { MemberState } from './member-state.js';
@@ -320,7 +320,8 @@ export class GroupMachine {
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step.facts), replica))
       return;
     const own = member.record;
-    const hasOtherData = replica.record !== null && replica.record.group !== own?.group;
+    const hasOtherData =
+      replica.record !== null && replica.record.group !== own?.group && !hasLedAlone(replica);
     if (hasOtherData && (own === null || !membershipsOf(own).some(isFormed))) {
       this.#standAside(step);
     } else if (leader !== null && compareTerms(replica.promised, member.promised) > 0) {

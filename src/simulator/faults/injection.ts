@@ -2,6 +2,7 @@
  * Applies the faults of a plan to a simulated world, each at its time, and ends them: each at its own time, and all
  * that are left at the end.
  */
+import { spareReplicas } from '../run/groups.js';
 import type { Ending, Scene } from '../run/scene.js';
 import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
@@ -165,7 +166,7 @@ export class Injection {
       }
       case 'replacement':
         return this.onMember(fault.target, (member) =>
-          this.end(member, () => member.replaceMachine(), 'replacement'),
+          this.isReplaceable(member) ? this.end(member, () => member.replaceMachine(), 'replacement') : null,
         );
       case 'relocation':
         return this.onMember(fault.target, (member) => this.relocations.begin(member, fault.keepsDisk));
@@ -255,6 +256,18 @@ export class Injection {
     this.scene.emit('ending', member, how);
     endIt();
     return () => this.start(member);
+  }
+
+  /**
+   * A durable group without a spare server recognises an empty successor only by its address. If addresses change or are
+   * shared, the operator would have to accept a loss.
+   */
+  private isReplaceable(member: SimulatedMember): boolean {
+    const { scene } = this;
+    const changesAddresses = scene.plan.faults.some(
+      ({ kind }) => kind === 'shared-address' || kind === 'relocation',
+    );
+    return !changesAddresses || scene.losses === null || spareReplicas(scene, member) > 0;
   }
 
   private failDisk(member: SimulatedMember, fault: Extract<Fault, { kind: 'disk' }>): Undo {

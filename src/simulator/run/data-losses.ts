@@ -7,7 +7,7 @@
  */
 import type { Durability, Plan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { groupOf, isFragile } from './groups.js';
+import { acknowledgementsAt, groupOf, isFragile } from './groups.js';
 import { isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
@@ -21,6 +21,8 @@ export class DataLosses {
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
   /** Lost servers whose former address is gone. The group may still count the former server. */
   private readonly withGoneAddress = new Set<string>();
+  /** By group: the time of its first acknowledged write. */
+  private readonly servingSinceMs = new Map<string, number>();
   /** How many servers may be lost at a time. */
   private readonly tolerance: number;
   /** More nodes have lost their data at once than the servers promise to survive. */
@@ -35,6 +37,9 @@ export class DataLosses {
     this.tolerance = toleranceOf(scene.plan, durability);
     scene.on('setting-changed', (_server, { name }) => {
       if (name === ACKNOWLEDGEMENTS) this.hasFormed = false;
+    });
+    scene.on('acknowledged', ({ server }) => {
+      if (!this.servingSinceMs.has(groupOf(server))) this.servingSinceMs.set(groupOf(server), scene.nowMs);
     });
     scene.on('ending', (member) => {
       if (member.kind === 'server') this.add(member);
@@ -79,8 +84,13 @@ export class DataLosses {
 
   /** A group that acknowledges writes has to keep them, even if it never counts all of its servers. */
   private get isServing(): boolean {
-    const { mode, latestWrite, writes } = this.scene;
-    return mode.isOn && latestWrite !== null && latestWrite.sentMs - writes.all[0].sentMs > FORMING_MS;
+    const { mode, dataServers, nowMs } = this.scene;
+    const hasServed = (name: string): boolean =>
+      nowMs - (this.servingSinceMs.get(groupOf(name)) ?? nowMs) > FORMING_MS;
+    return (
+      mode.isOn &&
+      dataServers.every(({ member }) => acknowledgementsAt(member) === 0 || hasServed(member.name))
+    );
   }
 
   private endingNames(): string[] {

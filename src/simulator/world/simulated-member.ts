@@ -47,12 +47,16 @@ export class SimulatedMember {
   hasShutDown = false;
   private current: { readonly process: VirtualProcess; readonly service: MemberService } | null = null;
   private hasFile = false;
+  /** The configuration of an empty machine. */
+  private readonly firstLines: string[];
 
   constructor(
     readonly virtualWorld: VirtualWorld,
     readonly definition: MemberDefinition,
     private readonly observer: StartObserver,
-  ) {}
+  ) {
+    this.firstLines = [...definition.lines];
+  }
 
   get name(): string {
     return this.definition.name;
@@ -162,10 +166,11 @@ export class SimulatedMember {
     );
   }
 
-  /** Adds lines to the configuration file, for the next start. */
+  /** Adds lines to the configuration file, for the next start and for machines that replace this one. */
   appendConfiguration(lines: readonly string[]): void {
-    const former = this.hasFile ? [this.fileText(this.configPath) ?? ''] : this.definition.lines;
+    const former = this.hasFile ? [this.fileText(this.configPath) ?? ''] : this.firstLines;
     this.virtualWorld.host(this.name).disk.put(this.configPath, `${[...former, ...lines].join('\n')}\n`);
+    this.firstLines.push(...lines);
     this.hasFile = true;
   }
 

@@ -38,6 +38,20 @@ it('no write is refused if the mode is switched on at the replicas first, and of
   expect(group.call('a', 'WAIT', 2, 100)).toBe(2);
 });
 
+it('a replica that has once been a durable master without replicas does not stop the switch at its master', () => {
+  const group = new Group(NAMES, [], false);
+  expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  set(group, 'b', 1);
+  group.advance(200);
+  group.point('b', 'a');
+  group.advance(1000);
+  set(group, 'a', 1);
+  group.advance(1000);
+  set(group, 'c', 1);
+  group.untilSafe('a');
+  expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+});
+
 it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
   'random changes under writes end in a working group (seed %i)',
   (seed) => {
