@@ -12,8 +12,8 @@ import type { ProbedKey } from '../workload/key-prober.js';
 export function checkMovedKeys(scene: Scene): void {
   if (scene.plan.kind !== 'cluster') return;
   const check = (key: ProbedKey, value: string | null, server: string): void => {
-    if (scene.losses?.isPromiseExceeded !== false || value === key.acknowledged || key.unknown.has(value))
-      return;
+    if (scene.losses?.isPromiseExceeded !== false || !scene.mode.hasAlwaysPromised) return;
+    if (value === key.acknowledged || key.unknown.has(value)) return;
     scene.violate('moved-keys', `${server} ${describe(key, value)}`);
   };
   scene.on('key-probed', check);

@@ -1,5 +1,6 @@
 /** Replaces the machine of a data server by one at a new address. Nothing ever answers at the former address again. */
-import { groupOf, serversIn, spareReplicas } from '../run/groups.js';
+import { groupOf } from '../plan/server-names.js';
+import { serversIn, spareReplicas } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';
@@ -39,7 +40,7 @@ export class Relocations {
   private joiningLine(member: SimulatedMember): string {
     if (this.scene.plan.kind === 'cluster') return `cluster-announce-ip ${member.address}`;
     const others = serversIn(this.scene, groupOf(member.name)).filter((each) => each !== member);
-    const { address, port } = others.find(({ name }) => name === this.master()) ?? others[0];
-    return `replicaof ${address} ${port}`;
+    const master = others.find(({ name }) => name === this.master()) ?? others[0];
+    return `replicaof ${this.scene.world.hostOf(master.name)} ${master.port}`;
   }
 }

@@ -2,7 +2,7 @@
  * Changes a setting as an operator's tool does: CONFIG SET and CONFIG REWRITE at one server after the other. It repeats
  * them until they succeed, and corrects every server that starts with another value.
  */
-import { groupOf } from '../run/groups.js';
+import { groupOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 

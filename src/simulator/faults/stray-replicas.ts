@@ -8,9 +8,9 @@ export function redirectStrayReplicas({ world, plan, dataServers }: Scene, maste
   if (plan.kind !== 'sentinel' || master === undefined) return;
   for (const { member, service } of dataServers) {
     const host = service.replication.role?.link.host;
-    if (member === master || host === undefined || host === master.address) continue;
-    const isAddressGone = !world.members.some(({ address }) => address === host);
+    if (member === master || host === undefined || world.nameOf(host) === master.name) continue;
+    const isAddressGone = !world.members.some(({ name }) => name === world.nameOf(host));
     if (isAddressGone || replicationField(member, 'durable_is_member') === '0')
-      world.send(member.name, ['REPLICAOF', master.address, master.port], () => undefined);
+      world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { Duration } from '../../platform/virtual/index.js';
 import type { Fault } from '../faults/fault.js';
+import { isInFirstGroup } from './server-names.js';
 
 export const RUN_KINDS = ['sentinel', 'replication', 'cluster'] as const;
 export type RunKind = (typeof RUN_KINDS)[number];
@@ -75,7 +76,7 @@ export interface Durability {
   readonly acknowledgements: number;
   /** Whether more data nodes than that may lose their data at once. */
   readonly exceedsPromise: boolean;
-  /** The servers start without the setting. */
+  /** The servers of the first group start without the setting. */
   readonly isOffAtFirst?: true;
 }
 
@@ -135,8 +136,8 @@ export function guardLines({ hasGuards }: Plan, name: string): string[] {
 }
 
 /** The configuration lines of a data server that acknowledges late. */
-export function durabilityLines({ durability }: Plan): string[] {
-  if (durability === undefined || durability.isOffAtFirst === true) return [];
+export function durabilityLines({ durability }: Plan, name: string): string[] {
+  if (durability === undefined || (durability.isOffAtFirst === true && isInFirstGroup(name))) return [];
   return [`min-replicas-to-acknowledge ${durability.acknowledgements}`];
 }
 

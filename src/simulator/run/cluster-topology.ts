@@ -59,7 +59,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       `cluster-election-delay ${topology.electionDelay ?? 'standard'}`,
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
-      ...(this.isDurable(name) ? durabilityLines(this.plan) : []),
+      ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),
       // A replica that moves to another shard gives up its data, and its group may need them.
       ...(this.plan.durability === undefined ? [] : ['cluster-allow-replica-migration no']),
     ];

@@ -6,8 +6,9 @@
  * the promise allows it.
  */
 import type { Durability, Plan } from '../plan/plan.js';
+import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { acknowledgementsAt, groupOf, isFragile } from './groups.js';
+import { acknowledgementsAt, isFragile } from './groups.js';
 import { isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 

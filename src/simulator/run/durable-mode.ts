@@ -1,12 +1,13 @@
 /**
- * Follows `min-replicas-to-acknowledge` through a run, and so which writes the group has promised to keep.
+ * Follows `min-replicas-to-acknowledge` in the first group of a run, and so which writes the group has promised to keep.
  *
  * The mode is on from the moment when all servers have the setting and are members, until one of them loses the setting.
  * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
  */
+import { FIRST_GROUP, isInFirstGroup } from '../plan/server-names.js';
 import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { acknowledgementsAt, groupOf, serversIn } from './groups.js';
+import { acknowledgementsAt, serversIn } from './groups.js';
 import { processName } from './histories.js';
 import { isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
@@ -22,13 +23,11 @@ export class DurableMode {
   /** While the mode is off: the first process that was seen as master. */
   private master: string | null = null;
   private lookedAtMs = 0;
-  /** The group whose setting changes. */
-  private readonly group: string;
+  private hasResumed = false;
 
   constructor(private readonly scene: Scene) {
-    const { durability, faults, kind } = scene.plan;
+    const { durability, faults } = scene.plan;
     this.isOn = (durability?.acknowledgements ?? 0) > 0;
-    this.group = kind === 'cluster' ? '1' : '';
     const isChanged = durability?.isOffAtFirst === true || faults.some((fault) => fault.kind === 'setting');
     if (!this.isOn || !isChanged) return;
     scene.on('turn', (member) => this.observe(member));
@@ -37,9 +36,14 @@ export class DurableMode {
     });
   }
 
+  /** Whether every acknowledged write of the run is promised. */
+  get hasAlwaysPromised(): boolean {
+    return !this.isPromiseSuspended && !this.hasResumed;
+  }
+
   private observe(member: SimulatedMember): void {
     const { scene } = this;
-    if (groupOf(member.name) !== this.group) return;
+    if (!isInFirstGroup(member.name)) return;
     if (this.isOn && acknowledgementsAt(member) === 0) this.switchOff();
     if (this.isOn || !scene.isBuilt) return;
     const isMaster = member.dataService?.replication.role === null;
@@ -47,7 +51,7 @@ export class DurableMode {
     if (isMaster !== (processName(member) === this.master)) this.isPromiseSuspended = true;
     if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;
     this.lookedAtMs = scene.nowMs;
-    const servers = serversIn(scene, this.group);
+    const servers = serversIn(scene, FIRST_GROUP);
     if (servers.every((each) => acknowledgementsAt(each) > 0 && isRecovered(scene, each))) this.switchOn();
   }
 
@@ -66,6 +70,7 @@ export class DurableMode {
     scene.emit('mode-switched', true);
     if (!this.isPromiseSuspended) return;
     this.isPromiseSuspended = false;
+    this.hasResumed = true;
     scene.operations.takeNewKeys();
     const masters = scene.dataServers.filter(({ service }) => service.replication.role === null);
     for (const write of scene.writes.all) {

@@ -1,11 +1,7 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
+import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
-
-/** In a cluster `m2` and `r2-1` belong to one shard; other servers all belong to one group. */
-export function groupOf(name: string): string {
-  return /^[mr](\d+)/.exec(name)?.[1] ?? '';
-}
 
 /** The data servers that were in this group at their first start, running or not. */
 export function serversIn({ world }: Scene, group: string): SimulatedMember[] {

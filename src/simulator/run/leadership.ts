@@ -24,11 +24,14 @@ export function isMaster({ replication, server, cluster }: DataService): boolean
 export function isRecovered(scene: Scene, { name, address }: SimulatedMember): boolean {
   const member = scene.world.members.find((each) => each.name === name);
   if (member === undefined) {
+    const hosts = [name, address];
     const record = scene.dataServers.length === 0 ? null : latestRecord(scene, scene.dataServers[0].service);
     const isConnected = scene.dataServers.some(({ service }) =>
-      [...service.replication.replicas.all()].some((session) => session.address === address),
+      [...service.replication.replicas.all()].some((session) => hosts.includes(session.address)),
     );
-    return !isConnected && record?.former === null && !record.members.some(({ host }) => host === address);
+    return (
+      !isConnected && record?.former === null && !record.members.some(({ host }) => hosts.includes(host))
+    );
   }
   const service = member.dataService;
   if (service === null || service.server.persistenceStatus.loading !== null) return false;

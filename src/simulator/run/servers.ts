@@ -40,7 +40,7 @@ function serverLines(plan: SentinelPlan | ReplicationPlan, name: string): string
     `repl-diskless-sync ${topology.isDiskless ? 'yes' : 'no'}`,
     'repl-timeout 10',
     ...persistenceLines(plan),
-    ...durabilityLines(plan),
+    ...durabilityLines(plan, name),
     ...guardLines(plan, name),
   ];
 }

@@ -25,15 +25,15 @@ export function findUnreadiness(scene: Scene, master: SimulatedMember): string |
   if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
   if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;
   const replicas = scene.dataServers.filter(
-    ({ service }) => service.replication.role?.link.host === master.address,
+    ({ service }) => scene.world.nameOf(service.replication.role?.link.host ?? '') === master.name,
   );
   for (const { name, sentinelService } of scene.world.members) {
     const known = sentinelService?.sentinel.masters.get(MASTER_NAME)?.replicas;
     if (known === undefined) continue;
-    const hosts = [...known.values()].flatMap(({ address, masterLinkUp }) =>
-      masterLinkUp ? [address.host] : [],
+    const names = [...known.values()].flatMap(({ address, masterLinkUp }) =>
+      masterLinkUp ? [scene.world.nameOf(address.host)] : [],
     );
-    const unknown = replicas.find(({ member }) => !hosts.includes(member.address));
+    const unknown = replicas.find(({ member }) => !names.includes(member.name));
     if (unknown !== undefined) return `${name} does not know ${unknown.member.name} as a working replica`;
   }
   return null;
