@@ -35,7 +35,7 @@ export interface RoleChanger {
 type FailoverState =
   | { readonly kind: 'none' }
   | { readonly kind: 'waiting'; readonly options: FailoverOptions; readonly timer: Timer | null }
-  | { readonly kind: 'handing-over'; readonly target: FailoverTarget }
+  | { readonly kind: 'handing-over'; readonly target: FailoverTarget; readonly timer: Timer | null }
   /** The new master has accepted. Paused clients wait until they can find it. */
   | { readonly kind: 'announcing' };
 
@@ -46,6 +46,12 @@ const STATE_NAMES = {
   'handing-over': 'failover-in-progress',
   announcing: 'failover-in-progress',
 } as const;
+
+/**
+ * The time that the new master of a durable group has for its reply. Giving up is safe there, because the old master
+ * campaigns before it leads again. A plain master waits for FAILOVER ABORT, as in Redis.
+ */
+const DURABLE_HAND_OVER_MS = 5000;
 
 const NONE: FailoverState = { kind: 'none' };
 
@@ -115,6 +121,7 @@ export class CoordinatedFailover {
     if (this.state.kind !== 'handing-over') return true;
     if (accepted) {
       const { target } = this.state;
+      this.cancelTimer();
       this.state = { kind: 'announcing' };
       this.role.whenAnnounced(target, () => this.clear());
     } else this.abort('Failover target rejected psync request');
@@ -122,7 +129,7 @@ export class CoordinatedFailover {
   }
 
   close(): void {
-    if (this.state.kind === 'waiting') this.state.timer?.cancel();
+    this.cancelTimer();
   }
 
   private onTimeout(): void {
@@ -138,13 +145,24 @@ export class CoordinatedFailover {
   }
 
   private handOver(target: FailoverTarget): void {
-    if (this.state.kind === 'waiting') this.state.timer?.cancel();
-    this.state = { kind: 'handing-over', target };
+    this.cancelTimer();
+    const { config, platform } = this.server;
+    const giveUp = (): void => {
+      this.server.beginTurn();
+      this.abort('Failover target did not reply in time');
+    };
+    const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
+    const timer = isDurable ? platform.timers.after(DURABLE_HAND_OVER_MS, giveUp) : null;
+    this.state = { kind: 'handing-over', target, timer };
     this.role.follow(target);
   }
 
+  private cancelTimer(): void {
+    if ('timer' in this.state) this.state.timer?.cancel();
+  }
+
   private clear(): void {
-    if (this.state.kind === 'waiting') this.state.timer?.cancel();
+    this.cancelTimer();
     this.state = NONE;
     this.server.pause.end('failover');
   }

@@ -194,6 +194,15 @@ describe('A durable group', () => {
     expect(group.call('b', 'SET', 'key', 'other')).toBe('OK');
   });
 
+  it('goes on under its master when the target of FAILOVER dies in the middle', () => {
+    const group = new Group(['a', 'b', 'c']);
+    group.send('a', ['FAILOVER', 'TO', group.address('b'), 6379], () => undefined);
+    group.until(() => group.service('a').replication.failover.isHandingOver);
+    group.kill('b');
+    group.untilHolds(() => group.info('a').durable_state === 'leading', 6000);
+    group.untilWrites('a');
+  });
+
   it('gives no old data to clients of the former master', () => {
     const group = new Group(['a', 'b', 'c']);
     const replies: unknown[] = [];
