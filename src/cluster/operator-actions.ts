@@ -160,10 +160,8 @@ export class OperatorActions implements ClusterActions {
 
   unassignSlots(slots: readonly Slot[]): void {
     this.parts.recalledSlots.end();
-    for (const slot of slots) {
-      this.parts.ownership.endedImports.forget(slot);
-      this.view.setOwner(slot, null);
-    }
+    this.parts.ownership.endedImports.forget(SlotSet.of(slots));
+    for (const slot of slots) this.view.setOwner(slot, null);
     this.saveBinding();
   }
 
@@ -173,7 +171,7 @@ export class OperatorActions implements ClusterActions {
    */
   setMigrating(slot: Slot, target: KnownNode): void {
     const { context, ownership } = this.parts;
-    ownership.endedImports.forget(slot);
+    ownership.endedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
     if (this.keysIn(slot) > 0) context.store.saveForReply();
     else context.store.save('later');
@@ -186,7 +184,7 @@ export class OperatorActions implements ClusterActions {
   setImporting(slot: Slot, source: KnownNode): void {
     const { server, context, ownership } = this.parts;
     // A repair repeats this order for an import that was opened again, which must still end by itself.
-    if (!this.view.importingFrom.has(slot)) ownership.endedImports.forget(slot);
+    if (!this.view.importingFrom.has(slot)) ownership.endedImports.forget(SlotSet.of([slot]));
     server.slotDeletion.complete(slot);
     if (this.view.givenAway.has(slot) || this.view.myself.slots.size === 0) context.store.saveForReply();
     else context.store.save('later');
@@ -194,7 +192,7 @@ export class OperatorActions implements ClusterActions {
   }
 
   setStable(slot: Slot): void {
-    if (this.view.importingFrom.has(slot)) this.parts.ownership.endedImports.forget(slot);
+    if (this.view.importingFrom.has(slot)) this.parts.ownership.endedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.delete(slot);
     this.view.importingFrom.delete(slot);
     this.parts.context.store.saveForReply();
@@ -207,7 +205,7 @@ export class OperatorActions implements ClusterActions {
 
   announceTaking(slot: Slot): void {
     const source = this.view.importingFrom.get(slot);
-    if (source !== undefined) this.parts.ownership.endedImports.add(slot, source);
+    if (source !== undefined) this.parts.ownership.endedImports.add(SlotSet.of([slot]), source);
   }
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
@@ -219,9 +217,9 @@ export class OperatorActions implements ClusterActions {
     const former = view.ownerOf(slot);
     const wasMine = former === myself;
     if (owner === myself) server.slotDeletion.complete(slot);
-    else ownership.endedImports.forget(slot);
+    else ownership.endedImports.forget(SlotSet.of([slot]));
     view.setOwner(slot, owner);
-    if (wasMine && owner !== myself) view.onMoveChange(slot);
+    if (wasMine && owner !== myself) view.changedMoves.add(slot);
     // A slot of another node need not be on disk before the reply, because its owner tells it again. An empty slot that
     // this node has imported need not be either, because the other nodes tell it after a crash (recalled-slots.ts).
     if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBinding();
@@ -244,7 +242,7 @@ export class OperatorActions implements ClusterActions {
     const source = this.view.importingFrom.get(slot);
     if (source === undefined) return;
     this.view.importingFrom.delete(slot);
-    ownership.endedImports.add(slot, source);
+    ownership.endedImports.add(SlotSet.of([slot]), source);
     const hasNewEpoch = ownership.bumpEpoch() !== null;
     if (hasNewEpoch) context.log.notice('configEpoch updated after importing slot');
     if (hasNewEpoch || this.keysIn(slot) > 0) messenger.broadcastPong();

@@ -130,10 +130,9 @@ export class OwnRole {
   /** A durable group follows only its own masters, and the moves of one shard mean nothing in another one. */
   private forgetShard(): void {
     const { context, group, records, endedImports } = this.parts;
-    const { givenAway } = context.view;
     group.leave();
     records.clear();
     endedImports.clear();
-    givenAway.deleteAll(givenAway);
+    context.view.givenAway.clear();
   }
 }

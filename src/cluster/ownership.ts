@@ -238,10 +238,9 @@ export class SlotOwnership {
   /** The replicas learn of the loss before the deletions, so that none of them claims a slot with a part of its keys. */
   private dropLost(slots: readonly Slot[]): void {
     const { context, openSlots, slotDeletion } = this.parts;
-    for (const slot of slots) {
-      this.endedImports.forget(slot);
-      context.view.onMoveChange(slot);
-    }
+    const lost = SlotSet.of(slots);
+    this.endedImports.forget(lost);
+    context.view.changedMoves.addAll(lost);
     openSlots.record();
     slotDeletion.begin(slots);
   }

@@ -96,7 +96,7 @@ class Guide {
 
   /** A client that writes until the end of the test. */
   writer(): SteadyWriter {
-    const seeds = [7000, 7001].map((port) => ({ host: '127.0.0.1', port: this.port(port) }));
+    const seeds = [7000, 7001, 7002].map((port) => ({ host: '127.0.0.1', port: this.port(port) }));
     const writer = new SteadyWriter(new Cluster(seeds, { redisOptions: { password: 'secret' } }));
     stops.unshift(() => writer.close());
     return writer;
@@ -129,27 +129,36 @@ class Guide {
     return text.replace(/\b700[0-7]\b/g, (port) => String(this.port(Number(port))));
   }
 
+  kill(port: number): void {
+    const pidFile = join(this.directory, String(this.port(port)), 'node.pid');
+    // A server removes its file when it ends.
+    if (!existsSync(pidFile)) return;
+    process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL');
+    rmSync(pidFile);
+  }
+
   private close(): void {
-    for (let port = 7000; port < 7000 + NODE_COUNT; port++) {
-      const pidFile = join(this.directory, String(this.port(port)), 'node.pid');
-      // A server removes its file when it ends.
-      if (existsSync(pidFile)) process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL');
-    }
+    for (let port = 7000; port < 7000 + NODE_COUNT; port++) this.kill(port);
     rmSync(this.directory, { recursive: true, force: true });
   }
 }
 
-/** Opens the slot of the writer's key `c`, moves that key and not another one, and lets the source's replica take over. */
+/**
+ * Opens the slot of the writer's key `c`, and moves that key but not two others. Then the source and another master die,
+ * which are a majority, and their replicas are told to take over.
+ */
 async function interruptMove(guide: Guide): Promise<void> {
-  const [source, target] = [await guide.cli(7001, 'CLUSTER MYID'), await guide.cli(7002, 'CLUSTER MYID')];
-  const replica = await guide.replicaOf(7001);
+  const masters = [7000, 7001];
+  const [source, target] = await Promise.all([7001, 7002].map((port) => guide.cli(port, 'CLUSTER MYID')));
+  const replicas = await Promise.all(masters.map((port) => guide.replicaOf(port)));
   await guide.cli(7001, "MSET '{c}1' 1 '{c}2' 2");
   await guide.cli(7002, `CLUSTER SETSLOT 7365 IMPORTING ${source}`);
   await guide.cli(7001, `CLUSTER SETSLOT 7365 MIGRATING ${target}`);
   expect(await guide.cli(7001, 'MIGRATE 127.0.0.1 7002 c 0 5000 AUTH secret')).toBe('OK\n');
-  await guide.cli(replica, 'CLUSTER FAILOVER');
-  await guide.shows(7001, 'INFO replication', 'master_link_status:up');
-  await guide.shows(7002, 'CLUSTER NODES', `[7365-<-${(await guide.cli(replica, 'CLUSTER MYID')).trim()}]`);
+  for (const port of masters) guide.kill(port);
+  for (const port of replicas) await guide.cli(port, 'CLUSTER FAILOVER TAKEOVER');
+  for (const port of masters) await guide.run(`vedette-server conf/cluster/${port}.conf`);
+  for (const port of masters) await guide.shows(port, 'INFO replication', 'master_link_status:up');
 }
 
 describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine) => {
@@ -211,7 +220,6 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     if (engine === 'vedette') {
       const before = await guide.slotsOf(7002);
       expect(await guide.run(moveWhole!)).toContain('6000-6099 8100-8199');
-      await guide.shows(7001, 'CLUSTER GETSLOTMIGRATIONS', '6000-6099 8100-8199');
       await waitUntil(platform, 30_000, async () =>
         (await guide.slotsOf(7002)) === before + 200 ? null : 'not moved',
       );

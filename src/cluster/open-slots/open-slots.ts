@@ -14,8 +14,9 @@ import type { NodeContext } from '../node-context.js';
 import type { EndedImports } from '../rules/ended-imports.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import type { KnownNode } from '../view/node.js';
-import type { Slot, SlotSet } from '../view/slots.js';
-import { headOf, RecordedSlots, slotRecords, type OpenSlot } from './recorded-slots.js';
+import { formatRanges } from '../view/slot-ranges.js';
+import { SlotSet, type Slot } from '../view/slots.js';
+import { groupRecord, RecordedSlots, type OpenSlotGroup } from './recorded-slots.js';
 import { SlotTargetCopies } from './target-copies.js';
 
 export interface OpenSlotsParts {
@@ -31,8 +32,6 @@ export class OpenSlots {
   private readonly recorded = new RecordedSlots((slots, ownerId, epoch) =>
     this.onGiven(slots, ownerId, epoch),
   );
-  /** Slots whose state has not been recorded. */
-  private readonly changed = new Set<Slot>();
 
   constructor(private readonly parts: OpenSlotsParts) {
     const { server, context, records } = parts;
@@ -40,24 +39,21 @@ export class OpenSlots {
     this.targetCopies = new SlotTargetCopies(view, server.keyspace.databases[0], this.recorded, records);
     server.targetCopies = this.targetCopies;
     records.add(this.recorded);
-    view.onMoveChange = (slot) => {
-      this.changed.add(slot);
-      if (!view.migratingTo.has(slot)) this.targetCopies.settle(slot);
-    };
   }
 
   /** This node's shard is receiving keys, which it must keep even if it has no slots. */
   get isImporting(): boolean {
     const { myself, importingFrom } = this.parts.context.view;
     if (myself.isMaster) return importingFrom.size > 0;
-    for (const { kind } of this.recorded.open.values()) if (kind !== 'migrating') return true;
-    return false;
+    return this.recorded.groups.some(({ kind }) => kind !== 'migrating');
   }
 
   /** The target of a slot that this replica's master is migrating; null: there is no such slot. */
   targetOfMaster(slot: Slot): KnownNode | null {
-    const state = this.recorded.open.get(slot);
-    return state?.kind === 'migrating' ? this.masterOf(state.peerId) : null;
+    for (const { kind, peerId, slots } of this.recorded.groups) {
+      if (kind === 'migrating' && slots.has(slot)) return this.masterOf(peerId);
+    }
+    return null;
   }
 
   /** This node has started. A master goes on with the open slots of its nodes.conf, which may be newer than its dataset. */
@@ -65,18 +61,21 @@ export class OpenSlots {
     const { context, endedImports } = this.parts;
     const { view } = context;
     if (!view.myself.isMaster) return;
-    for (const [slot, { kind, peerId }] of this.recorded.open) {
+    for (const { kind, peerId, slots } of this.recorded.groups) {
       const source = kind === 'imported' ? this.masterOf(peerId) : null;
-      if (source !== null && view.ownerOf(slot) === view.myself) endedImports.add(slot, source);
+      if (source !== null) endedImports.add(slots.intersection(view.myself.slots), source);
     }
     this.adoptRecords();
   }
 
   /** This replica replaces its master. */
   takeOver(): void {
-    for (const [slot, state] of this.recorded.open) this.reopen(slot, state);
+    for (const group of this.recorded.groups) {
+      for (const [owner, slots] of this.parts.context.view.byOwner(group.slots))
+        this.reopen({ ...group, slots }, owner);
+    }
     this.adoptRecords();
-    if (this.recorded.open.size > 0) this.claimRecords();
+    if (this.recorded.groups.length > 0) this.claimRecords();
     this.record();
   }
 
@@ -100,45 +99,51 @@ export class OpenSlots {
   /** Writes the records for all changes so far. */
   record(): void {
     const { context, records } = this.parts;
-    const { changed } = this;
-    if (changed.size === 0 || records.isStreamFrozen) return;
-    if (context.view.myself.isMaster) {
+    const { view } = context;
+    const { changedMoves } = view;
+    if (changedMoves.size === 0 || records.isStreamFrozen) return;
+    this.targetCopies.settleClosed();
+    if (view.myself.isMaster) {
       this.claimRecords();
-      for (const record of slotRecords(changed, (slot) => this.headFor(slot))) this.write(record);
+      for (const record of this.recordsFor(changedMoves)) this.write(record);
       records.send();
     }
-    changed.clear();
+    changedMoves.clear();
   }
 
-  private reopen(slot: Slot, { kind, peerId }: OpenSlot): void {
+  /** @param owner the owner of all slots of the group */
+  private reopen({ kind, peerId, slots }: OpenSlotGroup, owner: KnownNode | null): void {
     const { context, endedImports } = this.parts;
     const { view, log } = context;
     const { myself } = view;
-    const owner = view.ownerOf(slot);
     const peer = this.masterOf(peerId) ?? (kind === 'importing' ? owner : null);
     if (peer === null || peer === myself) {
       if (kind === 'migrating' && owner === myself)
-        log.warning(`Slot ${slot} was migrating to the unknown node ${peerId}. Use --cluster fix.`);
+        log.warning(
+          `Slots ${formatRanges(slots)} were migrating to the unknown node ${peerId}. Use --cluster fix.`,
+        );
     } else if (kind === 'migrating') {
-      if (owner === myself) view.migratingTo.set(slot, peer);
+      if (owner === myself) for (const slot of slots) view.migratingTo.set(slot, peer);
     } else if (kind === 'importing') {
-      if (owner !== myself) view.importingFrom.set(slot, peer);
+      if (owner !== myself) for (const slot of slots) view.importingFrom.set(slot, peer);
     } else if (owner === myself || owner === null || owner.shardId === peer.shardId) {
-      // The source's shard has outbid the former master, or the master's claim has not reached this node.
-      if (view.givenAway.has(slot)) view.importingFrom.set(slot, peer);
-      else view.setOwner(slot, myself);
-      endedImports.add(slot, peer);
+      // The source's shard has outbid the former master for some slots. For the others its claim has not reached this node.
+      const outbid = slots.intersection(view.givenAway);
+      for (const slot of outbid) view.importingFrom.set(slot, peer);
+      view.setOwnerOfAll(slots.difference(outbid), myself);
+      endedImports.add(slots, peer);
     }
   }
 
-  /** This master goes on with a dataset that another process has written. */
+  /** This master goes on with a dataset that another process has written. Only the differences need records. */
   private adoptRecords(): void {
-    const { migratingTo, importingFrom } = this.parts.context.view;
-    const { open } = this.recorded;
+    const { migratingTo, changedMoves } = this.parts.context.view;
     for (const slot of migratingTo.keys()) this.targetCopies.unsettle(slot);
-    for (const slot of [...open.keys(), ...migratingTo.keys(), ...importingFrom.keys()]) {
-      if (headOf(this.stateOf(slot)) === headOf(open.get(slot))) this.changed.delete(slot);
-      else this.changed.add(slot);
+    const [recorded, present] = [this.recorded.groups, this.groupsOf(SlotSet.all())];
+    for (const { slots } of [...recorded, ...present]) changedMoves.addAll(slots);
+    for (const { kind, peerId, slots } of present) {
+      const same = recorded.find((other) => other.kind === kind && other.peerId === peerId);
+      if (same !== undefined) changedMoves.deleteAll(slots.intersection(same.slots));
     }
   }
 
@@ -155,7 +160,7 @@ export class OpenSlots {
     const { context, lineage } = this.parts;
     const { master } = context.view.myself;
     const { recorded } = this;
-    if (recorded.open.size === 0 || master === null || recorded.authorId === master.id) return;
+    if (recorded.groups.length === 0 || master === null || recorded.authorId === master.id) return;
     const hasSpokenAsMaster =
       master.isMaster && master.lastReplicaReport === null && master.replicationOffset > 0;
     if (hasSpokenAsMaster && lineage.isSynchronised && lineage.offset >= master.replicationOffset)
@@ -174,22 +179,37 @@ export class OpenSlots {
     store.save('later');
   }
 
-  private stateOf(slot: Slot): OpenSlot | undefined {
+  /** The present states of those of the slots that are open. */
+  private groupsOf(slots: SlotSet): OpenSlotGroup[] {
     const { context, endedImports } = this.parts;
-    const target = context.view.migratingTo.get(slot);
-    if (target !== undefined) return { kind: 'migrating', peerId: target.id };
-    const claimant = endedImports.claimantOf(slot);
-    if (claimant !== null) return { kind: 'imported', peerId: claimant.id };
-    const source = context.view.importingFrom.get(slot);
-    return source === undefined ? undefined : { kind: 'importing', peerId: source.id };
+    const { migratingTo, importingFrom } = context.view;
+    const rest = slots.copy();
+    const groups: OpenSlotGroup[] = [];
+    const take = (kind: OpenSlotGroup['kind'], byPeer: ReadonlyMap<KnownNode, SlotSet>): void => {
+      for (const [peer, candidates] of byPeer) {
+        const share = candidates.intersection(rest);
+        rest.deleteAll(share);
+        if (share.size > 0) groups.push({ kind, peerId: peer.id, slots: share });
+      }
+    };
+    take('migrating', migratingTo.byPeer(rest));
+    take('imported', endedImports.claimants);
+    take('importing', importingFrom.byPeer(rest));
+    return groups;
   }
 
-  private headFor(slot: Slot): string {
+  private recordsFor(slots: SlotSet): string[] {
     const { view } = this.parts.context;
-    const state = this.stateOf(slot);
-    const owner = view.ownerOf(slot);
-    if (state !== undefined || owner === null || !view.givenAway.has(slot)) return headOf(state);
-    return `given ${owner.id} ${owner.configEpoch}`;
+    const groups = this.groupsOf(slots);
+    const records = groups.map(groupRecord);
+    const closed = slots.copy();
+    for (const group of groups) closed.deleteAll(group.slots);
+    for (const [owner, given] of view.byOwner(closed.intersection(view.givenAway))) {
+      if (owner === null) continue;
+      records.push(`given ${owner.id} ${owner.configEpoch} ${formatRanges(given)}`);
+      closed.deleteAll(given);
+    }
+    return closed.size === 0 ? records : [...records, `closed ${formatRanges(closed)}`];
   }
 
   private write(record: string): void {

@@ -14,13 +14,16 @@ import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 
-export interface OpenSlot {
+/** Slots in the same state with the same peer. */
+export interface OpenSlotGroup {
   readonly kind: 'migrating' | 'importing' | 'imported';
   readonly peerId: string;
+  readonly slots: SlotSet;
 }
 
 export class RecordedSlots implements RecordedState {
-  readonly open = new Map<Slot, OpenSlot>();
+  /** No slot is in two groups, and no group is empty. */
+  groups: readonly OpenSlotGroup[] = [];
   /** The pinned keys of migrating slots. */
   readonly pinned = new Map<Slot, Set<string>>();
   authorId = '';
@@ -39,14 +42,14 @@ export class RecordedSlots implements RecordedState {
       case 'migrating':
       case 'importing':
       case 'imported':
-        this.set(slotsFrom(1), { kind, peerId: first });
+        this.open({ kind, peerId: first, slots: slotsFrom(1) });
         return;
       case 'closed':
-        this.set(slotsFrom(0), null);
+        this.close(slotsFrom(0));
         return;
       case 'given': {
         const [slots, epoch] = [slotsFrom(2), parseEpoch(second)];
-        this.set(slots, null);
+        this.close(slots);
         if (isLive && epoch !== null) this.onGiven(slots, first, epoch);
         return;
       }
@@ -57,26 +60,37 @@ export class RecordedSlots implements RecordedState {
   }
 
   get records(): readonly string[] {
-    if (this.open.size === 0) return [];
-    const states = slotRecords(this.open.keys(), (slot) => headOf(this.open.get(slot)));
+    if (this.groups.length === 0) return [];
     const pins = [...this.pinned.values()].flatMap((keys) =>
       [...keys].map((key) => pinRecord('pinned', key)),
     );
-    return [`author ${this.authorId}`, ...states, ...pins];
+    return [`author ${this.authorId}`, ...this.groups.map(groupRecord), ...pins];
   }
 
   clear(): void {
-    this.open.clear();
+    this.groups = [];
     this.pinned.clear();
     this.authorId = '';
   }
 
-  private set(slots: SlotSet, state: OpenSlot | null): void {
-    for (const slot of slots) {
-      if (state === null) this.open.delete(slot);
-      else this.open.set(slot, state);
-      if (state?.kind !== 'migrating') this.pinned.delete(slot);
-    }
+  private open(group: OpenSlotGroup): void {
+    const { kind, peerId, slots } = group;
+    // A slot that only gets another target keeps its pinned keys.
+    if (kind === 'migrating') this.remove(slots);
+    else this.close(slots);
+    const same = this.groups.find((other) => other.kind === kind && other.peerId === peerId);
+    if (same !== undefined) same.slots.addAll(slots);
+    else if (slots.size > 0) this.groups = [...this.groups, group];
+  }
+
+  private close(slots: SlotSet): void {
+    this.remove(slots);
+    for (const slot of this.pinned.keys()) if (slots.has(slot)) this.pinned.delete(slot);
+  }
+
+  private remove(slots: SlotSet): void {
+    for (const group of this.groups) group.slots.deleteAll(slots);
+    this.groups = this.groups.filter((group) => group.slots.size > 0);
   }
 
   private setPinned(key: string, isPinned: boolean): void {
@@ -89,21 +103,8 @@ export class RecordedSlots implements RecordedState {
   }
 }
 
-/** The words of a record before its ranges. */
-export function headOf(state: OpenSlot | undefined): string {
-  return state === undefined ? 'closed' : `${state.kind} ${state.peerId}`;
-}
-
-/** One record for all slots with the same head. */
-export function slotRecords(slots: Iterable<Slot>, head: (slot: Slot) => string): string[] {
-  const byHead = new Map<string, SlotSet>();
-  for (const slot of slots) {
-    const text = head(slot);
-    const same = byHead.get(text) ?? new SlotSet();
-    same.add(slot);
-    byHead.set(text, same);
-  }
-  return [...byHead].map(([text, same]) => `${text} ${formatRanges(same)}`);
+export function groupRecord({ kind, peerId, slots }: OpenSlotGroup): string {
+  return `${kind} ${peerId} ${formatRanges(slots)}`;
 }
 
 export function pinRecord(kind: 'pinned' | 'unpinned', key: string): string {

@@ -58,9 +58,9 @@ export class SlotTargetCopies implements TargetCopies {
     if (this.view.migratingTo.has(slot)) this.unsettled.add(slot);
   }
 
-  /** The slot is not migrating any more. */
-  settle(slot: Slot): void {
-    this.unsettled.delete(slot);
+  /** Forgets the slots that are not migrating any more. */
+  settleClosed(): void {
+    for (const slot of this.unsettled) if (!this.view.migratingTo.has(slot)) this.unsettled.delete(slot);
   }
 
   noteChange(key: string): void {

@@ -10,7 +10,7 @@
 import type { Epoch } from '../../failover/epoch.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
-import { SlotSet, type Slot } from '../view/slots.js';
+import { SlotSet } from '../view/slots.js';
 
 export class EndedImports {
   /** The nodes of the sources' shards, with the imported slots that they may still claim. */
@@ -18,25 +18,37 @@ export class EndedImports {
 
   constructor(private readonly view: ClusterView) {}
 
-  add(slot: Slot, source: KnownNode): void {
-    this.addClaim(slot, source);
-    for (const replica of source.replicas) if (replica.isUsable) this.addClaim(slot, replica);
-    this.view.onMoveChange(slot);
+  /** The nodes that may still claim imported slots, with these slots. */
+  get claimants(): ReadonlyMap<KnownNode, SlotSet> {
+    return this.claims;
   }
 
-  /** A node that may still claim an imported slot; null: there is none. */
-  claimantOf(slot: Slot): KnownNode | null {
-    for (const [node, slots] of this.claims) if (slots.has(slot)) return node;
-    return null;
+  add(slots: SlotSet, source: KnownNode): void {
+    if (slots.size === 0) return;
+    for (const node of [source, ...source.replicas]) {
+      if (node !== source && !node.isUsable) continue;
+      const claimed = this.claims.get(node) ?? new SlotSet();
+      claimed.addAll(slots);
+      this.claims.set(node, claimed);
+    }
+    this.view.changedMoves.addAll(slots);
   }
 
-  /** The slot gets another state or owner, so its import has ended. */
-  forget(slot: Slot): void {
-    if (this.claimantOf(slot) === null) return;
-    for (const [node, slots] of this.claims)
-      if (slots.delete(slot) && slots.size === 0) this.claims.delete(node);
-    this.view.importingFrom.delete(slot);
-    this.view.onMoveChange(slot);
+  /** Those of the slots that some node may still claim. */
+  among(slots: SlotSet): SlotSet {
+    const claimed = new SlotSet();
+    for (const each of this.claims.values()) claimed.addAll(each);
+    return claimed.intersection(slots);
+  }
+
+  /** The slots get another state or owner, so their import has ended. */
+  forget(slots: SlotSet): void {
+    if (this.claims.size === 0) return;
+    const ended = this.among(slots);
+    for (const node of this.claims.keys()) this.release(node, ended);
+    for (const slot of this.view.importingFrom.keys())
+      if (ended.has(slot)) this.view.importingFrom.delete(slot);
+    this.view.changedMoves.addAll(ended);
   }
 
   /** This node is not a master any more. */
@@ -51,10 +63,8 @@ export class EndedImports {
     if (claims === undefined || epoch <= view.myself.configEpoch) return 0;
     const outbid = claims.intersection(new SlotSet(bitmap)).intersection(view.myself.slots);
     view.setOwnerOfAll(outbid, claimant);
-    for (const slot of outbid) {
-      view.importingFrom.set(slot, claimant);
-      this.add(slot, claimant);
-    }
+    for (const slot of outbid) view.importingFrom.set(slot, claimant);
+    this.add(outbid, claimant);
     return outbid.size;
   }
 
@@ -68,22 +78,21 @@ export class EndedImports {
     const claims = this.claims.get(sender);
     if (claims === undefined) return 0;
     const released = sender.master === view.myself ? claims.copy() : claims.difference(new SlotSet(bitmap));
-    claims.deleteAll(released);
-    if (claims.size === 0) this.claims.delete(sender);
+    this.release(sender, released);
+    view.changedMoves.addAll(released.difference(this.among(released)));
     let count = 0;
-    for (const slot of released) {
-      if ((view.ownerOf(slot) ?? sender) === sender && view.importingFrom.delete(slot)) {
-        view.setOwner(slot, view.myself);
-        count++;
-      }
-      if (this.claimantOf(slot) === null) view.onMoveChange(slot);
+    for (const slot of view.importingFrom.keys()) {
+      if (!released.has(slot) || (view.ownerOf(slot) ?? sender) !== sender) continue;
+      view.importingFrom.delete(slot);
+      view.setOwner(slot, view.myself);
+      count++;
     }
     return count;
   }
 
-  private addClaim(slot: Slot, node: KnownNode): void {
-    const slots = this.claims.get(node) ?? new SlotSet();
-    slots.add(slot);
-    this.claims.set(node, slots);
+  private release(node: KnownNode, slots: SlotSet): void {
+    const claimed = this.claims.get(node);
+    claimed?.deleteAll(slots);
+    if (claimed?.size === 0) this.claims.delete(node);
   }
 }

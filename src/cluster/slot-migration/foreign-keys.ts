@@ -39,7 +39,7 @@ export class ForeignKeys {
         // The source has given up waiting, and has gone on with the slots.
         if (source.id === mark.owner && source.configEpoch > mark.epoch) continue;
         view.setOwnerOfAll(share, view.myself);
-        for (const slot of share) ownership.endedImports.add(slot, source);
+        ownership.endedImports.add(share, source);
       }
     }
   }

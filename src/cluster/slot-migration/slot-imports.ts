@@ -196,7 +196,7 @@ export class SlotImports {
       this.abort(found, 'the source has lost the connection');
     const { endedImports } = this.parts.ownership;
     // The source's successor may have outbid this node.
-    return [...slots.difference(view.myself.slots)].every((slot) => endedImports.claimantOf(slot) !== null);
+    return slots.difference(view.myself.slots).isSubsetOf(endedImports.among(slots));
   }
 
   /** Ends all imports: this node has another role, or leaves the cluster. */
@@ -218,7 +218,7 @@ export class SlotImports {
       myself.configEpoch = mark.epoch;
     }
     for (const [source, share] of view.byOwner(mark.slots))
-      if (source !== null) for (const slot of share) ownership.endedImports.add(slot, source);
+      if (source !== null) ownership.endedImports.add(share, source);
     view.setOwnerOfAll(mark.slots, myself);
     openSlots.record();
     this.change(taken, 'success');

@@ -106,7 +106,7 @@ export class SlotMigrations {
   migrate(requests: readonly MigrationRequest[]): void {
     const { server, context, ownership } = this.parts;
     for (const { slots, target } of requests) {
-      for (const slot of slots) ownership.endedImports.forget(slot);
+      ownership.endedImports.forget(slots);
       const { nowMs, view } = context;
       const entry: MigrationEntry = {
         name: server.platform.random.hex(40),

@@ -21,14 +21,14 @@ export class ClusterView {
   private readonly owners = new Array<KnownNode | null>(SLOT_COUNT).fill(null);
   private readonly unassigned = SlotSet.all();
   /** This node's slots that are migrating, with their targets. */
-  readonly migratingTo = new SlotPeers((slot) => this.onMoveChange(slot));
+  readonly migratingTo = new SlotPeers((slot) => this.changedMoves.add(slot));
   /** Slots that this node is importing, with their sources. */
   readonly importingFrom = new SlotPeers((slot) => {
     if (this.importingFrom.has(slot)) this.givenAway.delete(slot);
-    this.onMoveChange(slot);
+    this.changedMoves.add(slot);
   });
-  /** Called when the state of a slot's move has changed. */
-  onMoveChange: (slot: Slot) => void = () => undefined;
+  /** Slots whose moves have another state than the one that was recorded for the replicas. */
+  readonly changedMoves = new SlotSet();
   /**
    * Slots that went from this node's shard to another one, and are not being imported again. Keys of them are outdated. A
    * master may find such keys in an old snapshot or log, and a replica may have missed their deletion.

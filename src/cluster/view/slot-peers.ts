@@ -1,10 +1,10 @@
 /** The open slots of one direction, each with the master at the other end of its move. */
 import type { KnownNode } from './node.js';
-import type { Slot } from './slots.js';
+import { SlotSet, type Slot } from './slots.js';
 
 export class SlotPeers extends Map<Slot, KnownNode> {
   /** @param onChange called for each slot that is opened, closed or gets another peer */
-  constructor(private readonly onChange: (slot: Slot) => void) {
+  constructor(private readonly onChange: (slot: Slot) => unknown) {
     super();
   }
 
@@ -18,6 +18,18 @@ export class SlotPeers extends Map<Slot, KnownNode> {
     const wasOpen = super.delete(slot);
     if (wasOpen) this.onChange(slot);
     return wasOpen;
+  }
+
+  /** Divides those of the slots that are open by their peers. */
+  byPeer(slots: SlotSet): Map<KnownNode, SlotSet> {
+    const shares = new Map<KnownNode, SlotSet>();
+    for (const [slot, peer] of this) {
+      if (!slots.has(slot)) continue;
+      const share = shares.get(peer) ?? new SlotSet();
+      share.add(slot);
+      shares.set(peer, share);
+    }
+    return shares;
   }
 
   override clear(): void {

@@ -51,6 +51,12 @@ export class SlotSet {
     this.combine(this, 'and');
   }
 
+  static of(slots: Iterable<Slot>): SlotSet {
+    const set = new SlotSet();
+    for (const slot of slots) set.add(slot);
+    return set;
+  }
+
   static all(): SlotSet {
     return new SlotSet(new Uint8Array(SLOT_BITMAP_BYTES).fill(0xff));
   }
@@ -85,6 +91,11 @@ export class SlotSet {
 
   deleteAll(other: SlotSet): void {
     if (this.count > 0 && other.count > 0) this.combine(other, 'and-not');
+  }
+
+  clear(): void {
+    this.words.fill(0);
+    this.count = 0;
   }
 
   copy(): SlotSet {
