@@ -2,8 +2,8 @@
  * The current epoch and the votes of this node: the state of a voter that must survive a restart.
  *
  * Rules: the current epoch never decreases. There is one vote per subject and epoch, for the first candidate that asks.
- * There is no vote in a past epoch, unless the caller knows that only other subjects have used the later ones. The caller writes the state to disk before it sends any of it, and calls
- * {@link VoteLedger.withhold} if the write fails.
+ * There is no vote in a past epoch, unless the caller knows that only other subjects have used the later ones. The
+ * caller writes the state to disk before it sends any of it, and calls {@link VoteLedger.withhold} if the write fails.
  *
  * The subject of a vote is a monitored master in Sentinel, and the whole cluster in Cluster.
  */

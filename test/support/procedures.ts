@@ -54,7 +54,6 @@ export async function writeThrough(sentinels: readonly Member[]): Promise<Steady
   const client = new Redis({
     name: 'mymaster',
     sentinels: sentinels.map(({ address }) => address),
-    failoverDetector: true,
     retryStrategy: () => 50,
     sentinelRetryStrategy: () => 50,
     maxRetriesPerRequest: null,

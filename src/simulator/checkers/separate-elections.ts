@@ -19,7 +19,7 @@ export function checkSeparateElections(scene: Scene): void {
         !failovers.isCommittedAgainst(master, candidate);
       answer(master, epoch, candidate, reply);
       if (!isOwed || ledger.voteOn(master.name).epoch >= epoch) return;
-      const text = `${name} refuses its vote about ${master.name} in epoch ${epoch}, in which only other masters were voted on`;
+      const text = `${name} refuses its vote about ${master.name} in epoch ${epoch} because of another master`;
       scene.violate('separate-elections', text);
     };
   });
