@@ -16,6 +16,7 @@ import { Cluster } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { runVedetteCli } from '../support/cluster-cli.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { shellBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
@@ -73,10 +74,10 @@ class Guide {
   /** Waits, as the guide says, until all nodes agree and their state is ok. */
   async agreed(nodes: number): Promise<void> {
     await waitUntil(platform, 30_000, async () => {
-      const check = await this.run('vedette-cli -a secret --cluster check 127.0.0.1:7000');
+      const check = await this.cli(7000, '--cluster check 127.0.0.1:7000');
       const known = check.match(/^[MS]: /gm)?.length ?? 0;
-      if (known !== nodes) return check;
-      const states = await this.run('vedette-cli -a secret --cluster call 127.0.0.1:7000 CLUSTER INFO');
+      if (known !== nodes || /\[(ERR|WARNING)]/.test(check)) return check;
+      const states = await this.cli(7000, '--cluster call 127.0.0.1:7000 CLUSTER INFO');
       const working = states.match(/cluster_state:ok/g)?.length;
       // CLUSTER FORGET fails on a node that does not know the other one yet.
       const informed = states.match(new RegExp(`cluster_known_nodes:${nodes}\\b`, 'g'))?.length;
@@ -85,7 +86,7 @@ class Guide {
   }
 
   async slotsOf(port: number): Promise<number> {
-    const nodes = await this.run(`vedette-cli -a secret -p ${port} CLUSTER NODES`);
+    const nodes = await this.cli(port, 'CLUSTER NODES');
     const own = nodes.split('\n').find((line) => line.includes('myself'))!;
     return own
       .split(' ')
@@ -102,8 +103,10 @@ class Guide {
     return writer;
   }
 
-  cli(port: number, command: string): Promise<string> {
-    return this.run(`vedette-cli -a secret -p ${port} ${command}`);
+  /** A command of the test, not of the guide. It runs in this process, because most of the time goes into starting processes. */
+  async cli(port: number, command: string): Promise<string> {
+    const words = this.translate(`-a secret -p ${port} ${command}`).trim().split(' ');
+    return (await runVedetteCli(words)).output;
   }
 
   /** Waits until the output of a command has this text. */
@@ -151,7 +154,7 @@ async function interruptMove(guide: Guide): Promise<void> {
   const masters = [7000, 7001];
   const [source, target] = await Promise.all([7001, 7002].map((port) => guide.cli(port, 'CLUSTER MYID')));
   const replicas = await Promise.all(masters.map((port) => guide.replicaOf(port)));
-  await guide.cli(7001, "MSET '{c}1' 1 '{c}2' 2");
+  await guide.cli(7001, 'MSET {c}1 1 {c}2 2');
   await guide.cli(7002, `CLUSTER SETSLOT 7365 IMPORTING ${source}`);
   await guide.cli(7001, `CLUSTER SETSLOT 7365 MIGRATING ${target}`);
   expect(await guide.cli(7001, 'MIGRATE 127.0.0.1 7002 c 0 5000 AUTH secret')).toBe('OK\n');

@@ -70,7 +70,7 @@ export class EndedImports {
 
   /**
    * Forgets the claims that the sender has given up, and takes the slots whose imports were opened again. Returns the number
-   * of taken slots.
+   * of slots for which this node needs a new epoch.
    * @param bitmap the slots in the sender's own message; those of its master if it is a replica
    */
   takeReleased(sender: KnownNode, bitmap: Uint8Array): number {
@@ -80,7 +80,9 @@ export class EndedImports {
     const released = sender.master === view.myself ? claims.copy() : claims.difference(new SlotSet(bitmap));
     this.release(sender, released);
     view.changedMoves.addAll(released.difference(this.among(released)));
-    let count = 0;
+    // Two nodes have two connections, so an earlier message with the claim and the same epoch may still arrive.
+    const isOutranked = sender.isMaster && sender.configEpoch > view.myself.configEpoch;
+    let count = isOutranked ? released.intersection(view.myself.slots).size : 0;
     for (const slot of view.importingFrom.keys()) {
       if (!released.has(slot) || (view.ownerOf(slot) ?? sender) !== sender) continue;
       view.importingFrom.delete(slot);

@@ -88,6 +88,19 @@ describe('a target that its source has outbid', () => {
 });
 
 describe('a slot that has just been imported', () => {
+  it('gets an epoch above that of its source, whose former claim may still be on its way', () => {
+    const cluster = moved();
+    const { view } = cluster.cluster('m1');
+    cluster.pause('m1');
+    setSlot(cluster, 'm2', 'NODE', 'm2');
+    view.ledger.observe(toEpoch(100));
+    view.myself.configEpoch = view.currentEpoch;
+    view.setOwner(SLOT as Slot, cluster.seen('m1', 'm2'));
+    cluster.resume('m1');
+    expectOwner(cluster, 'm2');
+    expect(cluster.cluster('m2').view.myself.configEpoch).toBeGreaterThan(100n);
+  });
+
   it.each(['key by key', 'whole'])('moves back to its source at once, %s', (manner) => {
     const cluster = moved();
     for (const name of ['m2', 'm1']) setSlot(cluster, name, 'NODE', 'm2');
