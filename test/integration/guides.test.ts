@@ -61,9 +61,9 @@ test('docs/sentinel.md: a sentinel starts from the sample configuration and repl
 describe('docs/testing.md: the options of every client', () => {
   /** The rows of the table: a client, and its options for a topology, a cluster and a server. */
   const rows = [
-    ...readFileSync(join(ROOT, 'docs/testing.md'), 'utf8').matchAll(
-      /^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm,
-    ),
+    ...readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
+      .split('## Connecting')[1]!
+      .matchAll(/^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm),
   ]
     .map(([row]) => row.split('|').map((cell) => cell.trim().replaceAll('`', '')))
     .map(([, name, ...cells]) => ({ name: name!, expressions: cells.slice(0, 3) }));

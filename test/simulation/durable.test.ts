@@ -1,8 +1,7 @@
 /** Plans of durable groups: their clients must see one history, and the checkers must see when they do not. */
 import { describe, expect, it, vi } from 'vitest';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../src/simulator/plan/families/index.js';
-import { RUN_KINDS, type RunKind } from '../../src/simulator/plan/plan.js';
+import type { RunKind } from '../../src/simulator/plan/plan.js';
 import { run } from '../../src/simulator/run/run.js';
 import {
   cutOffScenario,
@@ -60,15 +59,6 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
   ['cluster', '9000026', 'a master that had begun a term alone forgot its group when it became a replica'],
   ['cluster', '51', "a replica that connected again and again delayed its master's attempt to lead"],
 ];
-
-describe.each(RUN_KINDS)('%s seeds of durable groups break no rule:', (kind) => {
-  it.each(['1', '2', '3', '4', '5'])('%s', (seed) =>
-    expectNothingBroken(
-      withOperator(drawDurablePlan(kind, seed, 'promised')),
-      `--kind ${kind} --seed ${seed} --durable promised`,
-    ),
-  );
-});
 
 describe('no rule is broken by the seed that found a fault:', () => {
   it.each(SEEDS_OF_FAULTS)('%s %s: %s', (kind, seed) =>

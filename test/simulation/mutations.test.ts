@@ -47,7 +47,10 @@ describe('the simulator finds a violation if', () => {
 });
 
 describe('without the mutation there is no violation in the plan for', () => {
-  it.each(chosen)('$name', ({ plan }) => {
+  // Several mutations share a plan.
+  const byPlan = new Map(chosen.map((mutation) => [JSON.stringify(mutation.plan('mutation-1')), mutation]));
+
+  it.each([...byPlan.values()])('$name', ({ plan }) => {
     expect(run(plan('mutation-1')).violations).toEqual([]);
   });
 });

@@ -1,6 +1,8 @@
 /** Runs fixed seeds of each kind, and seeds that once found a fault. A failure prints the command that repeats it. */
 import { describe, it, vi } from 'vitest';
+import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlainPlan, drawPlan } from '../../src/simulator/plan/draw-plan.js';
+import { withOperator } from '../../src/simulator/plan/families/index.js';
 import { RUN_KINDS, type Plan, type RunKind } from '../../src/simulator/plan/plan.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
@@ -19,10 +21,10 @@ function situationsOf({ faults }: Plan): string[] {
  * A few seeds whose plans have all situations of the first {@link SEEDS_CONSIDERED} plans. They depend only on how plans
  * are drawn. `npm run explore` runs other seeds.
  */
-function coveringSeeds(kind: RunKind): string[] {
+function coveringSeeds(draw: (seed: string) => Plan): string[] {
   let candidates = Array.from({ length: SEEDS_CONSIDERED }, (_, index) => String(index + 1)).map((seed) => ({
     seed,
-    uncovered: situationsOf(drawPlan(kind, seed)),
+    uncovered: situationsOf(draw(seed)),
   }));
   const seeds: string[] = [];
   while (candidates.length > 0) {
@@ -54,8 +56,15 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 ];
 
 describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
-  it.each(coveringSeeds(kind))('%s', (seed) =>
-    expectNothingBroken(drawPlan(kind, seed), `--kind ${kind} --seed ${seed} --operator none`),
+  const plain = (seed: string): Plan => withOperator(drawPlan(kind, seed));
+  const durable = (seed: string): Plan => withOperator(drawDurablePlan(kind, seed, 'promised'));
+
+  it.each(coveringSeeds(plain))('%s', (seed) =>
+    expectNothingBroken(plain(seed), `--kind ${kind} --seed ${seed}`),
+  );
+
+  it.each(coveringSeeds(durable))('%s, durable', (seed) =>
+    expectNothingBroken(durable(seed), `--kind ${kind} --seed ${seed} --durable promised`),
   );
 });
 
