@@ -102,7 +102,7 @@ export class QuorumCheck {
    * The members whose machines were replaced by one of these servers, which have no file that names the old id.
    *
    * The same address in the master's view proves nothing, because two live servers behind a proxy have that too. So the
-   * new server must also see itself at the same address, and must be the one that answers there.
+   * new server must be the one that answers there, and must have the member's local address if that is known.
    */
   replacedBy(record: GroupRecord, servers: readonly GroupMember[]): readonly MemberId[] {
     const oldest: Membership = record.former ?? record;
@@ -115,7 +115,9 @@ export class QuorumCheck {
     );
     return oldest.members
       .filter((old) => !servers.some(({ id }) => id === old.id))
-      .filter((old) => successors.some((server) => isSameLocation(server, old)))
+      .filter((old) =>
+        successors.some((server) => (old.local === undefined ? isSameAddress : isSameLocation)(server, old)),
+      )
       .map(({ id }) => id);
   }
 

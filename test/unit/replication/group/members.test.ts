@@ -190,6 +190,20 @@ describe('a master that restarts while a replica is dead', () => {
   });
 });
 
+it('a group of two takes its former master back empty under the name that it has announced', () => {
+  const group = new Group(['a', 'b']);
+  group.virtualWorld.network.names.set('a.example', group.address('a'));
+  group.call('a', 'CONFIG', 'SET', 'replica-announce-ip', 'a.example');
+  group.advance(2000);
+  group.member('a').replaceMachine();
+  expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  group.restart('a');
+  group.advance(100);
+  group.call('a', 'CONFIG', 'SET', 'replica-announce-ip', 'a.example');
+  group.point('a', 'b');
+  group.untilWrites('b');
+});
+
 it('a group of two servers never survives a failure', () => {
   const group = new Group(['a', 'b']);
   group.untilWrites('a');
