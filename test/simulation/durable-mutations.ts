@@ -3,10 +3,9 @@ import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import { allMembers } from '../../src/failover/durable/group-record.js';
-import { Leader } from '../../src/failover/durable/leader.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
-import { ReplicaTracker } from '../../src/failover/durable/replica-tracker.js';
 import { SaveProgress } from '../../src/failover/durable/save-progress.js';
+import type { ServerFacts } from '../../src/failover/durable/steps.js';
 import { NO_TERM } from '../../src/failover/durable/term.js';
 import { Voter } from '../../src/failover/durable/voter.js';
 import { AcknowledgedStream } from '../../src/replication/group/acknowledged-stream.js';
@@ -14,7 +13,7 @@ import { DurableGroup } from '../../src/replication/group/durable-group.js';
 import { Lease } from '../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../src/replication/group/member-offsets.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
-import { Replica } from '../../src/sentinel/instances/replica.js';
+import { ServerInstance } from '../../src/sentinel/instances/server-instance.js';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import {
   cutOffScenario,
@@ -23,7 +22,6 @@ import {
   masterAloneWithLogScenario,
   PROMISE_NEEDED,
   STRANGER_JOINS,
-  strangersScenario,
 } from '../../src/simulator/scenarios/durable-scenarios.js';
 import {
   masterCutFromReplicas,
@@ -65,6 +63,19 @@ function patchAnswer(change: (answer: Description) => Description): () => void {
   );
 }
 
+/** Changes the facts that each server's state machine decides by. */
+function patchFacts(change: (facts: ServerFacts, machine: GroupMachine) => ServerFacts): () => void {
+  return patch(
+    GroupMachine,
+    'step',
+    (original) =>
+      function (this: GroupMachine, event, nowMs, facts) {
+        return original.call(this, event, nowMs, change(facts, this));
+      },
+  );
+}
+
+type TakeReport = ServerInstance['takeReport'];
 type Description = ReturnType<MemberState['describe']>;
 
 function durable(kind: 'replication' | 'sentinel'): Mutation['plan'] {
@@ -119,15 +130,15 @@ export const durableMutations: readonly Mutation[] = [
     name: 'sentinels take the group of servers that have come back empty for one with acknowledged writes',
     apply: () =>
       patch(
-        Replica,
-        'take',
-        (original) =>
-          function (this: Replica, ...args) {
+        ServerInstance,
+        'takeReport' as never,
+        (original: TakeReport) =>
+          function (this: ServerInstance, ...args: Parameters<TakeReport>) {
             original.apply(this, args);
             if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
-          },
+          } as never,
       ),
-    plan: strangersScenario,
+    plan: () => drawDurablePlan('sentinel', '7475', 'promised'),
     seeds: 1,
     rules: [...RULES, 'liveness'],
   },
@@ -226,21 +237,15 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a change of members takes effect before enough members know it',
     apply: () =>
-      patch(
-        Leader,
-        'advance',
-        (original) =>
-          function (this: Leader, step) {
-            // The master takes the absent members for informed.
-            const restore = patch(
-              ReplicaTracker,
-              'informed',
-              () => () => new Set(allMembers(this.record).map(({ id }) => id)),
-            );
-            original.call(this, step);
-            restore();
-          },
-      ),
+      patchFacts((facts, { member }) => {
+        // Each replica claims to stand in for all members.
+        const inheritedIds = member.record?.members.map(({ id }) => id);
+        const replicas = facts.replicas.map((each) => ({
+          ...each,
+          introduction: { ...each.introduction, inheritedIds },
+        }));
+        return { ...facts, replicas };
+      }),
     plan: (seed) => durableScenario(seed, STRANGER_JOINS),
     seeds: 5,
     rules: RULES,
@@ -292,15 +297,7 @@ export const durableMutations: readonly Mutation[] = [
   },
   {
     name: 'a master keeps its id with any log',
-    apply: () =>
-      patch(
-        GroupMachine,
-        'step',
-        (original) =>
-          function (this: GroupMachine, event, nowMs, facts) {
-            return original.call(this, event, nowMs, { ...facts, logsEveryWrite: true });
-          },
-      ),
+    apply: () => patchFacts((facts) => ({ ...facts, logsEveryWrite: true })),
     plan: (seed) => masterAloneWithLogScenario(seed, 'aof-everysec'),
     seeds: 3,
     rules: RULES,
@@ -347,7 +344,12 @@ export const durableMutations: readonly Mutation[] = [
         'propose',
         (original) =>
           function (this: MemberState, record, offset) {
-            return original.call(this, { ...record, members: allMembers(record) }, offset);
+            // The master proposes the removal again and again. A revision that is never saved ends that.
+            const removesOnly =
+              record.former !== null && record.members.length < record.former.members.length;
+            return removesOnly
+              ? Infinity
+              : original.call(this, { ...record, members: allMembers(record) }, offset);
           },
       ),
     plan: masterDiesAfterReplacement,

@@ -60,17 +60,6 @@ export const LONGER_OLD_HISTORY: readonly Fault[] = [
   at(4990, 6000, { kind: 'pause', target: 'server-2' }),
 ];
 
-/** Two of three servers come back empty, out of reach. They form a group of their own, and restarts raise its term. */
-export function strangersScenario(seed: string): Plan {
-  const faults = [
-    at(500, 3500, { kind: 'partition', left: ['server-1', 'server-3'], right: null }),
-    at(500, 200, { kind: 'replacement', target: 'server-1' }),
-    at(500, 200, { kind: 'replacement', target: 'server-3' }),
-    ...[1500, 2300, 3100].map((atMs) => at(atMs, 50, { kind: 'kill', target: 'server-1' })),
-  ];
-  return asDurable(sentinelScenario(seed, faults, { downAfterMs: 500, failoverTimeoutMs: 2000 }), 2);
-}
-
 /** The master loses power while one replica is behind and the other one hangs. Only its log can tell what it had. */
 export function masterAloneWithLogScenario(seed: string, persistence: 'aof-always' | 'aof-everysec'): Plan {
   const faults = [
