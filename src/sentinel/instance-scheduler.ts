@@ -3,6 +3,9 @@
  *
  * Each instance has one alarm at the earliest time at which it needs work, so nothing is polled. Events lead to the same
  * work by {@link InstanceScheduler.soon}.
+ *
+ * With many instances the alarms get only a short time in each turn of the event loop. A failover needs a dozen turns for its
+ * writes and messages, and would take many seconds if each turn also served all PINGs and reconnections.
  */
 import type { Platform } from '../platform/platform.js';
 import { Alarm } from '../platform/alarm.js';
@@ -14,24 +17,33 @@ export function earlier(a: number | null, b: number | null): number | null {
   return b === null || a < b ? a : b;
 }
 
+/** Up to this number of instances all their work together is short. */
+const FEW_INSTANCES = 100;
+const ALARM_TIME_PER_TURN_MS = 5;
+
 export class InstanceScheduler<Scheduled extends Instance> {
   readonly #alarms = new Map<Scheduled, Alarm>();
   #waiting = new Set<Scheduled>();
   #scheduled = false;
+  /** Instances whose alarms have rung and that wait for their turn, the earliest first. */
+  readonly #overdue = new Set<Scheduled>();
+  #isServingOverdue = false;
 
   /**
    * @param runDue does what is due for the instance
    * @param dueMs returns when something is due next; null if only an event can make something due
+   * @param urgentMs as `dueMs`, for the work that must not wait behind other instances
    */
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     private readonly runDue: (instance: Scheduled) => void,
     private readonly dueMs: (instance: Scheduled) => number | null,
+    private readonly urgentMs: (instance: Scheduled) => number | null,
   ) {}
 
   add(instance: Scheduled): void {
     const { clock, timers } = this.platform;
-    this.#alarms.set(instance, new Alarm(clock, timers, () => this.now(instance)));
+    this.#alarms.set(instance, new Alarm(clock, timers, () => this.#ring(instance)));
     this.soon(instance);
   }
 
@@ -80,6 +92,30 @@ export class InstanceScheduler<Scheduled extends Instance> {
     for (const alarm of this.#alarms.values()) alarm.cancel();
     this.#alarms.clear();
     this.#waiting.clear();
+  }
+
+  #ring(instance: Scheduled): void {
+    const urgentMs = this.#alarms.size <= FEW_INSTANCES ? -Infinity : this.urgentMs(instance);
+    if (urgentMs !== null && urgentMs <= this.platform.clock.monotonicMs()) {
+      this.now(instance);
+      return;
+    }
+    this.#alarms.get(instance)?.set(urgentMs);
+    this.#overdue.add(instance);
+    if (!this.#isServingOverdue) this.#serveOverdue();
+  }
+
+  #serveOverdue(): void {
+    const { clock, timers } = this.platform;
+    this.#isServingOverdue = this.#overdue.size > 0;
+    if (!this.#isServingOverdue) return;
+    const endMs = clock.monotonicMs() + ALARM_TIME_PER_TURN_MS;
+    for (const instance of this.#overdue) {
+      this.#overdue.delete(instance);
+      this.now(instance);
+      if (clock.monotonicMs() >= endMs) break;
+    }
+    timers.endOfTurn(() => this.#serveOverdue());
   }
 
   #runWaiting(): void {

@@ -139,6 +139,7 @@ export class Sentinel implements InstanceWatcher {
       platform,
       (instance) => this.#runDue(instance),
       (instance) => this.#dueMs(instance),
+      (instance) => this.#urgentMs(instance),
     );
     this.#restore(configuration);
   }
@@ -244,6 +245,12 @@ export class Sentinel implements InstanceWatcher {
     if (instance.role === 'replica') return dueMs;
     dueMs = earlier(dueMs, this.#detector.weighingDueMs(instance));
     return earlier(dueMs, this.failovers.dueMs(instance));
+  }
+
+  /** When a master becomes suspected, or its failover needs another step. */
+  #urgentMs(instance: WatchedInstance): number | null {
+    if (instance.role !== 'master' || this.tilt.isActive) return null;
+    return earlier(instance.suspected ? null : instance.suspicionDueMs(), this.failovers.dueMs(instance));
   }
 
   #tiltChanged(entered: boolean): void {

@@ -34,6 +34,7 @@ import {
   leadDurableGroup,
   saveRole,
 } from './orders.js';
+import { URGENT_INFO_MS } from '../periods.js';
 import type { Sentinel } from '../sentinel.js';
 
 /** The exit status of a simulated crash, as in Redis Sentinel. */
@@ -202,9 +203,12 @@ export class Failovers {
       case 'report':
         this.#publishProgress(master, action.occurrence);
         return;
-      case 'ask-all':
-        for (const replica of master.replicas.values()) sentinel.reports.askSince(replica, action.sinceMs);
+      case 'ask-all': {
+        // A busy sentinel may not have repeated its question during the election.
+        const sinceMs = Math.max(action.sinceMs, sentinel.nowMs() - 2 * URGENT_INFO_MS);
+        for (const replica of master.replicas.values()) sentinel.reports.askSince(replica, sinceMs);
         return;
+      }
       case 'promote':
         this.#promote(master, action.replica, action.acceptsLoss);
         return;

@@ -71,6 +71,9 @@ const MAX_PENDING_PER_OWNER = 100;
 const CONNECT_TIMEOUT_MS = 2000;
 /** The wait before the second attempt, unless many masters make PINGs rare. It doubles up to the ping period. */
 const FIRST_RETRY_MS = 50;
+/** What each monitored master adds to the wait between two attempts to reach a suspected server, and the limit of the sum. */
+const RETRY_GAP_PER_MASTER_MS = 10;
+const LONGEST_RETRY_MS = 5000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
 
@@ -459,13 +462,21 @@ export class InstanceLink {
     this.#notifyOwners();
   }
 
-  /** The waits grow up to the ping period. */
+  /** The waits grow up to the ping period, and further if many suspected instances could take all CPU. */
   #planAttempt(channel: Channel): void {
     const secondWaitMs = Math.max(FIRST_RETRY_MS, this.#pingGapMs() / 2);
     const waitMs =
       channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
     channel.failures++;
-    channel.nextAttemptMs = channel.sinceMs + Math.min(waitMs, this.#parts.periods.pingMs);
+    const { periods, masterCount } = this.#parts;
+    const usualMs = Math.min(waitMs, periods.pingMs);
+    const sparingMs = Math.min(masterCount() * RETRY_GAP_PER_MASTER_MS, LONGEST_RETRY_MS);
+    const isSpared = sparingMs > periods.pingMs && this.#parts.subscribes && this.#isLost(channel.sinceMs);
+    channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
+  }
+
+  #isLost(nowMs: number): boolean {
+    return this.#command.failures > 1 && this.suspicion.isOverdue(nowMs, this.#shortestDownAfterMs());
   }
 
   /**

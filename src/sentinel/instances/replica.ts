@@ -100,6 +100,12 @@ export class Replica extends ServerInstance {
     this.wasSynchronised = false;
   }
 
+  /** A busy sentinel may be late with its PING. Unless one is unanswered, a reply to INFO is a sign of life too. */
+  private get lastSignMs(): number {
+    const { lastSignMs, silentSinceMs } = this.link.suspicion;
+    return silentSinceMs === null ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs) : lastSignMs;
+  }
+
   /** The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`. */
   facts(nowMs: number, memoryMs: number): ReplicaFacts {
     const refused = this.promotionRefused;
@@ -112,7 +118,7 @@ export class Replica extends ServerInstance {
       offset: this.offset,
       suspected: this.suspected,
       connected: this.link.isUp,
-      silentMs: nowMs - this.link.suspicion.lastSignMs,
+      silentMs: nowMs - this.lastSignMs,
       infoAgeMs: this.infoAsOfMs === null ? null : nowMs - this.infoAsOfMs,
       masterLinkDownMs: this.masterLinkDownMs,
       dataGeneration: this.isEmptied
