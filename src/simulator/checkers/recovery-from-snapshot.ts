@@ -45,6 +45,13 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     records.set(member.name, record);
     record.lastSaveAtMs = status.lastSaveAtMs;
     saving.idleListeners.push(() => noteSave(member, service));
+    // A save that blocks the server tells no listener, so the method is wrapped.
+    const save = saving.save.bind(saving);
+    saving.save = () => {
+      const error = save();
+      noteSave(member, service);
+      return error;
+    };
     const file = member.fileText(saving.path);
     loaded.delete(member.name);
     if (isLogged) return;
@@ -53,11 +60,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     scene.violate('recovery', `${member.name} restores a snapshot older than the last reported save`);
   });
 
-  // A save that blocks the server tells no listener.
-  scene.on('turn', noteSave);
-
   scene.on('ending', (member, how) => {
-    if (how === 'shutdown' && member.dataService !== null) noteSave(member, member.dataService);
     if (how === 'replacement') records.delete(member.name);
   });
 

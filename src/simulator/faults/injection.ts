@@ -13,7 +13,7 @@ import { Relocations } from './relocations.js';
 import { Settings } from './settings.js';
 import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
-import { redirectStrayReplicas } from './stray-replicas.js';
+import { redirectStrayReplicas, releaseFormerMembers } from './stray-replicas.js';
 import { TargetNames } from './target-names.js';
 
 /** Operator actions, which depend on the kind of topology. */
@@ -80,7 +80,9 @@ export class Injection {
    */
   repair(hasWaited: boolean): void {
     this.startAll();
-    if (hasWaited) redirectStrayReplicas(this.scene, this.operators.master());
+    if (!hasWaited) return;
+    redirectStrayReplicas(this.scene, this.operators.master());
+    releaseFormerMembers(this.scene);
   }
 
   /** The work of an operator that is not complete yet; null: there is none. */
@@ -102,6 +104,7 @@ export class Injection {
 
   private aim(fault: Fault): void {
     const { afterSnapshotMs } = fault;
+    if (this.scene.isHealed) return;
     if (afterSnapshotMs === undefined) this.begin(fault);
     else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
   }

@@ -1,8 +1,12 @@
-/** Sentinels correct only the replicas that a master has told them of. The operator directs the others to the master. */
-import { replicationField } from '../run/groups.js';
+/** Replicas that do not find their place without an operator. */
+import { groupOf } from '../plan/server-names.js';
+import { acknowledgementsAt, replicationField, serversIn } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
 
-/** A stray replica follows an address that no server has any more, or is a newcomer to a durable group behind a replica. */
+/**
+ * Sentinels correct only the replicas that a master has told them of. The others follow an address that no server has any
+ * more, or are newcomers to a durable group behind a replica.
+ */
 export function redirectStrayReplicas({ world, plan, dataServers }: Scene, masterName: string | null): void {
   const master = world.members.find(({ name }) => name === masterName);
   if (plan.kind !== 'sentinel' || master === undefined) return;
@@ -12,5 +16,26 @@ export function redirectStrayReplicas({ world, plan, dataServers }: Scene, maste
     const isAddressGone = !world.members.some(({ name }) => name === world.nameOf(host));
     if (isAddressGone || replicationField(member, 'durable_is_member') === '0')
       world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
+  }
+}
+
+/**
+ * A server that was away while durable mode was off still belongs to the former group, and refuses the new one. The operator
+ * switches the mode off and on there, as its log says.
+ */
+export function releaseFormerMembers(scene: Scene): void {
+  if (scene.mode.hasAlwaysPromised) return;
+  for (const { member, service } of scene.dataServers) {
+    const master = serversIn(scene, groupOf(member.name)).find(
+      (server) => replicationField(server, 'durable_state') === 'leading',
+    );
+    const group = replicationField(member, 'durable_group') ?? '';
+    if (master === undefined || service.replication.role?.link.isUp !== false) continue;
+    if (group === '' || group === replicationField(master, 'durable_group')) continue;
+    const set = ['CONFIG', 'SET', 'min-replicas-to-acknowledge'];
+    const value = acknowledgementsAt(member);
+    scene.world.send(member.name, [...set, 0], () =>
+      scene.world.send(member.name, [...set, value], () => undefined),
+    );
   }
 }

@@ -9,7 +9,7 @@ import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { acknowledgementsAt, serversIn } from './groups.js';
 import { processName } from './histories.js';
-import { isRecovered } from './leadership.js';
+import { isLeading, isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
 const LOOK_MS = 20;
@@ -20,7 +20,7 @@ export class DurableMode {
   isPromiseSuspended = false;
   /** Writes that may have been lost while the promise was suspended. */
   readonly unpromised = new Set<Write>();
-  /** While the mode is off: the first process that was seen as master. */
+  /** The process that has led last with the mode on. Before that, the first one that was seen as master. */
   private master: string | null = null;
   private lookedAtMs = 0;
   private hasResumed = false;
@@ -45,7 +45,11 @@ export class DurableMode {
     const { scene } = this;
     if (!isInFirstGroup(member.name)) return;
     if (this.isOn && acknowledgementsAt(member) === 0) this.switchOff();
-    if (this.isOn || !scene.isBuilt) return;
+    if (!scene.isBuilt) return;
+    if (this.isOn) {
+      if (member.dataService !== null && isLeading(member.dataService)) this.master = processName(member);
+      return;
+    }
     const isMaster = member.dataService?.replication.role === null;
     if (isMaster) this.master ??= processName(member);
     if (isMaster !== (processName(member) === this.master)) this.isPromiseSuspended = true;
@@ -58,7 +62,6 @@ export class DurableMode {
   private switchOff(): void {
     const { scene } = this;
     this.isOn = false;
-    this.master = null;
     scene.emit('mode-switched', false);
     // A server that has lost its data may be the next master, because nobody asks the members any more.
     if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;

@@ -13,9 +13,10 @@ export function acknowledgementsAt({ dataService }: SimulatedMember): number {
   return dataService?.server.config.values['min-replicas-to-acknowledge'] ?? 0;
 }
 
-/** How many servers of this member's group may be down while clients write. */
+/** How many servers of this member's group may be down while clients write. Guests do not count, because they leave. */
 export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
-  const servers = serversIn(scene, groupOf(name));
+  const guests = scene.plan.faults.flatMap((fault) => (fault.kind === 'guest' ? [fault.target] : []));
+  const servers = serversIn(scene, groupOf(name)).filter((server) => !guests.includes(server.name));
   return servers.length - 1 - Math.max(...servers.map(acknowledgementsAt));
 }
 
