@@ -27,7 +27,7 @@ export class TargetNames {
     scene.on('snapshot', ({ name }) => (this.snapshotting = name));
   }
 
-  /** A role that no member has now stands for any server. */
+  /** If no member has a role now, it stands for the master. Without a master, that is any server. */
   nameOf(target: string): string {
     switch (target) {
       case MASTER:
@@ -35,13 +35,13 @@ export class TargetNames {
       case ACTIVE_MASTER:
         return this.scene.latestWrite?.server ?? this.nameOf(MASTER);
       case ONE_REPLICA:
-        return this.replicas().at(0) ?? this.anyServer();
+        return this.replicas().at(0) ?? this.nameOf(ACTIVE_MASTER);
       case ONE_DECIDER:
-        return this.deciders().at(0) ?? this.anyServer();
+        return this.deciders().at(0) ?? this.nameOf(ACTIVE_MASTER);
       case SNAPSHOTTING:
-        return this.snapshotting ?? this.anyServer();
+        return this.snapshotting ?? this.nameOf(ACTIVE_MASTER);
       case SYNCHRONISING:
-        return this.synchronising() ?? this.anyServer();
+        return this.synchronising() ?? this.nameOf(ACTIVE_MASTER);
       default:
         return target;
     }
