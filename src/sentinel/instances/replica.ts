@@ -100,10 +100,10 @@ export class Replica extends ServerInstance {
     this.wasSynchronised = false;
   }
 
-  /** A busy sentinel may be late with its PING. Unless one is unanswered, a reply to INFO is a sign of life too. */
+  /** A busy sentinel may be late with its PING. Unless the replica refuses PING, a reply to INFO is a sign of life too. */
   private get lastSignMs(): number {
-    const { lastSignMs, silentSinceMs } = this.link.suspicion;
-    return silentSinceMs === null ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs) : lastSignMs;
+    const { lastSignMs } = this.link.suspicion;
+    return this.pingProblem === '' ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs) : lastSignMs;
   }
 
   /** The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`. */
