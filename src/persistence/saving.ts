@@ -76,11 +76,11 @@ export class Saving {
   }
 
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
-  save(): Error | null {
+  save(position: StreamPosition | null = this.snapshots.streamPosition()): Error | null {
     const { server, snapshots } = this;
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
-    const file = new SynchronousSnapshotFile(this.target(), snapshots.newFrame(snapshots.streamPosition()));
+    const file = new SynchronousSnapshotFile(this.target(), snapshots.newFrame(position));
     if (file.error === null) {
       const walk = snapshots.begin(file);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
@@ -222,7 +222,8 @@ export class Saving {
   private dataFlushed(): void {
     if (this.server.persistenceStatus.loading?.isAsync === false) return;
     this.abort('the dataset was flushed');
-    if (this.server.config.values.save.length > 0 && !this.snapshots.isRunning) this.save();
+    // FLUSHALL is not in the stream yet. With the present position, a restart would resume it with the wrong dataset.
+    if (this.server.config.values.save.length > 0 && !this.snapshots.isRunning) this.save(null);
   }
 
   /** Saves at shutdown if that is wanted. Returns false when the save failed and the server should not exit. */

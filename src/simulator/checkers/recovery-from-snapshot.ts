@@ -47,8 +47,8 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     saving.idleListeners.push(() => noteSave(member, service));
     // A save that blocks the server tells no listener, so the method is wrapped.
     const save = saving.save.bind(saving);
-    saving.save = () => {
-      const error = save();
+    saving.save = (position) => {
+      const error = save(position);
       noteSave(member, service);
       return error;
     };

@@ -2,6 +2,7 @@
 import { compareTerms } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { acknowledgementsAt } from './groups.js';
 import type { Scene } from './scene.js';
 
 /** Whether the server is a master that can acknowledge writes: in a durable group, one with enough replicas. */
@@ -24,6 +25,7 @@ export function isMaster({ replication, server, cluster }: DataService): boolean
 export function isRecovered(scene: Scene, { name, address }: SimulatedMember): boolean {
   const member = scene.world.members.find((each) => each.name === name);
   if (member === undefined) {
+    if (scene.world.members.every((each) => acknowledgementsAt(each) === 0) && !scene.mode.isOn) return true;
     const hosts = [name, address];
     const record = scene.dataServers.length === 0 ? null : latestRecord(scene, scene.dataServers[0].service);
     const isConnected = scene.dataServers.some(({ service }) =>

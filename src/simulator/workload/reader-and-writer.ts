@@ -41,10 +41,13 @@ export class ReaderAndWriter implements ClientLoop {
   private readonly onlyReads: boolean;
   /** Operations without a result. */
   private open = 0;
+  /** A master that became a replica while durable mode was off has kept its clients, and reads there are not promised. */
+  private mustReconnect = false;
 
   constructor(private readonly parts: WriterParts) {
     const { process, workload } = parts;
     this.onlyReads = workload.clients > 1 && process.name === 'client-1';
+    parts.scene.on('mode-switched', (isOn) => (this.mustReconnect ||= isOn));
   }
 
   start(): void {
@@ -64,6 +67,8 @@ export class ReaderAndWriter implements ClientLoop {
   private act(): void {
     const { process, drawTag, destinationOf } = this.parts;
     const { random } = process;
+    if (this.mustReconnect) this.parts.leave?.();
+    this.mustReconnect = false;
     const tag = drawTag?.() ?? '';
     const destination = destinationOf(tag);
     if (destination === null) {
