@@ -7,6 +7,7 @@
 import type { Timer } from '../platform/platform.js';
 import type { Server } from '../server/server.js';
 import type { Offset } from './identity.js';
+import type { ReplicaSession } from './master/replica-session.js';
 import type { Replicas } from './master/replicas.js';
 
 export interface FailoverTarget {
@@ -26,6 +27,8 @@ export interface FailoverOptions {
 /** Carries out the changes of role. */
 export interface RoleChanger {
   readonly offset: Offset;
+  /** The address at which this server reaches a replica. */
+  addressOf(session: ReplicaSession): FailoverTarget;
   follow(target: FailoverTarget): void;
   promote(): void;
   /** Calls back when the clients of this server can find the new master. */
@@ -105,7 +108,7 @@ export class CoordinatedFailover {
     const { offset } = this.role;
     for (const session of this.replicas.all()) {
       if (session.ackOffset !== offset) continue;
-      const found = { host: session.address, port: session.port };
+      const found = this.role.addressOf(session);
       if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
       this.server.log.notice(`Failover target ${found.host}:${found.port} is synced, failing over.`);
       this.handOver(target ?? found);

@@ -3,6 +3,7 @@
  *
  * Clients, Sentinel and Cluster decide about the role; this class only carries out their decisions.
  */
+import { bestAddress } from '../failover/durable/addresses.js';
 import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
@@ -261,6 +262,13 @@ export class Replication {
     return {
       get offset() {
         return history.offset;
+      },
+      addressOf: ({ address, port, memberId }) => {
+        const { record } = this.group;
+        const member = record?.members.find(({ id }) => id === memberId);
+        return record === null || member === undefined
+          ? { host: address, port }
+          : bestAddress(record, member);
       },
       follow: (target) => this.follow(target),
       promote: () => this.promote(),

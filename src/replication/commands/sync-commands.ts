@@ -196,6 +196,11 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
       reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
       return;
     }
+    // Behind a sidecar the address of a replica may lead to this server itself, which then gets its own request.
+    if (replication.failover.isActive) {
+      reply.error("ERR PSYNC FAILOVER can't be sent to a server that is failing over.");
+      return;
+    }
     if (toLowerAscii(replid) !== toLowerAscii(replication.history.identity.replid)) {
       reply.error('ERR PSYNC FAILOVER replid must match my replid.');
       return;

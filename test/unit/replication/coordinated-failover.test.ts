@@ -94,6 +94,18 @@ describe('FAILOVER', () => {
     expect(a.call('SET', 'k', '3')).toBe('OK');
   });
 
+  it('is aborted when the address of the replica leads to the master itself', () => {
+    const world = new ReplicationWorld();
+    const a = world.start('a');
+    const b = world.start('b', { 'replica-announce-ip': a.host });
+    world.follow(b, a);
+    world.settle(a, b);
+    expect(a.call('FAILOVER')).toBe('OK');
+    world.until(() => a.info().master_failover_state === 'no-failover');
+    expect(a.logged('Failover target rejected psync request')).toHaveLength(1);
+    expect(a.call('SET', 'k', '1')).toBe('OK');
+  });
+
   it('can be aborted before and after the server has become a replica', () => {
     const { world, a, b } = threeServers();
     b.process.pause();

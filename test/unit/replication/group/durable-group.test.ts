@@ -194,6 +194,21 @@ describe('A durable group', () => {
     expect(group.call('b', 'SET', 'key', 'other')).toBe('OK');
   });
 
+  it("hands over to a replica's own address when a sidecar hides it", () => {
+    const names = ['a', 'b', 'c'];
+    const group = new Group(names);
+    const { network } = group.virtualWorld;
+    network.sharedAddresses.add({ names, port: 6379, peerAddress: '127.0.0.1', ownAddress: '127.0.0.1' });
+    network.cut(names, names);
+    const { replicas, group: own } = group.service('a').replication;
+    group.untilHolds(() => own.record?.members.every(({ host }) => host === '127.0.0.1') === true);
+    group.untilSafe('a');
+    expect(replicas.list.map(({ address }) => address)).toEqual(['127.0.0.1', '127.0.0.1']);
+    expect(group.call('a', 'FAILOVER')).toBe('OK');
+    group.untilUp('a');
+    expect([group.address('b'), group.address('c')]).toContain(group.info('a').master_host);
+  });
+
   it('goes on under its master when the target of FAILOVER dies in the middle', () => {
     const group = new Group(['a', 'b', 'c']);
     group.send('a', ['FAILOVER', 'TO', group.address('b'), 6379], () => undefined);
