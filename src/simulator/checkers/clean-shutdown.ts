@@ -11,8 +11,8 @@ import type { Scene } from '../run/scene.js';
 import { digestOfLasting } from './dataset-digest.js';
 
 interface Order extends ShutdownOptions {
-  /** Whether the server was a replica without a link when the final work began. */
-  readonly wasSynchronising: boolean;
+  /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
+  wasSynchronising: boolean;
 }
 
 interface Expectation {
@@ -30,6 +30,10 @@ export function checkCleanShutdown(scene: Scene): void {
       orders.set(name, { ...options, wasSynchronising: dataService?.replication.role?.link.isUp === false });
     };
     dataService?.server.shutdown.addParticipant({ report });
+  });
+  scene.on('turn', ({ name }, { replication }) => {
+    const order = orders.get(name);
+    if (order !== undefined && replication.role?.link.isUp === false) order.wasSynchronising = true;
   });
   scene.on('ending', ({ name, dataService }, how) => {
     expected.delete(name);

@@ -28,9 +28,10 @@ export function checkNameOutage(scene: Scene): void {
     if (event.kind !== 'confirmed' || isDisturbed || lastFaultMs === null) return;
     scene.violate('name-outage', `${member.name} confirms that ${event.master.host} is down, which runs`);
   });
-  /** By replica: when it was last seen with a connection to its master, or waiting for a snapshot. */
+  /** By replica: when it was last seen as a master, with a connection to its master, or waiting for a snapshot. */
   const connectedMs = new Map<string, number>();
   scene.on('turn', ({ name }, { replication: { role } }) => {
+    if (role === null || role.link.isUp) connectedMs.set(name, scene.nowMs);
     if (role === null || role.link.isUp || isDisturbed || lastFaultMs === null) return;
     const master = scene.world.nameOf(role.link.host);
     const { replication } = scene.world.service(master);
