@@ -43,14 +43,15 @@ export class DurableMode {
 
   private observe(member: SimulatedMember): void {
     const { scene } = this;
-    if (!isInFirstGroup(member.name)) return;
+    // A server that has shut down in this turn has no setting any more.
+    if (!isInFirstGroup(member.name) || member.dataService === null) return;
     if (this.isOn && acknowledgementsAt(member) === 0) this.switchOff();
     if (!scene.isBuilt) return;
     if (this.isOn) {
-      if (member.dataService !== null && isLeading(member.dataService)) this.master = processName(member);
+      if (isLeading(member.dataService)) this.master = processName(member);
       return;
     }
-    const isMaster = member.dataService?.replication.role === null;
+    const isMaster = member.dataService.replication.role === null;
     if (isMaster) this.master ??= processName(member);
     if (isMaster !== (processName(member) === this.master)) this.isPromiseSuspended = true;
     if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;

@@ -1,7 +1,9 @@
 /** Which data servers lead their group, and which ones count in it. */
 import { compareTerms } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
+import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { serversIn } from './groups.js';
 import { acknowledgementsAt } from './groups.js';
 import type { Scene } from './scene.js';
 
@@ -31,9 +33,9 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
     const isConnected = scene.dataServers.some(({ service }) =>
       [...service.replication.replicas.all()].some((session) => hosts.includes(session.address)),
     );
-    return (
-      !isConnected && record?.former === null && !record.members.some(({ host }) => hosts.includes(host))
-    );
+    if (isConnected) return false;
+    if (serversIn(scene, groupOf(name)).every(isPlain)) return true;
+    return record?.former === null && !record.members.some(({ host }) => hosts.includes(host));
   }
   const service = member.dataService;
   if (service === null || service.server.persistenceStatus.loading !== null) return false;
@@ -43,6 +45,10 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
   if (group.record?.former !== null || !group.isMember) return false;
   const record = latestRecord(scene, service);
   return record?.former === null && record.members.some(({ id }) => id === group.memberId);
+}
+
+function isPlain({ dataService }: SimulatedMember): boolean {
+  return dataService?.replication.group.isEnabled === false;
 }
 
 /** The record of the group's present master; null: no server leads the group. */

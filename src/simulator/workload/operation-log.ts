@@ -12,7 +12,8 @@ export interface KeyLog {
 export class OperationLog {
   private readonly byKey = new Map<string, KeyLog>();
   private nextValue = 1;
-  private generation = 0;
+  /** How often the clients have taken new keys. */
+  generation = 0;
 
   get keys(): IterableIterator<KeyLog> {
     return this.byKey.values();

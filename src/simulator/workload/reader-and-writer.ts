@@ -41,6 +41,8 @@ export class ReaderAndWriter implements ClientLoop {
   private readonly onlyReads: boolean;
   /** Operations without a result. */
   private open = 0;
+  /** The generation of the keys of the last operation. */
+  private generation = 0;
   /** A master that became a replica while durable mode was off has kept its clients, and reads there are not promised. */
   private mustReconnect = false;
 
@@ -65,8 +67,11 @@ export class ReaderAndWriter implements ClientLoop {
   }
 
   private act(): void {
-    const { process, drawTag, destinationOf } = this.parts;
+    const { process, scene, drawTag, destinationOf, leave } = this.parts;
     const { random } = process;
+    // A master that was replaced while durable mode was off has kept its clients, which read from a replica since.
+    if (this.generation !== scene.operations.generation) leave?.();
+    this.generation = scene.operations.generation;
     if (this.mustReconnect) this.parts.leave?.();
     this.mustReconnect = false;
     const tag = drawTag?.() ?? '';
