@@ -22,6 +22,11 @@ const PROOFS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'one-address': { 'shared addresses: nat': 1, 'power losses': 1 },
   'group-file': { 'faults of a group file': 1, kills: 1 },
   'switched-on': { 'durable mode switched on': 1, 'trials passed: kill': 1 },
+  'switched-off': {
+    'machines at new addresses': 1,
+    'durable mode switched off': 1,
+    'trials passed: kill': 1,
+  },
   'new-address': { 'machines at new addresses': 1, 'trials passed: kill': 1 },
   'cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },
   'shard-cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },

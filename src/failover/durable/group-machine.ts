@@ -353,7 +353,7 @@ export class GroupMachine {
     }
     const record = this.leader?.record;
     if (record !== undefined) {
-      step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
+      step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } }, { do: 'announce' });
       this.#dissolved = [{ group: record.group, term: record.term }, ...this.#dissolved].slice(
         0,
         KEPT_DISSOLVED_GROUPS,

@@ -127,7 +127,9 @@ export class MonitoredMaster extends ServerInstance {
   get isDurable(): boolean {
     if (hasMembers(this.durable)) return true;
     const isPlain = this.infoAtMs !== null && this.durable === null;
-    for (const { durable, masterLinkDownMs } of this.replicas.values()) {
+    for (const { durable, masterLinkDownMs, suspected, infoAtMs } of this.replicas.values()) {
+      // The mode may have been switched off since the last report of a replica that is down.
+      if (isPlain && suspected && (infoAtMs ?? 0) < (this.infoAsOfMs ?? 0)) continue;
       if (hasMembers(durable) || (durable !== null && masterLinkDownMs < 0 && !isPlain)) return true;
     }
     return false;

@@ -18,6 +18,10 @@ function durableSentinelScenario(seed: string, faults: readonly Fault[]): Plan {
   return asDurable(sentinelScenario(seed, faults, { downAfterMs: 500, failoverTimeoutMs: 2000 }), 1);
 }
 
+function switchMode(value: string, targets: readonly string[], gapMs: number): FaultDetail {
+  return { kind: 'setting', name: 'min-replicas-to-acknowledge', value, targets, gapMs };
+}
+
 function fromStart(fault: Fault): Fault {
   return { ...fault, isFromStart: true };
 }
@@ -58,12 +62,19 @@ export function unwritableGroupFile(seed: string): Plan {
 }
 
 export function modeSwitchedOn(seed: string): Plan {
-  const targets = ['server-3', 'server-2', 'server-1'];
   const plan = durableScenario(seed, [
-    at(500, 0, { kind: 'setting', name: 'min-replicas-to-acknowledge', value: '1', targets, gapMs: 500 }),
+    at(500, 0, switchMode('1', ['server-3', 'server-2', 'server-1'], 500)),
   ]);
   const durability = { acknowledgements: 1, exceedsPromise: false, isOffAtFirst: true } as const;
   return { ...plan, durability, trials: [at(0, 1000, KILL_MASTER)] };
+}
+
+function modeSwitchedOffWithoutMember(seed: string): Plan {
+  const plan = durableSentinelScenario(seed, [
+    at(500, 200, { kind: 'relocation', target: 'server-3', keepsDisk: true }),
+    at(1500, 0, switchMode('0', ['server-1', 'server-2', 'server-3'], 10)),
+  ]);
+  return { ...plan, trials: [at(0, 1000, KILL_MASTER)] };
 }
 
 export function masterDiesAfterReplacement(seed: string): Plan {
@@ -111,6 +122,12 @@ export const operatorScenarios: readonly Scenario[] = [
     story:
       'The replicas get the setting first, then the master. The group forms, and survives the death of its master.',
     plan: modeSwitchedOn('switched-on'),
+  },
+  {
+    name: 'durable mode is switched off after a replica has left its address',
+    story:
+      'The last report from that address is that of a member. It does not keep the sentinels from promoting a plain replica.',
+    plan: modeSwitchedOffWithoutMember('switched-off'),
   },
   {
     name: 'a durable master dies soon after a replica was replaced at a new address',

@@ -141,3 +141,9 @@ describe('a server tells the ids that it has given up', () => {
     expect(replica.send({ kind: 'synchronised' }).persist).toMatchObject({ id: told.id, formerIds: [first] });
   });
 });
+
+it('a master tells the sentinels when durable mode is switched off', () => {
+  const master = new DrivenMachine();
+  master.send({ kind: 'started', saved: null, datasetOffset: 0 });
+  expect(master.send({ kind: 'look' }, { acknowledgements: 0 }).actions).toContainEqual({ do: 'announce' });
+});
