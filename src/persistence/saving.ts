@@ -80,7 +80,9 @@ export class Saving {
     const { server, snapshots } = this;
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
-    const file = new SynchronousSnapshotFile(this.target(), snapshots.newFrame(position));
+    // Inside a transaction the dataset has writes that are not in the stream yet, so it is at no position.
+    const frame = snapshots.newFrame(server.propagation.isEmpty ? position : null);
+    const file = new SynchronousSnapshotFile(this.target(), frame);
     if (file.error === null) {
       const walk = snapshots.begin(file);
       walk.runToEnd((ms) => processes.blockingSleep(ms));

@@ -219,6 +219,28 @@ describe('partial resynchronisation', () => {
     expect(syncCounts(master)).toMatchObject({ full: 1, partial: 1 });
   });
 
+  it.each([
+    ['FLUSHALL', [['FLUSHALL']]],
+    ['DEBUG RELOAD in a transaction', [['MULTI'], ['INCR', 'counter'], ['DEBUG', 'RELOAD'], ['EXEC']]],
+  ])('is not tried with a snapshot that is ahead of the stream, after %s', (_name, commands) => {
+    const world = new ReplicationWorld();
+    const master = world.start('master', { 'enable-debug-command': 'yes' });
+    const replica = world.start('replica');
+    master.call('CONFIG', 'SET', 'save', '3600 100');
+    world.follow(replica, master);
+    master.call('INCR', 'counter');
+    world.settle(master, replica);
+    for (const command of commands) master.call(...command);
+    expect(master.logged('DB saved on disk')).toHaveLength(1);
+    world.settle(master, replica);
+    master.process.kill();
+    replica.call('REPLICAOF', 'NO', 'ONE');
+    const restarted = world.start('master', { replicaof: `${replica.host} ${PORT}` }).load();
+    world.settle(replica, restarted);
+    expect(restarted.dataset()).toEqual(replica.dataset());
+    expect(syncCounts(replica)).toMatchObject({ full: 1, partial: 0 });
+  });
+
   it('is possible with a master that was restarted from its snapshot, for replicas that were up to date', () => {
     const world = new ReplicationWorld();
     const [master, replica] = [world.start('master'), world.start('replica')];
