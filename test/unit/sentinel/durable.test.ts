@@ -217,6 +217,31 @@ describe('SENTINEL FAILOVER with ACCEPT-LOSS', () => {
   });
 });
 
+describe('a master that dies just after durable mode was switched off', () => {
+  const SERVERS = ['server-1', 'server-2', 'server-3'];
+
+  function switchOff(group: SentinelWorld): void {
+    for (const name of SERVERS) group.call(name, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', '0');
+    group.advance(100);
+    group.kill('server-1');
+  }
+
+  it('it is replaced by a plain replica', () => {
+    const group = durableGroup();
+    switchOff(group);
+    expect(group.role(untilReplaced(group, 'server-1'))).toBe('master');
+  });
+
+  it('it is replaced only with ACCEPT-LOSS if the sentinels have missed the switch', () => {
+    const group = durableGroup();
+    group.virtualWorld.network.partition(['server-1'], group.sentinelNames());
+    switchOff(group);
+    group.untilPublished('-failover-refused');
+    group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS');
+    expect(group.role(untilReplaced(group, 'server-1'))).toBe('master');
+  });
+});
+
 describe('what sentinels tell about a durable group', () => {
   it('CKQUORUM and RANKING say that a failover now would keep all acknowledged writes', () => {
     const group = durableGroup();
