@@ -111,9 +111,14 @@ export class SlotOwnership {
 
   /** Applies the claims of a master, and corrects outdated claims with an UPDATE. */
   handleClaims(sender: KnownNode, header: MessageHeader): void {
+    this.applyHeaderClaims(sender, header);
+    // A new epoch comes after the sender's claims, because it would outrank them.
+    this.endReopenedImports(sender, header);
+  }
+
+  private applyHeaderClaims(sender: KnownNode, header: MessageHeader): void {
     const { context, messenger } = this.parts;
     const { view, log } = context;
-    this.endReopenedImports(sender, header);
     const claimant = sender.isMaster ? sender : sender.master;
     if (claimant === null) return;
     const differs = !claimant.slots.equals(header.slots) || view.unclaimed.size > 0;

@@ -78,10 +78,12 @@ export class EndedImports {
     const claims = this.claims.get(sender);
     if (claims === undefined) return 0;
     const released = sender.master === view.myself ? claims.copy() : claims.difference(new SlotSet(bitmap));
-    this.release(sender, released);
-    view.changedMoves.addAll(released.difference(this.among(released)));
     // Two nodes have two connections, so an earlier message with the claim and the same epoch may still arrive.
     const isOutranked = sender.isMaster && sender.configEpoch > view.myself.configEpoch;
+    // A new epoch could take a migrating slot back from its target. The claims stay known until the migrations have ended.
+    if (isOutranked && view.migratingTo.size > 0) released.deleteAll(view.myself.slots);
+    this.release(sender, released);
+    view.changedMoves.addAll(released.difference(this.among(released)));
     let count = isOutranked ? released.intersection(view.myself.slots).size : 0;
     for (const slot of view.importingFrom.keys()) {
       if (!released.has(slot) || (view.ownerOf(slot) ?? sender) !== sender) continue;

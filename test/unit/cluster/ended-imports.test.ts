@@ -101,6 +101,26 @@ describe('a slot that has just been imported', () => {
     expect(cluster.cluster('m2').view.myself.configEpoch).toBeGreaterThan(100n);
   });
 
+  it.each(['with', 'after'])('takes no slot back that its source imports %s the release', (when) => {
+    const cluster = moved();
+    const source = cluster.cluster('m1').view;
+    const [other] = cluster.cluster('m2').view.myself.slots;
+    cluster.call('m2', 'CLUSTER', 'SETSLOT', other!, 'MIGRATING', cluster.id('m1'));
+    cluster.pause('m1');
+    setSlot(cluster, 'm2', 'NODE', 'm2');
+    source.ledger.observe(toEpoch(100));
+    source.myself.configEpoch = source.currentEpoch;
+    source.setOwner(SLOT as Slot, cluster.seen('m1', 'm2'));
+    if (when === 'with') source.setOwner(other!, source.myself);
+    cluster.resume('m1');
+    cluster.advance(GOSSIP_MS);
+    // A target that has the greatest epoch it knows takes no new one.
+    source.setOwner(other!, source.myself);
+    expectOwner(cluster, 'm2');
+    for (const name of cluster.names)
+      expect(cluster.cluster(name).view.ownerOf(other!)?.id).toBe(cluster.id('m1'));
+  });
+
   it.each(['key by key', 'whole'])('moves back to its source at once, %s', (manner) => {
     const cluster = moved();
     for (const name of ['m2', 'm1']) setSlot(cluster, name, 'NODE', 'm2');
