@@ -8,6 +8,7 @@ import type { Engine } from '../../src/topologies/programs.js';
 import { freePorts } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { RealServers, until } from '../support/real-servers.js';
+import { pauseWriter } from '../support/steady-writer.js';
 
 const HOST = '127.0.0.1';
 /** The slots that migrate. They contain the counters. */
@@ -114,6 +115,7 @@ test.each(mixtures)(
         const name = names[i % names.length];
         await client.incr(name);
         acknowledged.set(name, acknowledged.get(name)! + 1);
+        await pauseWriter();
       }
     };
     const writers = Array.from({ length: WRITERS }, (_, index) => write(index));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { digest, follow, RealServers, settle, syncCounts, until } from '../support/real-servers.js';
+import { pauseWriter } from '../support/steady-writer.js';
 
 /** On a busy machine a restart takes so long that the load exceeds the default. */
 const BACKLOG_BYTES = 256 * 1024 * 1024;
@@ -21,7 +22,7 @@ afterEach(async () => {
   await servers.close();
 });
 
-/** Clients that change the dataset without a pause. A command that is executed twice or left out shows in the digest. */
+/** Clients that change the dataset all the time. A command that is executed twice or left out shows in the digest. */
 class Load {
   private isOver = false;
   private readonly clients: Promise<void>[];
@@ -51,6 +52,7 @@ class Load {
         call('LTRIM', 'list', '0', '99'),
         call('EXEC'),
       ]);
+      await pauseWriter();
     }
     connection.close();
   }

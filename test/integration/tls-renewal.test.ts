@@ -16,6 +16,7 @@ import {
   type TopologyMember,
 } from '../../src/index.js';
 import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
+import { pauseWriter } from '../support/steady-writer.js';
 
 const DAY_MS = 24 * 3_600_000;
 const LIMIT_MS = 30_000;
@@ -60,7 +61,10 @@ class Renewal {
   use(member: TopologyMember, ...command: [string, ...string[]]): void {
     const client = this.connect(member);
     const repeat = async (): Promise<void> => {
-      while (!this.isOver) await client.call(...command);
+      while (!this.isOver) {
+        await client.call(...command);
+        await pauseWriter();
+      }
     };
     this.load.push(
       repeat().catch((error: unknown) => void this.problems.push(`${member.name}: ${String(error)}`)),

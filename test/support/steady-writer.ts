@@ -4,8 +4,12 @@ import type { Cluster, Redis } from 'ioredis';
 
 /** In a cluster of three masters, each one has some of these keys. */
 const KEYS = ['a', 'b', 'c', 'd'];
-/** Leaves processor time to the servers. */
 const PAUSE_MS = 5;
+
+/** The pause between two writes of a client. Without it the writers take the processor time that the test waits for. */
+export function pauseWriter(): Promise<void> {
+  return sleep(PAUSE_MS);
+}
 
 export class SteadyWriter {
   /** The errors of commands. */
@@ -56,7 +60,7 @@ export class SteadyWriter {
       } catch (error) {
         this.errors.push(String(error));
       }
-      await sleep(PAUSE_MS);
+      await pauseWriter();
     }
   }
 }
