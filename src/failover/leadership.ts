@@ -261,8 +261,11 @@ export class Leadership {
       return;
     }
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
-    const awaited = refused.some(({ refusal }) => refusal.kind === 'stale-info');
     const best = ranked[0];
+    // A replica also looks silent if this sentinel was too busy to ask it. Its reply is worth more than another election.
+    const awaited = refused.some(
+      ({ refusal }) => refusal.kind === 'stale-info' || (refusal.kind === 'silent' && best === undefined),
+    );
     // Before a hand-over the master still serves, and the late replica may be the one that the operator wants.
     const isUrgent = best !== undefined && this.#succession !== 'hand-over';
     const patienceMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;

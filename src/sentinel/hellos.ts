@@ -15,6 +15,7 @@ import {
 import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
+import { serverHelloGapMs } from './periods.js';
 import type { Sentinel } from './sentinel.js';
 
 /** The parts of the sentinel that hellos use. */
@@ -60,12 +61,21 @@ export class Hellos {
   /** When the next hello to an instance is due; null while it cannot be sent. */
   dueMs(instance: WatchedInstance): number | null {
     if (!instance.link.isUp || instance.link.isOverloaded) return null;
-    return instance.lastHelloMs === null ? -Infinity : instance.lastHelloMs + this.sentinel.periods.publishMs;
+    if (instance.lastHelloMs === null) return -Infinity;
+    const gapMs = instance.role === 'sentinel' ? this.sentinel.periods.publishMs : this.#serverGapMs;
+    return instance.lastHelloMs + gapMs;
   }
 
-  /** Sends hellos to the whole group at once, because the configuration changed. */
+  get #serverGapMs(): number {
+    return serverHelloGapMs(this.sentinel.periods, this.sentinel.masters.size);
+  }
+
+  /** Sends hellos at once, because the configuration changed. With many masters the direct ones are enough, if they reach all. */
   sendNow(master: MonitoredMaster): void {
-    for (const instance of [...master.peers.values(), ...master.replicas.values(), master]) {
+    const peers = [...master.peers.values()];
+    const isSparing = this.#serverGapMs > this.sentinel.periods.publishMs;
+    const sparesServers = isSparing && peers.length > 0 && peers.every(({ elector }) => elector.reachable);
+    for (const instance of sparesServers ? peers : [...peers, ...master.replicas.values(), master]) {
       instance.lastHelloMs = null;
       this.sentinel.checkSoon(instance);
     }

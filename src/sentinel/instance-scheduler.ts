@@ -51,6 +51,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
     this.#alarms.get(instance)?.cancel();
     this.#alarms.delete(instance);
     this.#waiting.delete(instance);
+    this.#overdue.delete(instance);
   }
 
   /** All scheduled instances. */
@@ -85,13 +86,15 @@ export class InstanceScheduler<Scheduled extends Instance> {
 
   /** Sets the alarm again, because something may be due earlier now. */
   rearm(instance: Scheduled): void {
-    this.#alarms.get(instance)?.set(this.dueMs(instance));
+    const isInLine = this.#overdue.has(instance);
+    this.#alarms.get(instance)?.set(isInLine ? this.urgentMs(instance) : this.dueMs(instance));
   }
 
   close(): void {
     for (const alarm of this.#alarms.values()) alarm.cancel();
     this.#alarms.clear();
     this.#waiting.clear();
+    this.#overdue.clear();
   }
 
   #ring(instance: Scheduled): void {

@@ -61,10 +61,29 @@ export function defaultPeriods(): Periods {
 export const URGENT_INFO_MS = 1000;
 /** The INFO period of a replica whose next reply the failover waits for. */
 export const WATCHED_INFO_MS = 100;
-/** How often peers are asked while the master is suspected without agreement. */
-export const EAGER_ASK_MS = 100;
+/** How often peers are asked while the master is suspected without agreement, with few masters. */
+const EAGER_ASK_MS = 100;
+const EAGER_ASK_PER_MASTER_MS = 10;
 /** The shortest time between two questions to a peer that has just asked this sentinel. */
 export const PROMPTED_ASK_MS = 10;
+
+/** With many masters peers are asked less often. That delays nothing: a peer that begins to suspect the master asks itself. */
+export function eagerAskMs(masterCount: number): number {
+  return Math.max(EAGER_ASK_MS, masterCount * EAGER_ASK_PER_MASTER_MS);
+}
+
+const HELLO_GAP_PER_MASTER_MS = 40;
+/** Less than the four periods for which a sentinel waits for hellos before it corrects a server. */
+const LONGEST_HELLO_GAP_PERIODS = 3;
+
+/**
+ * The time between two hellos through a server. Each one wakes all sentinels, so with many masters they are rarer. Sentinels
+ * that know each other also send their hellos directly, in each publish period.
+ */
+export function serverHelloGapMs({ publishMs }: Periods, masterCount: number): number {
+  const wantedMs = Math.min(masterCount * HELLO_GAP_PER_MASTER_MS, LONGEST_HELLO_GAP_PERIODS * publishMs);
+  return Math.max(publishMs, wantedMs);
+}
 
 /** The longest time between two PINGs with few masters. A frozen instance is noticed at most this late. */
 const LONGEST_PING_GAP_MS = 100;

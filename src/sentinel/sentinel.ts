@@ -247,9 +247,10 @@ export class Sentinel implements InstanceWatcher {
     return earlier(dueMs, this.failovers.dueMs(instance));
   }
 
-  /** When a master becomes suspected, or its failover needs another step. */
+  /** When a master becomes suspected, a peer may agree, or a failover needs another step. */
   #urgentMs(instance: WatchedInstance): number | null {
-    if (instance.role !== 'master' || this.tilt.isActive) return null;
+    if (instance.role === 'replica' || this.tilt.isActive) return null;
+    if (instance.role === 'sentinel') return instance.prompted ? this.downQueries.dueMs(instance) : null;
     return earlier(instance.suspected ? null : instance.suspicionDueMs(), this.failovers.dueMs(instance));
   }
 
@@ -292,7 +293,9 @@ export class Sentinel implements InstanceWatcher {
     if (answer.kind === 'unacceptable') this.#logPingProblem(instance, answer.text);
     else instance.pingProblem = '';
     if (answer.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
-    if (instance.suspected || instance.link.isRunBy(instance)) this.checkNow(instance);
+    // The next PING waits for its alarm. Late replies that caused PINGs at once would keep a busy turn from ending.
+    if (instance.suspected) this.checkNow(instance);
+    else if (instance.link.isRunBy(instance)) this.rearm(instance);
   }
 
   helloReceived(instance: WatchedInstance, payload: string): void {

@@ -9,7 +9,7 @@ import type { Vote, VoteAnswer } from '../../failover/vote-ledger.js';
 import { sameAddress, type InstanceAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
-import { EAGER_ASK_MS, PROMPTED_ASK_MS } from '../periods.js';
+import { eagerAskMs, PROMPTED_ASK_MS } from '../periods.js';
 import type { Sentinel } from '../sentinel.js';
 
 /** Replaces an id: in a question without a vote request, and in a reply that names no candidate. */
@@ -32,9 +32,11 @@ export type QueryContext = Pick<
   | 'learnEpoch'
   | 'ledger'
   | 'log'
+  | 'masters'
   | 'myId'
   | 'nowMs'
   | 'periods'
+  | 'rearm'
   | 'store'
   | 'tilt'
   | 'weigh'
@@ -60,7 +62,7 @@ export class DownQueries {
   #gapMs(peer: Peer): number {
     const { askMs } = this.sentinel.periods;
     if (peer.master.agreement.holds) return askMs;
-    return Math.min(peer.prompted ? PROMPTED_ASK_MS : EAGER_ASK_MS, askMs);
+    return Math.min(peer.prompted ? PROMPTED_ASK_MS : eagerAskMs(this.sentinel.masters.size), askMs);
   }
 
   /** A peer has asked about this master. Peers without a report may agree now, so ask them soon. */
@@ -139,7 +141,9 @@ export class DownQueries {
       });
     }
     this.sentinel.weigh(master);
-    this.sentinel.checkNow(peer);
+    // A late reply does not cause the next routine question at once, because the peer is busy.
+    if (peer.prompted || peer.suspected || peer.askedMs === null) this.sentinel.checkNow(peer);
+    else this.sentinel.rearm(peer);
   }
 
   #noteVote(peer: Peer, vote: Vote & { readonly candidate: NodeId }): void {

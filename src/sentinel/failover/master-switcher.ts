@@ -36,6 +36,8 @@ export class MasterSwitcher {
   ): void {
     const { sentinel } = this;
     const from = master.address;
+    const wasUnreachable =
+      master.suspected && master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
     sentinel.events.publishFailover({
       kind: 'switched',
       master: master.reference,
@@ -47,6 +49,7 @@ export class MasterSwitcher {
     this.#restart(master);
     this.#moveMaster(master, address, promoted);
     this.#addReplicas(master, from);
+    if (wasUnreachable) master.findReplica(from)?.link.expectFailure();
     then(from);
     sentinel.store.save();
     sentinel.hellos.sendNow(master);

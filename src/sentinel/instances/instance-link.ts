@@ -17,7 +17,7 @@ import { isNumericAddress } from '../../platform/numeric-address.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../hello.js';
-import { PING_GAP_PER_MASTER_MS, pingGapMs, type Periods } from '../periods.js';
+import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
 
 /** An instance that uses the link. */
 export interface InstanceLinkOwner {
@@ -245,6 +245,14 @@ export class InstanceLink {
     this.reconnect(delayMs);
   }
 
+  /** For a new link to a server that is known to be down. With many masters its attempts would delay the other failovers. */
+  expectFailure(): void {
+    const waitMs = this.#sparingRetryMs();
+    if (waitMs < this.#parts.periods.pingMs) return;
+    this.#command.failures = 1;
+    this.#command.nextAttemptMs = this.#parts.clock.monotonicMs() + waitMs;
+  }
+
   /** Closes the link for good. */
   close(): void {
     this.#closed = true;
@@ -316,10 +324,10 @@ export class InstanceLink {
   }
 
   #subscriptionDeadMs(): number {
-    const { minLinkReconnectMs, publishMs } = this.#parts.periods;
+    const { periods, masterCount } = this.#parts;
     return Math.max(
-      this.#subscription.sinceMs + minLinkReconnectMs,
-      this.#lastMessageMs + SILENT_PUBLISH_PERIODS * publishMs,
+      this.#subscription.sinceMs + periods.minLinkReconnectMs,
+      this.#lastMessageMs + SILENT_PUBLISH_PERIODS * serverHelloGapMs(periods, masterCount()),
     );
   }
 
@@ -468,15 +476,20 @@ export class InstanceLink {
     const waitMs =
       channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
     channel.failures++;
-    const { periods, masterCount } = this.#parts;
+    const { periods } = this.#parts;
     const usualMs = Math.min(waitMs, periods.pingMs);
-    const sparingMs = Math.min(masterCount() * RETRY_GAP_PER_MASTER_MS, LONGEST_RETRY_MS);
-    const isSpared = sparingMs > periods.pingMs && this.#parts.subscribes && this.#isLost(channel.sinceMs);
+    const sparingMs = this.#sparingRetryMs();
+    const isSpared =
+      sparingMs > periods.pingMs && this.#parts.subscribes && this.#isLostAt(channel.sinceMs + usualMs);
     channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
   }
 
-  #isLost(nowMs: number): boolean {
-    return this.#command.failures > 1 && this.suspicion.isOverdue(nowMs, this.#shortestDownAfterMs());
+  #sparingRetryMs(): number {
+    return Math.min(this.#parts.masterCount() * RETRY_GAP_PER_MASTER_MS, LONGEST_RETRY_MS);
+  }
+
+  #isLostAt(timeMs: number): boolean {
+    return this.#command.failures > 1 && this.suspicion.isOverdue(timeMs, this.#shortestDownAfterMs());
   }
 
   /**

@@ -193,6 +193,14 @@ describe('the choice of a replica', () => {
     });
   });
 
+  it('the leader waits for the reply of a silent replica if there is no other', () => {
+    members = [member('x', { silentMs: 60_000 })];
+    expect(step(1100)).toEqual([]);
+    change('x', { silentMs: 0 });
+    report('x', 1200);
+    expect(step(1200)).toEqual(CHOSEN_X);
+  });
+
   it('the leader gives up at once when all have replied and all are refused', () => {
     members = [member('x', { priority: 0 }), member('y', { suspected: true })];
     expect(step(1000)).toEqual(['aborted: no-good-replica', 'give up: no good replica']);

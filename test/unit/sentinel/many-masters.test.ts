@@ -53,6 +53,23 @@ it('masters that die together need one attempt each, and share epochs and writes
   expect(group.sentinel('sentinel-1').ledger.currentEpoch).toBe(1n);
 });
 
+it('with many masters hellos through servers are rare, and all sentinels still learn of each failover at once', () => {
+  const { group, others } = groupWith(100, 2);
+  const master = group.sentinel('sentinel-1').masters.get('other-1');
+  const hellosMs = new Set<number | null | undefined>();
+  for (let second = 0; second < 8; second++) {
+    group.advance(1000);
+    hellosMs.add(master?.lastHelloMs);
+  }
+  const [firstMs, secondMs] = hellosMs;
+  expect(Number(secondMs) - Number(firstMs)).toBeGreaterThan(4000);
+  others.killAll();
+  group.advance(1500);
+  const countOf = (kind: string): number =>
+    group.failoverEvents.filter((event) => event.kind === kind).length;
+  expect([countOf('attempt-started'), countOf('switched')]).toEqual([100, 300]);
+});
+
 it('only another Vedette sentinel gets a vote in an epoch that a vote about another master has passed', () => {
   const { group } = groupWith(3, 2);
   const [peer, rival] = ['sentinel-2', 'sentinel-3'].map((name) => group.sentinel(name).myId);
