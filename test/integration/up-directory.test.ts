@@ -41,7 +41,7 @@ const CLI = 'bin/vedette-cli -p';
 /** A command that kills the server at this port. */
 const crash = (port: string): string =>
   `kill -9 $(${CLI} ${port} info server | tr -d '\\r' | sed -n s/^process_id://p)`;
-const until = (condition: string): string => `for i in $(seq 300); do ${condition} && break; sleep 0.1; done`;
+const until = (condition: string): string => `for i in $(seq 100); do ${condition} && break; sleep 0.3; done`;
 
 describe.each(ENGINES)('with %s servers', (engine) => {
   needsEngines(engine);

@@ -10,13 +10,14 @@ import { ScriptedTerminal } from '../support/scripted-terminal.js';
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
+const SHORT_RUNS = ['--kind', 'replication', '--durable', 'promised', '--operator', 'none'];
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-batch-'));
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
 function summaryOf(seeds: number, ...more: string[]): string {
   const terminal = new ScriptedTerminal(false);
-  const words = ['--kind', 'replication', '--from', '4', '--seeds', String(seeds), ...more];
+  const words = [...SHORT_RUNS, '--seeds', String(seeds), ...more];
   expect(runSimulator(createNodePlatform(), terminal, words)).toBe(0);
   return terminal.output.replace(/ in \d+ s \(\d+ times real time\)/, '');
 }
@@ -35,7 +36,7 @@ it('a batch with a time limit runs seeds until the time is over', () => {
   // The batch reads the clock at its start and after each run.
   const clock = Object.create(platform.clock, { monotonicMs: { value: () => (nowMs += 30_000) } });
   const terminal = new ScriptedTerminal(false);
-  const words = ['--kind', 'replication', '--from', '4', '--minutes', '1'];
+  const words = [...SHORT_RUNS, '--minutes', '1'];
   expect(runSimulator({ ...platform, clock }, terminal, words)).toBe(0);
   expect(terminal.output).toContain('replication: 2 runs, 0 failed');
 });
