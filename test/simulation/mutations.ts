@@ -231,18 +231,21 @@ export const mutations: readonly Mutation[] = [
     rules: ['liveness', 'slot-owners', 'unexpected-error'],
   },
   {
-    name: 'a partial resynchronisation begins at a wrong offset',
+    name: 'a partial resynchronisation leaves out what the replica has missed',
     apply: () =>
       patch(
         History,
         'decide',
         (original) =>
           function (this: History, request) {
-            return original.call(this, { ...request, offset: Math.max(1, request.offset - 37) });
+            return original.call(this, { ...request, offset: Math.max(request.offset, this.offset + 1) });
           },
       ),
     plan: (seed) =>
-      replicationScenario(seed, [at(3000, 0, { kind: 'cut', left: ['server-1'], right: ['server-2'] })]),
+      replicationScenario(seed, [
+        at(2000, 1000, { kind: 'partition', left: ['server-1'], right: ['server-2'] }),
+        at(2900, 0, { kind: 'cut', left: ['server-1'], right: ['server-2'] }),
+      ]),
     seeds: 3,
     rules: ['stream-prefix', 'liveness', 'wait-promise'],
   },
@@ -349,6 +352,8 @@ export const mutations: readonly Mutation[] = [
     apply: () => patch(SlotImports, 'wouldTakeBack' as never, () => (() => false) as never),
     plan: (seed) =>
       clusterScenario(seed, [
+        // The slow link makes the two grants overlap.
+        at(900, 1500, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 20, maxMs: 40 }),
         at(1000, 0, { kind: 'whole-slot-move', slot: 0, count: 1, target: 'm2' }),
         at(1000, 0, { kind: 'whole-slot-move', slot: 6000, count: 1, target: 'm1' }),
       ]),

@@ -240,5 +240,5 @@ function firstDifference(a: Buffer, b: Buffer): number {
 }
 
 function quote(bytes: Buffer, at: number): string {
-  return JSON.stringify(bytes.latin1Slice(Math.max(0, at - 30), at + 30));
+  return JSON.stringify(bytes.latin1Slice(Math.max(0, at - 30), Math.min(bytes.length, at + 30)));
 }

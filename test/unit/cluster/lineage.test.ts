@@ -153,7 +153,7 @@ describe('a replica that moved to another shard and has not synchronised', () =>
 });
 
 describe('a replica that has deleted its dataset for a snapshot', () => {
-  it('does not take over with an incomplete snapshot', () => {
+  it('takes over only when it has loaded the whole snapshot', () => {
     const cluster = ClusterWorld.of(3, 1, ['repl-backlog-size 16384']);
     fill(cluster, 'm1', 'b', 200);
     cluster.virtualWorld.network.partition('m1', 'r1-1');
@@ -167,9 +167,11 @@ describe('a replica that has deleted its dataset for a snapshot', () => {
     expect(actions.reasonNotFailingOver).toBeNull();
     cluster.until(() => lineage.offset === 0, 20_000);
     cluster.kill('m1');
-    cluster.advance(20_000);
+    cluster.advance(8000);
     expect(cluster.claimants(0)).toEqual([]);
     expect(cluster.cluster('r1-1').actions.reasonNotFailingOver).toContain('never synchronised');
+    cluster.until(() => cluster.claimants(0).includes('r1-1'), 20_000);
+    expect(cluster.call('r1-1', 'DBSIZE')).toBe(201);
   });
 });
 

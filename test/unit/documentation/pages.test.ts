@@ -44,7 +44,7 @@ describe.each(PAGES)('%s', (page) => {
 
   test('shows only commands that a test runs', () => {
     const hasCommands = blocks.some(({ language }) => language === 'sh');
-    expect(hasCommands && !itsTests.some((text) => text.includes('shellBlocks'))).toBe(false);
+    expect(hasCommands && !itsTests.some((text) => /shellBlocks|codeBlocks/.test(text))).toBe(false);
   });
 
   test('shows only programs that a test runs', () => {
@@ -59,7 +59,11 @@ describe.each(PAGES)('%s', (page) => {
     const lines = blocks
       .filter(({ language }) => language === 'conf')
       .flatMap(({ text }) => text.trim().split('\n'));
-    for (const line of lines) expect(Object.keys(DIRECTIVES)).toContain(line.trim().split(' ')[0]);
+    for (const line of lines) {
+      const [name, option] = line.trim().split(' ');
+      if (name === 'sentinel') expect(read('conf/sentinel.conf')).toContain(`sentinel ${option}`);
+      else expect(Object.keys(DIRECTIVES)).toContain(name);
+    }
   });
 
   test('names only environment variables that exist', () => {
