@@ -4,6 +4,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
+import { needs } from '../support/programs.js';
 import { digest, follow, RealServers, settle, syncCounts, until } from '../support/real-servers.js';
 import { pauseWriter } from '../support/steady-writer.js';
 
@@ -131,6 +132,7 @@ describe('a master with a log', () => {
 
 describe('the log of a replica', () => {
   it('is loaded by a stock server and accepted by redis-check-aof', async () => {
+    needs('redis');
     const master = await servers.start('vedette', ['save ""', 'repl-diskless-sync-delay 0']);
     const replica = await servers.start('vedette', LOGGED);
     await followWithLog(replica, master);

@@ -207,6 +207,7 @@ describe('vedette up cluster', () => {
   }
 
   test.each(clusterEngines)('with %s nodes it prints a failover and accepts keys', async (engine) => {
+    needsEngines(engine);
     const port = await freeNodePort(6);
     const terminal = new ScriptedTerminal(true);
     const ended = upCluster(terminal, port, '--engine', String(engine));
