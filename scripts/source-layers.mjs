@@ -11,6 +11,7 @@ export const LAYERS = [
   ['log'],
   ['config'],
   ['client'],
+  ['rdb'],
   ['keyspace'],
   ['server'],
   ['commands'],

@@ -2,9 +2,9 @@
  * vedette-check-rdb: checks a snapshot file with the reader of the server, but without a server. Reports the contents
  * and, for a damaged file, the offset and the reason of the error. The output is that of redis-check-rdb.
  */
-import { encodingLimitsOf } from '../server/encoding-limits.js';
+import { encodingLimitsOf } from '../server/memory/encoding-limits.js';
 import { ServerConfig } from '../config/server-config.js';
-import { RdbError } from '../persistence/rdb/errors.js';
+import { RdbError } from '../rdb/errors.js';
 import { RdbReader, type RdbEntry, type RdbSink, type ReaderState } from '../persistence/rdb/reader.js';
 import type { Platform } from '../platform/platform.js';
 import { quoteBytes } from '../resp/ascii.js';

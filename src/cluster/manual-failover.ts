@@ -6,7 +6,7 @@
  */
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Replication } from '../replication/replication.js';
-import type { Pause } from '../server/pause.js';
+import type { Pause } from '../server/dispatch/pause.js';
 import type { BusLink } from './bus/link.js';
 import type { MessageHeader } from './bus/message.js';
 import type { ManualFailoverKind } from './cluster-actions.js';

@@ -5,8 +5,13 @@ import { isWord, toLowerAscii } from '../resp/ascii.js';
 import { writeBulks } from '../resp/reply-sink.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks, type Selector } from '../server/acl/selector.js';
-import type { Client } from '../server/client.js';
-import { ACL_CATEGORIES, type Command, type CommandFlag, type CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import {
+  ACL_CATEGORIES,
+  type Command,
+  type CommandFlag,
+  type CommandSpec,
+} from '../server/dispatch/command.js';
 import { parseInteger } from './arguments.js';
 import { wrongArgumentCount } from './error-texts.js';
 import { writeHelp } from './help.js';

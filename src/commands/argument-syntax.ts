@@ -14,7 +14,7 @@
  */
 
 import { toLowerAscii } from '../resp/ascii.js';
-import type { CommandSpec } from '../server/command.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 
 export type ArgumentType =
   'string' | 'integer' | 'double' | 'key' | 'pattern' | 'unix-time' | 'pure-token' | 'oneof' | 'block';

@@ -3,7 +3,7 @@
  * returns NaN; the caller then returns.
  */
 import { parseDouble, parseInt64, parseSafeInteger } from '../resp/numbers.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import {
   NOT_A_FLOAT,
   NOT_AN_INTEGER,

@@ -6,8 +6,8 @@ import {
   type Command,
   type CommandFlag,
   type KeySpec,
-} from '../server/command.js';
-import { legacyKeyRange } from '../server/legacy-key-range.js';
+} from '../server/dispatch/command.js';
+import { legacyKeyRange } from '../server/dispatch/legacy-key-range.js';
 import { argumentsOf, type CommandArgument } from './argument-syntax.js';
 
 /** The flags that Redis does not show. */

@@ -2,9 +2,14 @@
 import { isWord, toLowerAscii } from '../resp/ascii.js';
 import { matchesGlob } from '../resp/glob.js';
 import { writeBulks } from '../resp/reply-sink.js';
-import type { Client } from '../server/client.js';
-import { ACL_CATEGORIES, type Command, type CommandFlag, type CommandSpec } from '../server/command.js';
-import type { CommandTable } from '../server/command-table.js';
+import type { Client } from '../server/clients/client.js';
+import {
+  ACL_CATEGORIES,
+  type Command,
+  type CommandFlag,
+  type CommandSpec,
+} from '../server/dispatch/command.js';
+import type { CommandTable } from '../server/dispatch/command-table.js';
 import { writeCommandDocs, writeCommandInfo, writeWords } from './command-description.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';

@@ -1,8 +1,8 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
 import { ConfigWriter } from '../config/config-writer.js';
-import type { Client } from '../server/client.js';
-import { isLocal } from '../server/clients.js';
-import type { CommandFlag, CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import { isLocal } from '../server/clients/clients.js';
+import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';

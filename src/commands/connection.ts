@@ -5,8 +5,8 @@
 import { REDIS_VERSION } from '../config/version.js';
 import { isWord } from '../resp/ascii.js';
 import type { Request } from '../resp/request.js';
-import type { Client } from '../server/client.js';
-import type { CommandFlag, CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import { integerArgument, parseInteger } from './arguments.js';
 import { nameProblem } from './client-name.js';
 import { DATABASE_OUT_OF_RANGE, SYNTAX_ERROR, wrongArgumentCount } from './error-texts.js';

@@ -1,8 +1,8 @@
 /** Expire times: reads them from arguments, and sets, clears and propagates them. */
 import type { Entry } from '../keyspace/store/entry.js';
 import { INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger } from '../resp/numbers.js';
-import type { Client } from '../server/client.js';
-import { EventClass } from '../server/notifications.js';
+import type { Client } from '../server/clients/client.js';
+import { EventClass } from '../server/keys/notifications.js';
 import { invalidExpireTime, NOT_AN_INTEGER } from './error-texts.js';
 import { notify } from './lookups.js';
 

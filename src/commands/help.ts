@@ -1,6 +1,6 @@
 /** The reply of the HELP subcommands. */
 import { toUpperAscii } from '../resp/ascii.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 
 /**
  * Writes the help of a container command, with the first and last lines that Redis adds.

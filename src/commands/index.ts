@@ -1,5 +1,5 @@
 /** The commands that read and change data. A data server registers them. */
-import type { CommandSpec } from '../server/command.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 import { bitmapCommands } from './bitmaps/index.js';
 import { genericCommands } from './generic/index.js';
 import { geoCommands } from './geo/index.js';

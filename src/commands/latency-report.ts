@@ -1,5 +1,5 @@
 /** The texts of LATENCY GRAPH and LATENCY DOCTOR. */
-import type { LatencyEvent, LatencySample } from '../server/latency-monitor.js';
+import type { LatencyEvent, LatencySample } from '../server/statistics/latency-monitor.js';
 
 const GRAPH_WIDTH = 80;
 const GRAPH_ROWS = 4;

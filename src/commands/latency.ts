@@ -3,8 +3,8 @@
  * commands.
  */
 import type { ReplySink } from '../resp/reply-sink.js';
-import type { Client } from '../server/client.js';
-import type { Command, CommandFlag, CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import type { Command, CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import { writeHelp } from './help.js';
 import { describeLatency, drawGraph } from './latency-report.js';
 

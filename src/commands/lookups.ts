@@ -4,8 +4,8 @@
  */
 import type { Collection, StringValue, Value } from '../keyspace/values/value.js';
 import { isStringValue } from '../keyspace/values/value.js';
-import type { Client } from '../server/client.js';
-import { EventClass } from '../server/notifications.js';
+import type { Client } from '../server/clients/client.js';
+import { EventClass } from '../server/keys/notifications.js';
 import { WRONG_TYPE } from './error-texts.js';
 
 /** The container class of a type. */

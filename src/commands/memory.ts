@@ -1,8 +1,8 @@
 /** The MEMORY command: reports the memory use that the server has computed. */
 import { isWord } from '../resp/ascii.js';
 import type { ReplySink } from '../resp/reply-sink.js';
-import type { Client } from '../server/client.js';
-import { keyAt, type CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import { keyAt, type CommandSpec } from '../server/dispatch/command.js';
 import { integerArgument } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';

@@ -3,9 +3,9 @@
  * exists because clients list the modules to learn the features of a server, and because MODULE LOAD should
  * give the reason of its failure.
  */
-import type { Client } from '../server/client.js';
-import { isLocal } from '../server/clients.js';
-import type { CommandFlag, CommandHandler, CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import { isLocal } from '../server/clients/clients.js';
+import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
 import { writeHelp } from './help.js';
 
 const NOT_ALLOWED =

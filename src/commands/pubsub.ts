@@ -4,8 +4,8 @@
  * channels.
  */
 import { matchesGlob } from '../resp/glob.js';
-import type { Client } from '../server/client.js';
-import { keyAt, keyRange, type CommandFlag, type CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import { keyAt, keyRange, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
 import type { SubscriptionKind } from '../server/pubsub.js';
 import { writeHelp } from './help.js';
 

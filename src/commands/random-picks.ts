@@ -1,7 +1,7 @@
 /** Random positions of elements for HRANDFIELD, SRANDMEMBER, SPOP and ZRANDMEMBER. */
 import type { Randomness } from '../platform/platform.js';
 import { INT64_MIN, parseInt64 } from '../resp/numbers.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import { NOT_AN_INTEGER, OUT_OF_RANGE } from './error-texts.js';
 
 /**

@@ -2,7 +2,7 @@
 import { isWord } from '../resp/ascii.js';
 import { matchesGlob } from '../resp/glob.js';
 import { parseUint64 } from '../resp/numbers.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import { integerArgument } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 

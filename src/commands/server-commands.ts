@@ -1,5 +1,5 @@
 /** The commands about the server and its connections. A data server registers them. */
-import type { CommandSpec } from '../server/command.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 import { aclCommand } from './acl.js';
 import { clientCommand } from './client/index.js';
 import { commandCommand } from './command-introspection.js';

@@ -1,10 +1,10 @@
 /** Commands about the server as a whole: SHUTDOWN, MONITOR, TIME, LOLWUT. */
 import { REDIS_VERSION, VEDETTE_VERSION } from '../config/version.js';
 import { isWord } from '../resp/ascii.js';
-import type { Client } from '../server/client.js';
-import type { CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
-import { wallMicroseconds } from '../server/wall-clock.js';
+import { wallMicroseconds } from '../server/statistics/wall-clock.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
 /** The options of SHUTDOWN; null when they are invalid. */

@@ -1,7 +1,7 @@
 /** The SLOWLOG command: shows the latest slow commands. */
 import { writeBulks } from '../resp/reply-sink.js';
-import type { Client } from '../server/client.js';
-import type { CommandFlag, CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import { parseInteger } from './arguments.js';
 import { writeHelp } from './help.js';
 import { wrongSubcommandUse } from './subcommand-use.js';

@@ -2,12 +2,12 @@
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH.
  *
  * Dispatch queues the commands of a transaction; these handlers begin, discard and execute the queue. EXEC
- * executes it as one execution unit, and server/propagation.ts wraps the unit's writes in MULTI and EXEC.
+ * executes it as one execution unit, and server/dispatch/propagation.ts wraps the unit's writes in MULTI and EXEC.
  */
-import type { Client } from '../server/client.js';
-import { keyRange, type CommandFlag, type CommandSpec } from '../server/command.js';
-import { beginTransaction } from '../server/dispatch.js';
-import type { QueuedCommand } from '../server/transaction.js';
+import type { Client } from '../server/clients/client.js';
+import { keyRange, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
+import { beginTransaction } from '../server/dispatch/dispatcher.js';
+import type { QueuedCommand } from '../server/dispatch/transaction.js';
 
 function multi(client: Client): void {
   if (client.transaction !== null) {

@@ -3,7 +3,7 @@
  * process can hold.
  */
 import { LONGEST_VALUE_BYTES, STRING_TOO_LONG } from '../resp/string-limits.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 
 /**
  * The limit for a client. Commands from a master or an append-only log have already been checked, so only the

@@ -1,5 +1,5 @@
 /** A cluster of masters and replicas, for a test. */
-import { keySlot } from '../keyspace/key-slot.js';
+import { keySlot } from '../resp/key-slot.js';
 import { slotRanges } from '../topologies/cluster/cluster-formation.js';
 import { clusterInfo, clusterProblem, memberOf, viewOf } from '../topologies/cluster/cluster-readiness.js';
 import type { ClusterTopology } from '../topologies/cluster/cluster-topology.js';

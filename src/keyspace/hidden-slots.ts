@@ -2,7 +2,7 @@
  * Slots whose keys are being imported from another node. They do not belong to this node's clients yet, so KEYS, SCAN,
  * RANDOMKEY and DBSIZE leave them out, and they expire only when the other node says so.
  */
-import { keySlot, SLOT_COUNT } from './key-slot.js';
+import { keySlot, SLOT_COUNT } from '../resp/key-slot.js';
 import type { SlotIndex } from './slot-index.js';
 
 export class HiddenSlots {

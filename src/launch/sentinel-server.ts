@@ -7,7 +7,7 @@ import { authCommand, helloCommand, pingCommand } from '../commands/connection.j
 import { addProcessSections, infoCommand } from '../commands/info/index.js';
 import { pubsubCommands } from '../commands/pubsub.js';
 import { shutdownCommand } from '../commands/server-control.js';
-import type { CommandSpec } from '../server/command.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 import { Server } from '../server/server.js';
 import { createSentinel } from '../sentinel/create-sentinel.js';
 import type { Sentinel } from '../sentinel/sentinel.js';

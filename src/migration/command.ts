@@ -1,5 +1,5 @@
 /** The declaration of MIGRATE. */
-import { keyAt, type CommandHandler, type CommandSpec } from '../server/command.js';
+import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
 import { keyPositions } from './request.js';
 
 export function migrateCommand(handler: CommandHandler): CommandSpec {

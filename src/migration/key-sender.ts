@@ -8,12 +8,12 @@
 import { encodeCommand } from '../client/command-link.js';
 import type { Database } from '../keyspace/database.js';
 import type { Entry } from '../keyspace/store/entry.js';
-import { Deque } from '../keyspace/values/deque.js';
+import { Deque } from '../keyspace/store/deque.js';
 import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
 import { smallValueOf } from '../persistence/rdb/value-encoder.js';
-import type { KeyHold } from '../server/key-holds.js';
+import type { KeyHold } from '../server/keys/key-holds.js';
 import type { Server } from '../server/server.js';
-import type { TargetCopies } from '../server/target-copies.js';
+import type { TargetCopies } from '../server/keys/target-copies.js';
 import type { AbandonedLink } from './abandoned-links.js';
 import { LargePayload } from './large-payload.js';
 import type { LinkCache } from './link-cache.js';

@@ -14,8 +14,8 @@
 import { ReplyError, type Reply } from '../client/reply.js';
 import type { Database } from '../keyspace/database.js';
 import type { Timer } from '../platform/platform.js';
-import type { Client } from '../server/client.js';
-import { EventClass } from '../server/notifications.js';
+import type { Client } from '../server/clients/client.js';
+import { EventClass } from '../server/keys/notifications.js';
 import { KeyInTransit, KeySender, type MigrationContext } from './key-sender.js';
 import type { MigrateRequest } from './request.js';
 import type { LinkFailure, LinkUser, TargetLink } from './target-link.js';

@@ -6,7 +6,7 @@
  * cannot block there.
  */
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 import { migrateCommand } from './command.js';
 import { LinkCache } from './link-cache.js';

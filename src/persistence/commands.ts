@@ -5,9 +5,14 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { notify } from '../commands/lookups.js';
 import { isError } from '../platform/is-error.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
-import type { Client } from '../server/client.js';
-import { keyAt, type CommandHandler, type CommandSpec, type LongArgumentFinder } from '../server/command.js';
-import { EventClass } from '../server/notifications.js';
+import type { Client } from '../server/clients/client.js';
+import {
+  keyAt,
+  type CommandHandler,
+  type CommandSpec,
+  type LongArgumentFinder,
+} from '../server/dispatch/command.js';
+import { EventClass } from '../server/keys/notifications.js';
 import { markFor } from './access-marks.js';
 import { DATASET_LOST } from './dataset-loss.js';
 import { LargePayloads } from './large-payloads.js';

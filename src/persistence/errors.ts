@@ -1,5 +1,5 @@
 /** The errors of persistence, besides the RdbError of a bad snapshot. */
-import { RdbError } from './rdb/errors.js';
+import { RdbError } from '../rdb/errors.js';
 
 /** A snapshot file that cannot be loaded, with the reason and, for a damaged file, the offset. */
 export class DatasetProblem extends Error {

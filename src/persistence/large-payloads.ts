@@ -1,6 +1,6 @@
 /** Reads large RESTORE payloads in slices before their command is executed, and keeps the values until then. */
-import type { Client } from '../server/client.js';
-import type { LongArgument } from '../server/long-arguments.js';
+import type { Client } from '../server/clients/client.js';
+import type { LongArgument } from '../server/dispatch/long-arguments.js';
 import type { Value } from '../keyspace/values/value.js';
 import type { Persistence } from './persistence.js';
 import type { DecodedDump } from './rdb/dump-payload.js';

@@ -3,17 +3,17 @@
  * master's dataset is in this state, too.
  */
 
-import { datasetTimeMs } from '../server/wall-clock.js';
+import { datasetTimeMs } from '../server/statistics/wall-clock.js';
 import { DatasetProblem } from './errors.js';
 import { isSystemError } from '../platform/system-errors.js';
-import type { Gate } from '../server/gates.js';
-import { GateRank } from '../server/gates.js';
+import type { Gate } from '../server/dispatch/gates.js';
+import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { LoadingProgress } from '../server/persistence-status.js';
 import { FileLoad, LARGEST_BLOCK_BYTES, loadFileSync } from './loading/file-load.js';
 import { KeyspaceLoader, type LoadOptions, type SnapshotFacts } from './loading/keyspace-loader.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
-import { RdbError } from './rdb/errors.js';
+import { RdbError } from '../rdb/errors.js';
 
 export const LOADING = 'LOADING Redis is loading the dataset in memory';
 

@@ -4,7 +4,7 @@
  */
 
 import { textFromBytes } from '../resp/ascii.js';
-import { GateRank, type Gate } from '../server/gates.js';
+import { GateRank, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
 import { DATASET_LOST } from './dataset-loss.js';

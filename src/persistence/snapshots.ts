@@ -7,7 +7,7 @@ import { REDIS_VERSION } from '../config/version.js';
 import type { RestorePolicy } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { accessReader } from './access-marks.js';
-import type { WritableRdbVersion } from './rdb/format.js';
+import type { WritableRdbVersion } from '../rdb/format.js';
 import {
   auxFields,
   OPEN_IMPORTS_FIELD,

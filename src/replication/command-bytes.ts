@@ -1,5 +1,5 @@
 /** Encodes the commands that replication sends itself: handshake, acknowledgements, SELECT. */
-import { encodeCommand } from '../server/propagation.js';
+import { encodeCommand } from '../server/dispatch/propagation.js';
 
 /** Encodes commands as consecutive RESP arrays. */
 export function encodeCommands(commands: readonly (readonly string[])[]): Buffer {

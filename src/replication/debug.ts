@@ -1,5 +1,5 @@
 /** DEBUG subcommands with which tests cause faults of replication. */
-import type { CommandHandler } from '../server/command.js';
+import type { CommandHandler } from '../server/dispatch/command.js';
 import { encodeCommands } from './command-bytes.js';
 import type { Replication } from './replication.js';
 

@@ -7,7 +7,7 @@
  * Without a backlog the stream is not kept, because no replica is connected. A master with an append-only log then adds 1
  * to the offset per command, so that every write still has an offset of its own.
  */
-import type { PropagationSink } from '../server/propagation.js';
+import type { PropagationSink } from '../server/dispatch/propagation.js';
 import { encodeCommands } from './command-bytes.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from './identity.js';

@@ -8,7 +8,7 @@ import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
 import { BeforeRepliesRank } from '../server/before-replies.js';
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import { INFO_ORDER } from '../server/info.js';
 import type { Server } from '../server/server.js';
 import { AcknowledgedStream } from './group/acknowledged-stream.js';

@@ -3,7 +3,7 @@
  * server's own writes are in its stream.
  */
 import type { Aof } from '../persistence/aof/aof.js';
-import type { Gate } from '../server/gates.js';
+import type { Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';

@@ -3,9 +3,9 @@
  * with too few replicas refuses writes. Each gate is registered only while it can refuse something (see gates.ts).
  */
 import type { ServerConfig } from '../config/server-config.js';
-import type { Client } from '../server/client.js';
-import type { Command } from '../server/command.js';
-import { GateRank, type Gate } from '../server/gates.js';
+import type { Client } from '../server/clients/client.js';
+import type { Command } from '../server/dispatch/command.js';
+import { GateRank, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { Replicas } from './master/replicas.js';

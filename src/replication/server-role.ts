@@ -7,7 +7,7 @@ import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
 import { isWord } from '../resp/ascii.js';
 import type { Request } from '../resp/request.js';
-import type { PropagationSink } from '../server/propagation.js';
+import type { PropagationSink } from '../server/dispatch/propagation.js';
 import type { Server } from '../server/server.js';
 import type { CoordinatedFailover, FailoverTarget } from './coordinated-failover.js';
 import type { DurableGroup } from './group/durable-group.js';

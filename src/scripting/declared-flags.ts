@@ -3,7 +3,7 @@
  * whether the call is a write, needs memory and may run on a stale replica. A script without declared flags has the
  * flags of the command that calls it.
  */
-import { Command, type CommandFlag } from '../server/command.js';
+import { Command, type CommandFlag } from '../server/dispatch/command.js';
 import type { ScriptFlags } from './script-flags.js';
 
 const DECIDED_BY_SCRIPT: readonly CommandFlag[] = ['stale', 'denyoom', 'write', 'may_replicate'];

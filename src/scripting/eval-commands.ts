@@ -1,8 +1,8 @@
 /** EVAL, EVALSHA and their read-only forms. */
 import { NOT_AN_INTEGER } from '../commands/error-texts.js';
 import { toLowerAscii } from '../resp/ascii.js';
-import type { Client } from '../server/client.js';
-import { keysCountedAt, type CommandFlag, type CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import { keysCountedAt, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
 import { readInvocationArguments } from './invocation-arguments.js';
 import type { CachedScript } from './script-cache.js';
 import { readDeclaration } from './script-flags.js';

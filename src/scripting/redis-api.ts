@@ -1,6 +1,6 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
 import { REDIS_VERSION } from '../config/version.js';
-import type { Audience } from '../server/propagation.js';
+import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import type { Machine } from './lua/machine.js';

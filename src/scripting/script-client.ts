@@ -3,9 +3,9 @@
  * user, the database and the permissions from the client that called the script.
  */
 import type { ProtocolVersion } from '../resp/reply-sink.js';
-import { Client } from '../server/client.js';
-import type { Command } from '../server/command.js';
-import { GateRank } from '../server/gates.js';
+import { Client } from '../server/clients/client.js';
+import type { Command } from '../server/dispatch/command.js';
+import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { Heap } from './lua/heap.js';
 import type { LuaValue } from './lua/value.js';

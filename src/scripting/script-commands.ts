@@ -1,8 +1,8 @@
 /** SCRIPT: manages the cache of scripts and ends a script that runs too long. */
 import { writeHelp } from '../commands/help.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
-import type { Client } from '../server/client.js';
-import type { CommandSpec } from '../server/command.js';
+import type { Client } from '../server/clients/client.js';
+import type { CommandSpec } from '../server/dispatch/command.js';
 import type { Scripting } from './scripting.js';
 
 export function scriptCommand(scripting: Scripting): CommandSpec {

@@ -4,10 +4,10 @@
  * the script.
  */
 import type { ProtocolVersion } from '../resp/reply-sink.js';
-import type { Client } from '../server/client.js';
-import type { Command } from '../server/command.js';
-import type { Audience } from '../server/propagation.js';
-import type { ScriptSlots } from '../server/slot-rules.js';
+import type { Client } from '../server/clients/client.js';
+import type { Command } from '../server/dispatch/command.js';
+import type { Audience } from '../server/dispatch/propagation.js';
+import type { ScriptSlots } from '../server/dispatch/slot-rules.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import type { LuaFunction } from './lua/function.js';

@@ -2,9 +2,9 @@
  * The scripts and functions of a server: registers their commands and runs them. The engines are created when the first
  * script arrives, so a server without scripts uses no memory for them.
  */
-import type { Client } from '../server/client.js';
+import type { Client } from '../server/clients/client.js';
 import type { ScriptMemory } from '../server/function-libraries.js';
-import { GateRank } from '../server/gates.js';
+import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import { DeclaredFlags } from './declared-flags.js';
 import { evalCommands } from './eval-commands.js';

@@ -1,7 +1,7 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { matchesGlob } from '../resp/glob.js';
-import { Subscriptions, type Client } from './client.js';
-import { writeMessage, type Message } from './message.js';
+import { Subscriptions, type Client } from './clients/client.js';
+import { writeMessage, type Message } from './clients/message.js';
 
 type SubscriberMap = Map<string, Set<Client>>;
 

@@ -13,46 +13,46 @@ import type { Listener, Platform, Timer } from '../platform/platform.js';
 import { SteadyClock } from '../platform/steady-clock.js';
 import { ChunkPool } from '../resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import { ActiveExpiry } from './active-expiry.js';
+import { ActiveExpiry } from './memory/active-expiry.js';
 import { BeforeReplies } from './before-replies.js';
-import { Blocking } from './blocking.js';
-import type { Client } from './client.js';
+import { Blocking } from './keys/blocking.js';
+import type { Client } from './clients/client.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
-import { addressOf, Clients } from './clients.js';
-import type { Command, CommandHandler } from './command.js';
-import { CommandTable } from './command-table.js';
-import { Dispatcher } from './dispatch.js';
-import { Gates } from './gates.js';
-import { HeldReplies } from './held-replies.js';
+import { addressOf, Clients } from './clients/clients.js';
+import type { Command, CommandHandler } from './dispatch/command.js';
+import { CommandTable } from './dispatch/command-table.js';
+import { Dispatcher } from './dispatch/dispatcher.js';
+import { Gates } from './dispatch/gates.js';
+import { HeldReplies } from './clients/held-replies.js';
 import { Info } from './info.js';
-import { LongArguments } from './long-arguments.js';
-import { EventClass, Notifications } from './notifications.js';
-import { Pause } from './pause.js';
-import { Propagation } from './propagation.js';
+import { LongArguments } from './dispatch/long-arguments.js';
+import { EventClass, Notifications } from './keys/notifications.js';
+import { Pause } from './dispatch/pause.js';
+import { Propagation } from './dispatch/propagation.js';
 import { PubSub } from './pubsub.js';
 import { Shutdown } from './shutdown.js';
-import { KeyHolds } from './key-holds.js';
-import { LatencyMonitor } from './latency-monitor.js';
-import { MemoryUsage } from './memory-usage.js';
+import { KeyHolds } from './keys/key-holds.js';
+import { LatencyMonitor } from './statistics/latency-monitor.js';
+import { MemoryUsage } from './memory/memory-usage.js';
 import { PersistenceStatus } from './persistence-status.js';
-import { SlotDeletion } from './slot-deletion.js';
+import { SlotDeletion } from './memory/slot-deletion.js';
 import {
   NO_SCRIPT_MEMORY,
   type FunctionLibraries,
   type FunctionPayloads,
   type ScriptMemory,
 } from './function-libraries.js';
-import { formatForMonitor } from './shown-arguments.js';
-import { SlowLog } from './slow-log.js';
-import type { SlotRules } from './slot-rules.js';
-import type { TargetCopies } from './target-copies.js';
-import { Statistics } from './statistics.js';
-import { Suspension } from './suspension.js';
+import { formatForMonitor } from './statistics/shown-arguments.js';
+import { SlowLog } from './statistics/slow-log.js';
+import type { SlotRules } from './dispatch/slot-rules.js';
+import type { TargetCopies } from './keys/target-copies.js';
+import { Statistics } from './statistics/statistics.js';
+import { Suspension } from './dispatch/suspension.js';
 import { ServerTls } from './tls/server-tls.js';
-import { encodingLimitsOf } from './encoding-limits.js';
-import { wallMicroseconds } from './wall-clock.js';
-import { Tracking } from './tracking.js';
-import { Watching } from './watching.js';
+import { encodingLimitsOf } from './memory/encoding-limits.js';
+import { wallMicroseconds } from './statistics/wall-clock.js';
+import { Tracking } from './keys/tracking.js';
+import { Watching } from './keys/watching.js';
 
 /** Memory of the replication stream. The server has one copy of it for all replicas. */
 export interface ReplicationMemory {

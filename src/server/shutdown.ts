@@ -7,7 +7,7 @@
  */
 import type { Logger } from '../log/logger.js';
 import type { Timer, Timers } from '../platform/platform.js';
-import type { Pause } from './pause.js';
+import type { Pause } from './dispatch/pause.js';
 
 export interface ShutdownOptions {
   /** `default`: save if save points are configured. */

@@ -3,7 +3,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { parseAddress, type HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
-import { SLOT_COUNT } from '../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../resp/key-slot.js';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';

@@ -13,7 +13,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Cluster } from 'ioredis';
-import { keySlot } from '../../dist/keyspace/key-slot.js';
+import { keySlot } from '../../dist/resp/key-slot.js';
 import { BenchCluster, HOST, manage, processorSeconds } from './bench-cluster.mjs';
 
 const { values: options } = parseArgs({

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { Cluster } from 'ioredis';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { keySlot } from '../../src/keyspace/key-slot.js';
+import { keySlot } from '../../src/resp/key-slot.js';
 import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { freePorts } from '../support/ports.js';

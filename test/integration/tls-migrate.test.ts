@@ -1,6 +1,6 @@
 /** MIGRATE between cluster nodes that speak nothing but TLS: from Vedette to Vedette, to Redis, and back. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { keySlot } from '../../src/keyspace/key-slot.js';
+import { keySlot } from '../../src/resp/key-slot.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { startClusterTopology, type ClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
 import type { Member } from '../../src/topologies/member.js';

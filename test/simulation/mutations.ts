@@ -22,7 +22,7 @@ import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
 import { FileSystem } from '../../src/platform/virtual/disk/file-system.js';
 import { History } from '../../src/replication/history.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
-import { Dispatcher } from '../../src/server/dispatch.js';
+import { Dispatcher } from '../../src/server/dispatch/dispatcher.js';
 import { GroupLineage } from '../../src/sentinel/instances/group-lineage.js';
 import { ConfigurationStore } from '../../src/sentinel/configuration/configuration-store.js';
 import {

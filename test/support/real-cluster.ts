@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { SLOT_COUNT } from '../../src/keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../src/resp/key-slot.js';
 import { serverConfiguration } from '../../src/topologies/configuration.js';
 import { LabError } from '../../src/topologies/errors.js';
 import { Member } from '../../src/topologies/member.js';

@@ -6,7 +6,7 @@ import { freezeValue } from '../../src/keyspace/values/value.js';
 import { createLogger } from '../../src/log/logger.js';
 import type { SnapshotFacts } from '../../src/persistence/loading/keyspace-loader.js';
 import { NO_ACCESS_VALUES } from '../../src/persistence/access-marks.js';
-import { RdbOutput } from '../../src/persistence/rdb/output.js';
+import { RdbOutput } from '../../src/rdb/output.js';
 import { RdbWriter } from '../../src/persistence/rdb/writer.js';
 import { Migration } from '../../src/migration/migration.js';
 import type { StreamPosition } from '../../src/persistence/snapshot/snapshot-frame.js';

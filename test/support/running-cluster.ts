@@ -1,7 +1,7 @@
 /**
  * A cluster of real processes of Vedette or Redis, formed with CLUSTER commands.
  */
-import { SLOT_COUNT } from '../../src/keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../src/resp/key-slot.js';
 import { freePort } from './ports.js';
 import { RunningServer, type RawClient } from './running-server.js';
 

@@ -10,7 +10,7 @@ import type { Logger } from '../../src/log/logger.js';
 import type { Connection, ConnectionHandler } from '../../src/platform/platform.js';
 import { VirtualWorld, type MemoryFigures } from '../../src/platform/virtual/index.js';
 import { splitWords } from '../../src/resp/ascii.js';
-import type { Client } from '../../src/server/client.js';
+import type { Client } from '../../src/server/clients/client.js';
 import { Server } from '../../src/server/server.js';
 import { encodeRequest, parseReply, showCommand, type TestReply } from './resp.js';
 

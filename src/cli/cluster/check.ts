@@ -6,7 +6,7 @@ import { nodesAgree } from './agreement.js';
 import type { Cluster } from './cluster.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { SlotSet } from './slot-set.js';
 
 /** The number of pending requests about slots to one node. */

@@ -1,6 +1,6 @@
 /** A set of hash slots. Pure. */
 import type { SlotRange } from '../../client/cluster-nodes.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 
 export class SlotSet {
   private readonly members = new Uint8Array(SLOT_COUNT);

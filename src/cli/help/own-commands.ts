@@ -8,7 +8,7 @@ import { composeDataServer } from '../../launch/data-server.js';
 import { createLogger } from '../../log/logger.js';
 import { VirtualWorld } from '../../platform/virtual/index.js';
 import { toUpperAscii } from '../../resp/ascii.js';
-import type { Command } from '../../server/command.js';
+import type { Command } from '../../server/dispatch/command.js';
 import type { CommandDocs } from './command-docs.js';
 
 export function ownCommands(): CommandDocs[] {

@@ -2,7 +2,7 @@
 import { integerArgument } from '../../commands/arguments.js';
 import { wrongSubcommandUse } from '../../commands/subcommand-use.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { nodeArgument, type SubcommandContext } from './subcommand.js';
 
 const NO_CLUSTER = 'ERR Debug option only available for cluster mode enabled setup!';

@@ -1,5 +1,5 @@
 /** Subcommands that only show this node's view of the cluster: INFO, NODES, REPLICAS, LINKS, ids. */
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import { clusterInfo } from './info-text.js';
 import type { ClusterView } from '../view/cluster-view.js';

@@ -4,7 +4,7 @@ import { SYNTAX_ERROR } from '../../commands/error-texts.js';
 import { wrongSubcommandUse } from '../../commands/subcommand-use.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import { toNodeId } from '../../failover/identity.js';
 import type { ClusterActions, ManualFailoverKind } from '../cluster-actions.js';

@@ -1,6 +1,6 @@
 /** KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT: slots and the keys in them. */
 import { integerArgument } from '../../commands/arguments.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { writeBulks } from '../../resp/reply-sink.js';
 import { isSlot } from '../view/slots.js';
 import {

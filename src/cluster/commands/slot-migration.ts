@@ -3,7 +3,7 @@ import { SYNTAX_ERROR } from '../../commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-parts.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
 import { parseRanges } from '../view/slot-ranges.js';

@@ -1,6 +1,6 @@
 /** CLUSTER SETSLOT: the steps of a slot's migration from one node to another. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import {

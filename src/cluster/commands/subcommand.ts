@@ -2,8 +2,8 @@
 import { parseInteger } from '../../commands/arguments.js';
 import { toNodeId } from '../../failover/identity.js';
 import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { Client } from '../../server/client.js';
-import type { CommandFlag, CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
 import type { Server } from '../../server/server.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import type { KnownNode } from '../view/node.js';

@@ -4,7 +4,7 @@
  * Reference: the CLUSTER commands of Redis 7.2.
  */
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { EndpointType } from '../endpoint.js';
 import { NO_HOSTNAME } from '../endpoint.js';
 import type { ClusterView } from '../view/cluster-view.js';

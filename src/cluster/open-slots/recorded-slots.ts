@@ -9,7 +9,7 @@
  * - `pinned key`, `unpinned key`: see target-copies.ts. The key is in hexadecimal.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';

@@ -6,9 +6,9 @@
  * key that changes in an unsettled slot is *pinned*: it counts as a key of this node, whether or not it exists, until MIGRATE has
  * sent its value or its deletion.
  */
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { Database } from '../../keyspace/database.js';
-import type { TargetCopies } from '../../server/target-copies.js';
+import type { TargetCopies } from '../../server/keys/target-copies.js';
 import type { MoveRecords } from '../move-records.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';

@@ -5,9 +5,9 @@
  * The check runs at the end of each turn of the event loop in which the view has changed.
  * Reference: Redis Cluster 7.2.
  */
-import { keySlot } from '../../keyspace/key-slot.js';
-import type { BlockedState } from '../../server/blocking.js';
-import type { Client } from '../../server/client.js';
+import { keySlot } from '../../resp/key-slot.js';
+import type { BlockedState } from '../../server/keys/blocking.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';

@@ -6,13 +6,13 @@
  * the usual one, with a single key in a slot that this node owns and is not migrating, costs only a checksum and a
  * look-up.
  */
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
-import type { Command } from '../../server/command.js';
-import { GateRank, type Gate } from '../../server/gates.js';
+import type { Client } from '../../server/clients/client.js';
+import type { Command } from '../../server/dispatch/command.js';
+import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import type { Server } from '../../server/server.js';
-import type { ScriptSlots, SlotRules } from '../../server/slot-rules.js';
+import type { ScriptSlots, SlotRules } from '../../server/dispatch/slot-rules.js';
 import { redirectionHost } from '../endpoint.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
 import type { ClusterView } from '../view/cluster-view.js';

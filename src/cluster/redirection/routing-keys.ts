@@ -2,7 +2,7 @@
  * The positions of the keys, or shard channels, that decide which node serves a command. They are computed once per
  * command, so that most requests do not need the key specifications.
  */
-import type { Command, KeySpec } from '../../server/command.js';
+import type { Command, KeySpec } from '../../server/dispatch/command.js';
 
 export type RoutingKeys =
   | { readonly kind: 'none' }

@@ -5,7 +5,7 @@
 import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import type { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
 import { writeHeader, writeLatin1 } from '../../resp/output-buffer.js';
-import { encodeCommand } from '../../server/propagation.js';
+import { encodeCommand } from '../../server/dispatch/propagation.js';
 
 const BATCH_BYTES = 128 * 1024;
 /** Upper limit for the bytes of a command besides its key and its value. */

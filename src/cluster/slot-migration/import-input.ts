@@ -5,7 +5,7 @@
  */
 import type { ConnectionHandler } from '../../platform/platform.js';
 import type { OutputBuffer } from '../../resp/output-buffer.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 export class ImportInput implements ConnectionHandler {
   constructor(private readonly client: Client) {

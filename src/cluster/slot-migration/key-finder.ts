@@ -1,6 +1,6 @@
 /** Finds the keys of propagated commands. Commands without keys have none, and neither have those on shard channels. */
-import type { Command } from '../../server/command.js';
-import type { CommandTable } from '../../server/command-table.js';
+import type { Command } from '../../server/dispatch/command.js';
+import type { CommandTable } from '../../server/dispatch/command-table.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import {
   eachRoutingKey,

@@ -10,7 +10,7 @@
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
  */
 import type { Database } from '../../keyspace/database.js';
-import { keySlot, SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import type { SlotIndex } from '../../keyspace/slot-index.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { Packed } from '../../keyspace/store/packed-collections.js';
@@ -20,7 +20,7 @@ import { DumpEncoder, type DumpOptions } from '../../persistence/rdb/dump-payloa
 import { isStored } from '../../persistence/rdb/stored-encoder.js';
 import { smallValueOf } from '../../persistence/rdb/value-encoder.js';
 import { Request } from '../../resp/request.js';
-import type { PropagationSink } from '../../server/propagation.js';
+import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import { KeyFinder } from './key-finder.js';
 import type { SlotSet } from '../view/slots.js';

@@ -4,7 +4,7 @@
  * Reference: the bus of Redis Cluster 7.2.
  */
 import { countBits } from '../../keyspace/count-bits.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 
 declare const slotBrand: unique symbol;
 

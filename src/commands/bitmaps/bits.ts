@@ -1,8 +1,8 @@
 /** SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
 import { byteAt, readableBytes } from '../../keyspace/values/string-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument, parseInteger } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { notify, readString } from '../lookups.js';

@@ -1,5 +1,5 @@
 /** The declarations of the bitmap commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
 import { bitField, bitFieldKeyFlags, bitFieldReadOnly } from './bitfield.js';
 import { combineBits, countBits, findBit, getBit, setBit } from './bits.js';
 

@@ -1,7 +1,7 @@
 /** The bit offsets that bitmap commands take, and strings that are long enough for them. */
 import { lengthOfString, writableBytes } from '../../keyspace/values/string-value.js';
 import { isStringValue } from '../../keyspace/values/value.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { parseInteger } from '../arguments.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { longestValueBytes } from '../value-length.js';

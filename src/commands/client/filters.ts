@@ -1,7 +1,7 @@
 /** The filters by which CLIENT LIST and CLIENT KILL select clients. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client, ClientKind } from '../../server/client.js';
-import { addressOf } from '../../server/clients.js';
+import type { Client, ClientKind } from '../../server/clients/client.js';
+import { addressOf } from '../../server/clients/clients.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { parseInteger } from '../arguments.js';
 

@@ -1,6 +1,6 @@
 /** The declaration of the CLIENT command. A sentinel has all subcommands except those that concern keys. */
-import type { Client } from '../../server/client.js';
-import type { CommandFlag, CommandHandler, CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandFlag, CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
 import { writeHelp } from '../help.js';
 import { killClients, listClients, showClient } from './listing.js';
 import {

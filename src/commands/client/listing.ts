@@ -1,7 +1,7 @@
 /** CLIENT LIST, INFO and KILL: shows and closes connections. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { addressOf } from '../../server/clients.js';
+import type { Client } from '../../server/clients/client.js';
+import { addressOf } from '../../server/clients/clients.js';
 import { parseInteger } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { clientKindOf, readKillOptions, unknownClientType } from './filters.js';

@@ -3,7 +3,7 @@
  * another client's wait.
  */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument, timeoutMsArgument } from '../arguments.js';
 import { nameProblem } from '../client-name.js';
 import { SYNTAX_ERROR } from '../error-texts.js';

@@ -1,7 +1,7 @@
 /** CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: a client's settings for client-side caching. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import type { TrackingMode, TrackingState } from '../../server/tracking.js';
+import type { Client } from '../../server/clients/client.js';
+import type { TrackingMode, TrackingState } from '../../server/keys/tracking.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 

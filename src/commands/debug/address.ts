@@ -3,7 +3,7 @@
  * same while a value is changed in place and differs after another value has replaced it.
  */
 import type { Entry } from '../../keyspace/store/entry.js';
-import { hashKey } from '../../keyspace/key-hash.js';
+import { hashKey } from '../../keyspace/store/key-hash.js';
 
 /** The base of the addresses, so that they look like pointers. */
 const BASE = 0x7f0000000000;

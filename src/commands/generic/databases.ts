@@ -1,7 +1,7 @@
 /** Commands about numbered databases: DBSIZE, SWAPDB, FLUSHDB, FLUSHALL. */
 import type { Database } from '../../keyspace/database.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerInRange } from '../arguments.js';
 import { DATABASE_OUT_OF_RANGE, SYNTAX_ERROR } from '../error-texts.js';
 

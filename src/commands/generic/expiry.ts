@@ -1,6 +1,6 @@
 /** The commands that set, remove and read expire times: EXPIRE, PERSIST, TTL and their variants. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { applyExpiry, clearExpiry, expireTimeArgument, type ExpireForm } from '../expire-time.js';
 
 interface Conditions {

@@ -1,5 +1,5 @@
 /** The declarations of the commands about keys and databases. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
 import { MS_FROM_NOW, SECONDS_FROM_NOW, UNIX_MS, UNIX_SECONDS } from '../expire-time.js';
 import { databaseSize, flushAll, flushDatabase, swapDatabases } from './databases.js';
 import { expire, persist, timeToLive } from './expiry.js';

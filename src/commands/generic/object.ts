@@ -1,7 +1,7 @@
 /** The OBJECT command: the encoding of a value and the last access to its key. */
 import type { Entry } from '../../keyspace/store/entry.js';
 import { encodingOf } from '../../keyspace/values/string-value.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { writeHelp } from '../help.js';
 
 /** Redis shares the objects of small integers and reports this reference count for them. */

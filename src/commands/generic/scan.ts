@@ -1,7 +1,7 @@
 /** SCAN: iterates over the keys of a database in steps. */
 import { typeOf } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
 
 export function scan(client: Client, args: string[]): void {

@@ -8,8 +8,8 @@ import { lengthOfString, sliceOfString } from '../../keyspace/values/string-valu
 import { bytesOfString, isStringValue, type StringValue } from '../../keyspace/values/value.js';
 import { compareBytes, isWord } from '../../resp/ascii.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../../resp/string-limits.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument, parseLenientDouble } from '../arguments.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../error-texts.js';
 import { notify } from '../lookups.js';

@@ -1,6 +1,6 @@
 /** The arguments of geo commands: positions, units and lengths. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { doubleArgument } from '../arguments.js';
 import { isOnGrid, type Position } from './geohash.js';
 

@@ -1,5 +1,5 @@
 /** The declarations of the geo commands. */
-import { keyAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { addPositions, distance, geohashes, positions } from './positions.js';
 import { searchWith } from './search-commands.js';
 

@@ -1,6 +1,6 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { formatLongDouble, longDoubleOf } from '../long-double.js';
 import { readCollection } from '../lookups.js';

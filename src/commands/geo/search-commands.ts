@@ -1,8 +1,8 @@
 /** GEOSEARCH and GEOSEARCHSTORE, and the older GEORADIUS and GEORADIUSBYMEMBER. */
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { doubleArgument, integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { notify, readCollection } from '../lookups.js';

@@ -9,7 +9,7 @@ import { Packed } from '../../keyspace/store/packed-collections.js';
 import { elementEnd, elementStart } from '../../keyspace/store/packed-elements.js';
 import { HashValue } from '../../keyspace/values/hash-value.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { storeFields } from './fields.js';
 

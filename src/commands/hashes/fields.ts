@@ -1,8 +1,8 @@
 /** Commands that set, read and remove single fields of hashes. */
 import { HashValue } from '../../keyspace/values/hash-value.js';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import {
   NOT_A_FLOAT,
   NOT_AN_INTEGER,

@@ -1,5 +1,5 @@
 /** The declarations of the hash commands. */
-import { keyAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { getField, setFields, setFieldsReplyOk, getAll } from './bytes.js';
 import {
   deleteFields,

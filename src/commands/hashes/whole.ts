@@ -1,7 +1,7 @@
 /** Commands about all fields of a hash: HGETALL, HKEYS, HVALS, HLEN, HSCAN, HRANDFIELD. */
 import type { HashValue } from '../../keyspace/values/hash-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readCollection } from '../lookups.js';
 import { distinctPositions, pickCountArgument, writeRepeatedPicks } from '../random-picks.js';

@@ -3,8 +3,8 @@ import type { Entry } from '../../keyspace/store/entry.js';
 import { readableBytes, writableBytes } from '../../keyspace/values/string-value.js';
 import { isStringValue } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { notify, readString } from '../lookups.js';
 import {

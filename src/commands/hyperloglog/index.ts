@@ -1,5 +1,5 @@
 /** The declarations of the HyperLogLog commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
 import { addElements, count, debug, merge, selfTest } from './commands.js';
 
 export const hyperLogLogCommands: readonly CommandSpec[] = [

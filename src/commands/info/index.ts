@@ -3,7 +3,7 @@
  * `server.info`.
  */
 import { toLowerAscii } from '../../resp/ascii.js';
-import type { CommandSpec } from '../../server/command.js';
+import type { CommandSpec } from '../../server/dispatch/command.js';
 import { INFO_ORDER } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 import { keyspaceSection, memorySection, persistenceSection } from './dataset-sections.js';

@@ -5,7 +5,7 @@ import { REDIS_VERSION, VEDETTE_VERSION } from '../../config/version.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
-import { wallMicroseconds } from '../../server/wall-clock.js';
+import { wallMicroseconds } from '../../server/statistics/wall-clock.js';
 
 const SECONDS_PER_DAY = 86400;
 const LRU_CLOCK_MASK = 0xffffff;

@@ -1,5 +1,5 @@
 /** INFO sections of counters: stats, commandstats, errorstats, latencystats, debug. */
-import type { Command } from '../../server/command.js';
+import type { Command } from '../../server/dispatch/command.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 

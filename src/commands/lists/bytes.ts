@@ -8,7 +8,7 @@ import { Packed } from '../../keyspace/store/packed-collections.js';
 import { rangeStart, rangeStop } from '../../keyspace/values/list-range.js';
 import { ListValue } from '../../keyspace/values/list-value.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { pushTexts, popTexts, type ListEnd } from './ends.js';

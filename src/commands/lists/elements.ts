@@ -2,8 +2,8 @@
 import { rangeStart, rangeStop } from '../../keyspace/values/list-range.js';
 import { isWord } from '../../resp/ascii.js';
 import { INT64_MIN, parseInt64 } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument, integerInRange } from '../arguments.js';
 import { INDEX_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';

@@ -5,8 +5,8 @@
 import { ListValue } from '../../keyspace/values/list-value.js';
 import { isWord } from '../../resp/ascii.js';
 import { writeBulks } from '../../resp/reply-sink.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { countArgument, integerInRange } from '../arguments.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify } from '../lookups.js';

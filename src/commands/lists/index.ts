@@ -1,5 +1,5 @@
 /** The declarations of the list commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { elementRange, pop, push } from './bytes.js';
 import {
   elementAt,

@@ -3,7 +3,7 @@
  * BRPOPLPUSH, BLMPOP.
  */
 import { writeBulks } from '../../resp/reply-sink.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { timeoutArgument } from '../arguments.js';
 import { collectionForWrite } from '../lookups.js';
 import {

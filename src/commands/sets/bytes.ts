@@ -8,7 +8,7 @@ import { addPackedMembers, hasMember } from '../../keyspace/packed/sets.js';
 import { Packed } from '../../keyspace/store/packed-collections.js';
 import { SetValue } from '../../keyspace/values/set-value.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { storeMembers } from './members.js';
 

@@ -1,5 +1,5 @@
 /** The declarations of the set commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { addMembers, isMember } from './bytes.js';
 import { areMembers, members, moveMember, removeMembers, scanMembers, setSize } from './members.js';
 import { countIntersection, difference, intersection, reply, store, union } from './operations.js';

@@ -1,7 +1,7 @@
 /** Commands about the members of one set: SADD, SREM, SMOVE, SISMEMBER, SCARD, SMEMBERS, SSCAN. */
 import { SetValue } from '../../keyspace/values/set-value.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';
 import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
 

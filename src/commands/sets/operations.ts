@@ -2,8 +2,8 @@
 import { parseIntegerMember } from '../../keyspace/values/integer-set.js';
 import { SetValue } from '../../keyspace/values/set-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerInRange } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { notify, readCollection } from '../lookups.js';

@@ -9,7 +9,7 @@ import { Packed } from '../../keyspace/store/packed-collections.js';
 import { scoreAt } from '../../keyspace/store/packed-elements.js';
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { addTexts } from './members.js';
 import { MINIMUM, popTexts } from './pops.js';

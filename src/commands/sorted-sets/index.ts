@@ -1,5 +1,5 @@
 /** The declarations of the sorted set commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { addMembers, popMinimum, memberScore } from './bytes.js';
 import {
   incrementMember,

@@ -2,8 +2,8 @@
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import { isWord } from '../../resp/ascii.js';
 import { formatDouble } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { doubleArgument } from '../arguments.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';

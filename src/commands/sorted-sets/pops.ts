@@ -4,8 +4,8 @@
  */
 import type { ScoredMember, SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { countArgument, integerInRange, timeoutArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify } from '../lookups.js';

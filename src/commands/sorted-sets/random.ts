@@ -1,7 +1,7 @@
 /** ZRANDMEMBER. */
 import { isWord } from '../../resp/ascii.js';
 import type { ScoredMember } from '../../keyspace/values/sorted-set-value.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readCollection } from '../lookups.js';
 import { distinctPositions, pickCountArgument, writeRepeatedPicks } from '../random-picks.js';

@@ -1,8 +1,8 @@
 /** Commands that read, count, store or remove a range of a sorted set. */
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';

@@ -3,7 +3,7 @@
  * converted into an interval of ranks.
  */
 import type { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument, parseLenientDouble } from '../arguments.js';
 
 export type RangeKind = 'rank' | 'score' | 'member';

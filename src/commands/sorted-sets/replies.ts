@@ -1,5 +1,5 @@
 /** Writes members with their scores: an array of pairs in RESP3, one flat array in RESP2. */
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 export function writeMembersHeader(client: Client, count: number, withScores: boolean): void {
   const { reply } = client;

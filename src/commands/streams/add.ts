@@ -10,8 +10,8 @@ import {
 } from '../../keyspace/values/stream-id.js';
 import { LARGEST_NODE_BYTES, StreamValue } from '../../keyspace/values/stream-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument } from '../arguments.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
 import { collectionForWrite, notify, readCollection } from '../lookups.js';

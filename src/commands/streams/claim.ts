@@ -9,7 +9,7 @@ import {
 import type { StreamEntry } from '../../keyspace/values/stream-node.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument, integerInRange } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite } from '../lookups.js';

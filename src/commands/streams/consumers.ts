@@ -1,7 +1,7 @@
 /** Consumers of stream groups. A consumer is created when a command names it for the first time. */
 import type { StreamConsumer, StreamGroup } from '../../keyspace/values/stream-group.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { notify } from '../lookups.js';
 
 export function findOrAddConsumer(

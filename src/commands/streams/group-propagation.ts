@@ -4,7 +4,7 @@
  */
 import type { PendingEntry, StreamGroup } from '../../keyspace/values/stream-group.js';
 import { formatStreamId } from '../../keyspace/values/stream-id.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 /** Propagates the state of a pending entry that was delivered, claimed or dropped. */
 export function propagateClaim(client: Client, key: string, group: StreamGroup, pending: PendingEntry): void {

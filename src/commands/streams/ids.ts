@@ -8,7 +8,7 @@ import {
   type StreamId,
   type Uint64,
 } from '../../keyspace/values/stream-id.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 const MAX_SEQUENCE = 0xffff_ffff_ffff_ffffn;
 const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';

@@ -1,5 +1,5 @@
 /** The declarations of the stream commands. */
-import { keyAt, type CommandSpec } from '../../server/command.js';
+import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
 import { addEntry, deleteEntries, setLastId, streamLength, trimStream } from './add.js';
 import { autoClaim, claim } from './claim.js';
 import {

@@ -3,7 +3,7 @@ import type { PendingEntry, StreamConsumer, StreamGroup } from '../../keyspace/v
 import { MAX_STREAM_ID, MIN_STREAM_ID } from '../../keyspace/values/stream-id.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';

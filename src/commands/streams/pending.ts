@@ -2,7 +2,7 @@
 import type { PendingEntry, StreamGroup } from '../../keyspace/values/stream-group.js';
 import type { StreamId } from '../../keyspace/values/stream-id.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite, readCollection } from '../lookups.js';

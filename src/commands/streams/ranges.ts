@@ -1,6 +1,6 @@
 /** XRANGE and XREVRANGE. */
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readCollection } from '../lookups.js';

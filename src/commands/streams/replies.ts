@@ -7,7 +7,7 @@ import {
   type StreamId,
 } from '../../keyspace/values/stream-id.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 export function writeStreamId(client: Client, id: StreamId): void {
   client.reply.bulk(formatStreamId(id));

@@ -2,7 +2,7 @@
 import { formatStreamId, MAX_STREAM_ID, type StreamId } from '../../keyspace/values/stream-id.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { streamIdArgument } from './ids.js';

@@ -1,8 +1,8 @@
 /** APPEND and SETRANGE: commands that change a string value in place. */
 import { appended, lengthOfString, storedString, writableBytes } from '../../keyspace/values/string-value.js';
 import { isStringValue } from '../../keyspace/values/value.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { integerArgument } from '../arguments.js';
 import { WRONG_TYPE } from '../error-texts.js';
 import { notify } from '../lookups.js';

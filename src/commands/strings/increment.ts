@@ -7,8 +7,8 @@ import { lengthOfString, storedInteger } from '../../keyspace/values/string-valu
 import { bytesOfString, isStringValue, type StringValue } from '../../keyspace/values/value.js';
 import { INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import {
   NOT_A_FLOAT,
   NOT_AN_INTEGER,

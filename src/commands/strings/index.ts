@@ -1,5 +1,5 @@
 /** The declarations of the string commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/command.js';
+import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
 import { MS_FROM_NOW, SECONDS_FROM_NOW } from '../expire-time.js';
 import { append, setRange } from './change.js';
 import { get, getAndDelete, getAndExpire, getMany, getRange, stringLength } from './get.js';

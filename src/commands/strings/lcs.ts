@@ -6,7 +6,7 @@ import { lengthOfString } from '../../keyspace/values/string-value.js';
 import { bytesOfString, isStringValue } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 

@@ -2,9 +2,9 @@
 import { storedString } from '../../keyspace/values/string-value.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/client.js';
-import type { KeySpecFlag } from '../../server/command.js';
-import { EventClass } from '../../server/notifications.js';
+import type { Client } from '../../server/clients/client.js';
+import type { KeySpecFlag } from '../../server/dispatch/command.js';
+import { EventClass } from '../../server/keys/notifications.js';
 import { positiveExpireTimeArgument, UNIX_MS, type ExpireForm } from '../expire-time.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
 import { notify, readString } from '../lookups.js';

@@ -10,9 +10,9 @@
  * Methods return addresses of entries. An address is valid until the next removal, or replacement by a longer or shorter
  * value.
  */
-import { HashIndex } from '../hash-index.js';
-import { hashBytes } from '../key-hash.js';
-import type { Prefetchable } from '../prefetchable.js';
+import { HashIndex } from './hash-index.js';
+import { hashBytes } from './key-hash.js';
+import type { Prefetchable } from './prefetchable.js';
 import { AddressList, type AddressView } from './address-list.js';
 import { EntrySegments, type EntryBytes } from './entry-segments.js';
 

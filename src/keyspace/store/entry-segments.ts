@@ -11,7 +11,7 @@
  */
 import { allocateBytes, compareBytes, copyBytes } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { touchWords } from '../prefetchable.js';
+import { touchWords } from './prefetchable.js';
 
 /** An address is the number of a segment, and in the lower bits the word inside it. */
 const SEGMENT_BITS = 14;

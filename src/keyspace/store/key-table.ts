@@ -5,9 +5,9 @@
  * there is no such key. {@link Entry} is for code that needs more comfort than speed.
  */
 import type { Randomness } from '../../platform/platform.js';
-import { HashIndex } from '../hash-index.js';
-import { bytesOfKey, hashBytes } from '../key-hash.js';
-import type { Prefetchable } from '../prefetchable.js';
+import { HashIndex } from './hash-index.js';
+import { bytesOfKey, hashBytes } from './key-hash.js';
+import type { Prefetchable } from './prefetchable.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { memoryOf, type Value } from '../values/value.js';
 import { Entry } from './entry.js';

@@ -15,7 +15,7 @@
 import { compareBytes, copyBytes } from '../../resp/byte-ranges.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { touchWords } from '../prefetchable.js';
+import { touchWords } from './prefetchable.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { isStringValue, type Value } from '../values/value.js';
 import { pack, unpack, type Packed, type StoredValue } from './packed-collections.js';

@@ -2,7 +2,7 @@
  * The keys of each hash slot in cluster mode, the newest first, which is the order of stock Redis. The records of a slot
  * form a doubly linked list. The slot of a key is not stored but computed again, because that costs less than the memory.
  */
-import { keySlot, SLOT_COUNT } from '../key-slot.js';
+import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import type { Records } from './records.js';
 
 const NONE = 0;

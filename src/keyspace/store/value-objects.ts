@@ -7,7 +7,7 @@
  * because some commands move elements from one value to another. A command that changes more values must open each of
  * them again before it changes it.
  */
-import { Deque } from '../values/deque.js';
+import { Deque } from './deque.js';
 import { memoryOf, type Collection } from '../values/value.js';
 
 export type ValueObject = Collection | Buffer | string;

@@ -9,8 +9,8 @@
 import { copyBytes } from '../../resp/byte-ranges.js';
 import { writeLatin1, type OutputBuffer } from '../../resp/output-buffer.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../key-hash.js';
-import type { Prefetchable } from '../prefetchable.js';
+import { bytesOfKey } from '../store/key-hash.js';
+import type { Prefetchable } from '../store/prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { ELEMENTS_BYTES, OBJECT_BYTES, REFERENCE_BYTES, stringMemory } from './memory-estimate.js';

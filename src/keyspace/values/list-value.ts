@@ -5,13 +5,13 @@
  * The owner must remove a list without elements from the keyspace.
  */
 
-import { Deque } from './deque.js';
+import { Deque } from '../store/deque.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
 import type { OutputBuffer } from '../../resp/output-buffer.js';
 import { ElementBlock, encodedBytes } from './element-block.js';
 import { OBJECT_BYTES, REFERENCE_BYTES } from './memory-estimate.js';
-import { LISTPACK_OVERHEAD_BYTES, packedSize, packedSizeOfBytes } from './packed-size.js';
+import { LISTPACK_OVERHEAD_BYTES, packedSize, packedSizeOfBytes } from '../../rdb/listpack-size.js';
 
 /** A node takes no more elements above this number, or above this size. */
 const NODE_ELEMENTS = 128;

@@ -3,7 +3,7 @@
  * Members are given as bytes.
  */
 import { viewOf } from '../../resp/byte-ranges.js';
-import { bytesOfKey } from '../key-hash.js';
+import { bytesOfKey } from '../store/key-hash.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EntryBytes } from '../store/entry-segments.js';
 import { RankedTree } from './ranked-tree.js';

@@ -7,8 +7,8 @@
 
 import type { Randomness } from '../../platform/platform.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../key-hash.js';
-import type { Prefetchable } from '../prefetchable.js';
+import { bytesOfKey } from '../store/key-hash.js';
+import type { Prefetchable } from '../store/prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { IntegerSet, parseIntegerMember, type IntegerMember } from './integer-set.js';

@@ -9,7 +9,7 @@
  */
 
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../key-hash.js';
+import { bytesOfKey } from '../store/key-hash.js';
 import { NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import {

@@ -5,7 +5,7 @@
  */
 
 import { narrowInteger } from '../../resp/numbers.js';
-import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSize } from './packed-size.js';
+import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSize } from '../../rdb/listpack-size.js';
 import { PackedStreamEntries, type StreamEntry } from './packed-stream-entries.js';
 import { streamIdMs, streamIdSequence, type StreamId, type Uint64 } from './stream-id.js';
 

@@ -8,7 +8,7 @@
 import type { FileHandle } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
-import { GateRank, type Gate } from '../../server/gates.js';
+import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import type { Server } from '../../server/server.js';
 import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Loading } from '../loading.js';

@@ -17,7 +17,7 @@
  */
 import type { FileHandle } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import type { PropagationSink } from '../../server/propagation.js';
+import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { CommandBuffer } from './command-buffer.js';

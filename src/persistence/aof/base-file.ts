@@ -4,12 +4,12 @@
  */
 import type { EncodingLimits } from '../../keyspace/values/encoding-limits.js';
 import type { Timer, Timers } from '../../platform/platform.js';
-import { encodeCommand } from '../../server/propagation.js';
-import { Opcode, type WritableRdbVersion } from '../rdb/format.js';
+import { encodeCommand } from '../../server/dispatch/propagation.js';
+import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import type { FileFrame, SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
-import { RdbOutput } from '../rdb/output.js';
+import { RdbOutput } from '../../rdb/output.js';
 import { writeMagic } from '../rdb/writer.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { timestampLine } from './command-buffer.js';

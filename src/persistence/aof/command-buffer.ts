@@ -3,7 +3,7 @@
  * timestamps if they are configured, and with marks of the position in the replication stream.
  */
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
-import { encodeCommand } from '../../server/propagation.js';
+import { encodeCommand } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { positionMark } from './position-marks.js';
 

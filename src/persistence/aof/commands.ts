@@ -1,8 +1,8 @@
 /** BGREWRITEAOF, and the DEBUG subcommands of the append-only log. */
 
 import { integerArgument } from '../../commands/arguments.js';
-import type { Client } from '../../server/client.js';
-import type { CommandHandler, CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
 import { DATASET_LOST } from '../dataset-loss.js';
 import type { Aof } from './aof.js';
 

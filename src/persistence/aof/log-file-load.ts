@@ -7,11 +7,11 @@
  */
 import type { FileHandle, Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import type { ReplayError } from '../../server/replay-watch.js';
+import type { ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
 import type { KeyspaceLoader } from '../loading/keyspace-loader.js';
-import { RdbError } from '../rdb/errors.js';
+import { RdbError } from '../../rdb/errors.js';
 import { KeyDelay } from '../snapshot/delay.js';
 import { CommandReader } from './command-reader.js';
 import type { LoadedPosition } from './position-marks.js';

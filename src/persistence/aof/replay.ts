@@ -2,8 +2,8 @@
  * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated,
  * and access rules do not apply. Expired keys stay visible until the log deletes them.
  */
-import type { Client } from '../../server/client.js';
-import { ReplayWatch, type ReplayError } from '../../server/replay-watch.js';
+import type { Client } from '../../server/clients/client.js';
+import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 
 export class Replay {

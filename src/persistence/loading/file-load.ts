@@ -4,7 +4,7 @@
  */
 
 import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
-import { RdbError } from '../rdb/errors.js';
+import { RdbError } from '../../rdb/errors.js';
 import type { KeyspaceLoader } from './keyspace-loader.js';
 
 /** Limits `loading-process-events-interval-bytes`, so that other events do not wait longer than for one such block. */

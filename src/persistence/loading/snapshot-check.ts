@@ -3,7 +3,7 @@
  * dropped, so the check needs memory for one value. A key that appears twice is found only by the load.
  */
 import type { Server } from '../../server/server.js';
-import { RdbError } from '../rdb/errors.js';
+import { RdbError } from '../../rdb/errors.js';
 import { RdbReader, type RdbSink } from '../rdb/reader.js';
 import { databaseOf } from './keyspace-loader.js';
 

@@ -11,17 +11,17 @@ import {
   type Value,
 } from '../../keyspace/values/value.js';
 import { writeLatin1 } from '../../resp/output-buffer.js';
-import { Crc64 } from './crc64.js';
-import { MalformedPart } from './errors.js';
+import { Crc64 } from '../../rdb/crc64.js';
+import { MalformedPart } from '../../rdb/errors.js';
 import {
   DEFAULT_RDB_VERSION,
   NEWEST_RDB_VERSION,
   Opcode,
   ValueTypeCode,
   type WritableRdbVersion,
-} from './format.js';
-import { RdbInput, UNDERFLOW } from './input.js';
-import { RdbOutput } from './output.js';
+} from '../../rdb/format.js';
+import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
+import { RdbOutput } from '../../rdb/output.js';
 import { isStored } from './stored-encoder.js';
 import { builderFor } from './value-builder.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';

@@ -3,10 +3,10 @@
  * is the same as that of {@link DumpDecoder.decodeText}.
  */
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
-import { Crc64 } from './crc64.js';
+import { Crc64 } from '../../rdb/crc64.js';
 import { decoding, FOOTER_BYTES, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
-import { NEWEST_RDB_VERSION, type ValueTypeCode } from './format.js';
-import { RdbInput } from './input.js';
+import { NEWEST_RDB_VERSION, type ValueTypeCode } from '../../rdb/format.js';
+import { RdbInput } from '../../rdb/input.js';
 import { builderFor, type ValueBuilder } from './value-builder.js';
 
 /** The bytes per slice while the checksum is calculated. */

@@ -1,7 +1,7 @@
 /** Skips module data in a snapshot. Its format is self-describing, so the module is not needed. */
 
-import { corrupt } from './errors.js';
-import type { RdbInput } from './input.js';
+import { corrupt } from '../../rdb/errors.js';
+import type { RdbInput } from '../../rdb/input.js';
 
 const NAME_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const NAME_LENGTH = 9;

@@ -7,10 +7,10 @@
  */
 
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
-import { Crc64 } from './crc64.js';
-import { MalformedPart, RdbError, type RdbErrorCode } from './errors.js';
-import { FIRST_VERSION_WITH_CHECKSUM, NEWEST_RDB_VERSION, Opcode, ValueTypeCode } from './format.js';
-import { RdbInput, UNDERFLOW } from './input.js';
+import { Crc64 } from '../../rdb/crc64.js';
+import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js';
+import { FIRST_VERSION_WITH_CHECKSUM, NEWEST_RDB_VERSION, Opcode, ValueTypeCode } from '../../rdb/format.js';
+import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
 import { builderFor, type ValueBuilder } from './value-builder.js';
 

@@ -1,9 +1,9 @@
 /** Writes strings and packed collections from the bytes of their records, without making objects of them. */
 import { Packed, type StoredValue } from '../../keyspace/store/packed-collections.js';
 import { countIn, elementEnd, elementStart, scoreAt } from '../../keyspace/store/packed-elements.js';
-import { ListContainer, ValueTypeCode, type WritableRdbVersion } from './format.js';
-import type { ListpackBuilder } from './listpack-builder.js';
-import type { RdbOutput } from './output.js';
+import { ListContainer, ValueTypeCode, type WritableRdbVersion } from '../../rdb/format.js';
+import type { ListpackBuilder } from '../../rdb/listpack-builder.js';
+import type { RdbOutput } from '../../rdb/output.js';
 
 const TYPES: Readonly<Record<Packed, ValueTypeCode>> = {
   [Packed.Not]: ValueTypeCode.String,

@@ -8,8 +8,8 @@ import type { StreamConsumer, StreamGroup } from '../../keyspace/values/stream-g
 import { makeStreamId, streamIdFromBytes, type StreamId } from '../../keyspace/values/stream-id.js';
 import { StreamValue } from '../../keyspace/values/stream-value.js';
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
-import { corrupt } from './errors.js';
-import type { RdbInput } from './input.js';
+import { corrupt } from '../../rdb/errors.js';
+import type { RdbInput } from '../../rdb/input.js';
 import { readStreamNode } from './stream-node-codec.js';
 
 /** The item that is read next. */

@@ -9,7 +9,7 @@
  */
 
 import { narrowInteger } from '../../resp/numbers.js';
-import { packedIntegerSize, packedSize } from '../../keyspace/values/packed-size.js';
+import { packedIntegerSize, packedSize } from '../../rdb/listpack-size.js';
 import {
   makeStreamId,
   streamIdMs,
@@ -18,10 +18,10 @@ import {
   type Uint64,
 } from '../../keyspace/values/stream-id.js';
 import { idDelta, StreamNode } from '../../keyspace/values/stream-node.js';
-import { corrupt } from './errors.js';
-import { StreamEntryFlag } from './format.js';
-import type { ListpackBuilder } from './listpack-builder.js';
-import { readListpack, type PackedElement } from './packed-encodings.js';
+import { corrupt } from '../../rdb/errors.js';
+import { StreamEntryFlag } from '../../rdb/format.js';
+import type { ListpackBuilder } from '../../rdb/listpack-builder.js';
+import { readListpack, type PackedElement } from '../../rdb/compact-encodings.js';
 
 /** Packs the live entries of a node. The view is valid until the builder is used again. */
 export function packStreamNode(node: StreamNode, builder: ListpackBuilder): Buffer {

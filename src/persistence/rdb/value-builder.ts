@@ -10,11 +10,17 @@ import { SetValue } from '../../keyspace/values/set-value.js';
 import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
 import { parseDouble } from '../../resp/numbers.js';
-import { corrupt, unsupported } from './errors.js';
-import { ListContainer, ValueTypeCode } from './format.js';
-import type { RdbInput } from './input.js';
-import { LongString } from './long-string.js';
-import { readIntset, readListpack, readZiplist, readZipmap, type PackedElement } from './packed-encodings.js';
+import { corrupt, unsupported } from '../../rdb/errors.js';
+import { ListContainer, ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
+import { LongString } from '../../rdb/long-string.js';
+import {
+  readIntset,
+  readListpack,
+  readZiplist,
+  readZipmap,
+  type PackedElement,
+} from '../../rdb/compact-encodings.js';
 import { StreamBuilder } from './stream-builder.js';
 
 export interface ValueBuilder {

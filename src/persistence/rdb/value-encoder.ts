@@ -7,7 +7,7 @@
 import type { Entry } from '../../keyspace/store/entry.js';
 import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import { packIntegers } from '../../keyspace/store/packed-integers.js';
-import { LISTPACK_OVERHEAD_BYTES, packedSize } from '../../keyspace/values/packed-size.js';
+import { LISTPACK_OVERHEAD_BYTES, packedSize } from '../../rdb/listpack-size.js';
 import { nodeLimitBytes, type ListView } from '../../keyspace/values/list-value.js';
 import type { HashView } from '../../keyspace/values/hash-value.js';
 import { parseIntegerMember, type IntegerMember } from '../../keyspace/values/integer-set.js';
@@ -17,9 +17,9 @@ import type { StreamGroupView } from '../../keyspace/values/stream-group.js';
 import { streamIdMs, streamIdSequence, type StreamId } from '../../keyspace/values/stream-id.js';
 import type { StreamView } from '../../keyspace/values/stream-value.js';
 import { freezeValue, type FrozenValue, type StringValue, type Value } from '../../keyspace/values/value.js';
-import { ListContainer, ValueTypeCode, type WritableRdbVersion } from './format.js';
-import { ListpackBuilder } from './listpack-builder.js';
-import type { RdbOutput } from './output.js';
+import { ListContainer, ValueTypeCode, type WritableRdbVersion } from '../../rdb/format.js';
+import { ListpackBuilder } from '../../rdb/listpack-builder.js';
+import type { RdbOutput } from '../../rdb/output.js';
 import { isStored, StoredEncoder } from './stored-encoder.js';
 import { packStreamNode } from './stream-node-codec.js';
 

@@ -6,9 +6,9 @@
 import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import type { FrozenValue } from '../../keyspace/values/value.js';
 import type { Access } from '../access-marks.js';
-import type { Crc64 } from './crc64.js';
-import { Opcode, type WritableRdbVersion } from './format.js';
-import type { RdbOutput } from './output.js';
+import type { Crc64 } from '../../rdb/crc64.js';
+import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
+import type { RdbOutput } from '../../rdb/output.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
 
 export class RdbWriter {

@@ -3,9 +3,9 @@
  * of its own, with its own header fields and the checksum over all bytes.
  */
 
-import { Crc64 } from '../rdb/crc64.js';
-import type { WritableRdbVersion } from '../rdb/format.js';
-import { RdbOutput } from '../rdb/output.js';
+import { Crc64 } from '../../rdb/crc64.js';
+import type { WritableRdbVersion } from '../../rdb/format.js';
+import { RdbOutput } from '../../rdb/output.js';
 import { makeTrailer, writeAux, writeFunction, writeMagic } from '../rdb/writer.js';
 
 export interface FrameContents {

@@ -2,8 +2,8 @@
 import { integerArgument } from '../../commands/arguments.js';
 import { SYNTAX_ERROR } from '../../commands/error-texts.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import type { CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandSpec } from '../../server/dispatch/command.js';
 import type { FailoverOptions } from '../coordinated-failover.js';
 import type { Replication } from '../replication.js';
 

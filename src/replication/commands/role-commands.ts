@@ -1,8 +1,8 @@
 /** REPLICAOF, SLAVEOF and ROLE: change and show the role of this server. */
 import { integerInRange } from '../../commands/arguments.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
-import type { CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandSpec } from '../../server/dispatch/command.js';
 import type { Replication } from '../replication.js';
 
 const PORT_MAX = 65535;

@@ -9,9 +9,9 @@
  * With `appendfsync always` a member counts by the offset of its log on disk.
  */
 import type { Timer } from '../../platform/platform.js';
-import type { Gate } from '../../server/gates.js';
-import type { ReplicaConfirmation } from '../../server/held-replies.js';
-import type { Client } from '../../server/client.js';
+import type { Gate } from '../../server/dispatch/gates.js';
+import type { ReplicaConfirmation } from '../../server/clients/held-replies.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { History } from '../history.js';
 import type { Replicas } from '../master/replicas.js';

@@ -2,9 +2,9 @@
  * Clients that connected while this server was the master of a durable group. They must connect again to find the new
  * master. Otherwise they would read old data here. In a cluster they are redirected instead.
  */
-import type { Client } from '../../server/client.js';
-import { GateRank, type Gate } from '../../server/gates.js';
-import { tellsOfData } from '../../server/plain-replies.js';
+import type { Client } from '../../server/clients/client.js';
+import { GateRank, type Gate } from '../../server/dispatch/gates.js';
+import { tellsOfData } from '../../server/clients/plain-replies.js';
 import type { Server } from '../../server/server.js';
 
 const READONLY = "READONLY You can't write against a read only replica.";

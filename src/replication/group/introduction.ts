@@ -5,7 +5,7 @@ import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/f
 import { parseRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { LOADING } from '../../persistence/loading.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { GroupIntroduction } from '../replica/handshake.js';

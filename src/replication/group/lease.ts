@@ -6,7 +6,7 @@
  *
  * Pure: times and offsets go in.
  */
-import { Deque } from '../../keyspace/values/deque.js';
+import { Deque } from '../../keyspace/store/deque.js';
 
 /** The length of the lease that a replica gives with each acknowledgement. */
 export const LEASE_MS = 250;

@@ -7,7 +7,7 @@ import {
 } from '../../failover/empty-master.js';
 import type { Persistence } from '../../persistence/persistence.js';
 import type { Server } from '../../server/server.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
 import type { ReplconfOptions } from './replica-session.js';

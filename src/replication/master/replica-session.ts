@@ -7,7 +7,7 @@
  */
 import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { BacklogCursor } from '../backlog.js';

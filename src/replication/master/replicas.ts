@@ -6,7 +6,7 @@
  * A write that a client saw acknowledged has therefore been handed to the kernel for every online replica.
  */
 import { toLowerAscii } from '../../resp/ascii.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { Offset } from '../identity.js';
 import type { ReplicaSession } from './replica-session.js';

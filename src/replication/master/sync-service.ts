@@ -1,5 +1,5 @@
 /** Carries out PSYNC and SYNC: makes a client a replica, by a partial or a full resynchronisation. */
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { FullSync } from './full-sync.js';
 import type { History } from '../history.js';

@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import type { DatasetProblem } from '../../persistence/errors.js';
 import type { FileLoad } from '../../persistence/loading/file-load.js';
 import { SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
-import { RdbError } from '../../persistence/rdb/errors.js';
+import { RdbError } from '../../rdb/errors.js';
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';

@@ -5,7 +5,7 @@
  */
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
-import { RdbError } from '../../persistence/rdb/errors.js';
+import { RdbError } from '../../rdb/errors.js';
 import type { Timer } from '../../platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
 import { announceDataset, type SnapshotLoadContext } from './dataset-replacement.js';

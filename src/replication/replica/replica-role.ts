@@ -7,7 +7,7 @@
  */
 import { replicationPort } from '../../config/client-port.js';
 import type { Connection } from '../../platform/platform.js';
-import type { ReplayError } from '../../server/replay-watch.js';
+import type { ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import type {
   BeginSnapshotLoad,

@@ -9,8 +9,8 @@
 import type { Connection } from '../../platform/platform.js';
 import { Decoded } from '../../resp/request-decoder.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
-import type { Client } from '../../server/client.js';
-import { ReplayWatch, type ReplayError, type ReplayOwner } from '../../server/replay-watch.js';
+import type { Client } from '../../server/clients/client.js';
+import { ReplayWatch, type ReplayError, type ReplayOwner } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import { advance, type Offset } from '../identity.js';
 import type { OutgoingStream } from '../outgoing-stream.js';

@@ -4,7 +4,7 @@
  * A candidate sends the vote requests for many masters over one connection. If each blocked the connection until its vote is
  * on disk, each would need a write of its own.
  */
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 
 interface Deferred {
   /** The client's output between the previous deferred reply and this one. */

@@ -2,7 +2,7 @@
 import { isWord } from '../../resp/ascii.js';
 import { matchesGlob } from '../../resp/glob.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import type { SentinelOptions } from '../configuration/configuration.js';
 import type { Sentinel } from '../sentinel.js';
 import { okWhenSaved, subcommand, type SubcommandGroup } from './subcommand.js';

@@ -1,7 +1,7 @@
 /** The commands that only a sentinel has: SENTINEL with its subcommands, and its own PUBLISH and ROLE. */
 import { writeHelp } from '../../commands/help.js';
-import type { Client } from '../../server/client.js';
-import type { CommandSpec } from '../../server/command.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandSpec } from '../../server/dispatch/command.js';
 import { HELLO_CHANNEL } from '../hello.js';
 import type { Sentinel } from '../sentinel.js';
 import { debuggingSubcommands } from './debugging.js';

@@ -1,7 +1,7 @@
 /** Subcommands that only show state. */
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal } from '../../failover/replica-ranking.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
 import { announcedHost } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -1,7 +1,7 @@
 /** Subcommands that change which masters are monitored, and their settings. */
 import { isWord, textFromBytes } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/client.js';
+import type { Client } from '../../server/clients/client.js';
 import { addressOf, type InstanceAddress } from '../instances/address.js';
 import { defaultMasterSettings, MASTER_SETTINGS, type SetContext } from '../configuration/master-settings.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -6,8 +6,8 @@
  * rule that may affect commands of future releases, so it is shortened only where that loses no information.
  */
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import { ACL_CATEGORIES, type AclCategory, type Command } from '../command.js';
-import type { CommandTable } from '../command-table.js';
+import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
+import type { CommandTable } from '../dispatch/command-table.js';
 import type { RuleProblem } from './rule-error.js';
 
 interface Rule {

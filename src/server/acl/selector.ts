@@ -4,8 +4,8 @@
  */
 import { matchesGlob } from '../../resp/glob.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Command, KeyReference, KeySpecFlag } from '../command.js';
-import type { CommandTable } from '../command-table.js';
+import type { Command, KeyReference, KeySpecFlag } from '../dispatch/command.js';
+import type { CommandTable } from '../dispatch/command-table.js';
 import { CommandRules } from './command-rules.js';
 import type { RuleProblem } from './rule-error.js';
 

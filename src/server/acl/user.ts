@@ -1,8 +1,8 @@
 /** A user of the access control list: its passwords and permissions. */
 import type { Hashing } from '../../platform/platform.js';
 import { isWord, splitWords } from '../../resp/ascii.js';
-import type { Command, KeyReference } from '../command.js';
-import type { CommandTable } from '../command-table.js';
+import type { Command, KeyReference } from '../dispatch/command.js';
+import type { CommandTable } from '../dispatch/command-table.js';
 import type { RuleProblem } from './rule-error.js';
 import { quotedIfNeeded } from './rule-words.js';
 import { Selector, type Denial } from './selector.js';

@@ -6,7 +6,7 @@
  * server still has. Nothing counts for a master for which the operator has accepted the loss of writes.
  */
 import type { DataService } from '../../launch/data-server.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { Slot } from '../../cluster/view/slots.js';
 import { processName } from '../run/histories.js';
 import { isLeading, isMaster } from '../run/leadership.js';

@@ -4,7 +4,7 @@
  */
 import type { ClusterView } from '../../cluster/view/cluster-view.js';
 import type { Slot } from '../../cluster/view/slots.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { Scene } from '../run/scene.js';
 
 interface Move {

@@ -4,7 +4,7 @@
  * acknowledged write disappears, and no refused write has an effect.
  */
 import type { Slot } from '../../cluster/view/slots.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { bytesOfString, type StringValue } from '../../keyspace/values/value.js';
 import { findListProblem } from '../linearizability/list.js';
 import type { KeyKind, Operation } from '../linearizability/operation.js';

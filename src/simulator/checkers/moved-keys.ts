@@ -3,7 +3,7 @@
  * for durable shards. In every cluster a master has no keys of other masters' slots in the end.
  */
 import type { Slot } from '../../cluster/view/slots.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { bytesOfString, type StringValue } from '../../keyspace/values/value.js';
 import { finalMasters } from '../run/final-masters.js';
 import type { Scene } from '../run/scene.js';

@@ -1,6 +1,6 @@
 /** Draws the plan of a run from its seed. The bounds are those of the topologies that the rules are made for. */
 import { SeededRandom, type Duration } from '../../platform/virtual/index.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { TAGS } from '../workload/cluster-client.js';
 import type { Fault, FaultDetail, FaultKind } from '../faults/fault.js';
 import { between, oneOf } from './draw.js';

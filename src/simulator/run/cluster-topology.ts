@@ -1,7 +1,7 @@
 /** Builds the cluster of a plan. */
 import { formatAddress } from '../../client/address.js';
 import type { Slot } from '../../cluster/view/slots.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { LogLevel } from '../../log/logger.js';
 import { durabilityLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
 import type { WorkloadClient } from '../workload/client.js';

@@ -6,7 +6,7 @@
  * has not expired, and its slot was not lost to another owner.
  */
 import { digestOfEntry } from '../../commands/debug/digest.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';

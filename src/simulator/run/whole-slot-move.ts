@@ -1,6 +1,6 @@
 /** Orders a node to move its slots in a range to another one as a whole, with CLUSTER MIGRATESLOTS. */
 import type { Slot } from '../../cluster/view/slots.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { ownerOf, targetOf } from './slot-move.js';
 

@@ -1,5 +1,5 @@
 /** Known failure scenarios from the issue trackers of Redis and its clients, each as an explicit plan. */
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { MASTER, type Fault, type FaultDetail } from '../faults/fault.js';
 import type {
   ClusterPlan,

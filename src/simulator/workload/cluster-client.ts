@@ -5,7 +5,7 @@
 import { formatAddress, parseAddress } from '../../client/address.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
 import { NODE_PORT } from '../world/simulated-cluster.js';

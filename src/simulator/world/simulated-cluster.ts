@@ -1,7 +1,7 @@
 /** A cluster in a simulated world: its formation, and the views of its nodes. It contains no faults and no checks. */
 import type { KnownNode } from '../../cluster/view/node.js';
 import type { Slot } from '../../cluster/view/slots.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 import type { FailoverEvent } from '../../failover/events.js';
 import type { LogLevel } from '../../log/logger.js';
 import type { WorldOptions } from '../../platform/virtual/index.js';

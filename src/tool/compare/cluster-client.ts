@@ -5,7 +5,7 @@
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
-import { keySlot, SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import type { Platform, Timer } from '../../platform/platform.js';
 import { askOn, COMMAND_TIMEOUT_MS } from './client-connection.js';
 import type { Answer, WorkloadClient } from './workload.js';

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
-import { keySlot } from '../../keyspace/key-slot.js';
+import { keySlot } from '../../resp/key-slot.js';
 import type { Platform } from '../../platform/platform.js';
 import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
 import { startClusterTopology, type ClusterTopology } from '../../topologies/cluster/cluster-topology.js';

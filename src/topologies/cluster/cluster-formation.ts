@@ -4,7 +4,7 @@
  * the node timeout, which can happen on a busy machine. The nodes are then introduced again.
  */
 import { ReplyError } from '../../client/reply.js';
-import { SLOT_COUNT } from '../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 import type { Platform } from '../../platform/platform.js';
 import { memberOf, viewOf } from './cluster-readiness.js';
 import type { Member } from '../member.js';

@@ -16,7 +16,7 @@ const WITHOUT_PROMISES = [
   'commands',
   'scripting',
   'keyspace',
-  'scripting',
+  'rdb',
   'persistence',
   'replication',
   'migration',

@@ -7,7 +7,7 @@ import { composeSentinelServer } from '../../../src/launch/sentinel-server.js';
 import type { ServiceParts } from '../../../src/launch/service.js';
 import { createLogger } from '../../../src/log/logger.js';
 import { VirtualWorld } from '../../../src/platform/virtual/index.js';
-import type { Command } from '../../../src/server/command.js';
+import type { Command } from '../../../src/server/dispatch/command.js';
 import { TestServer } from '../../support/test-server.js';
 
 const PLAIN: Omit<CommandArgument, 'name'> = {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hashKey } from '../../../src/keyspace/key-hash.js';
+import { hashKey } from '../../../src/keyspace/store/key-hash.js';
 import { ByteDictionary, NO_ENTRY } from '../../../src/keyspace/store/byte-dictionary.js';
 
 it('distinguishes keys that differ only in zero bytes, length or the highest bit', () => {

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Keyspace } from '../../../src/keyspace/keyspace.js';
-import { keySlot } from '../../../src/keyspace/key-slot.js';
+import { keySlot } from '../../../src/resp/key-slot.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/values/encoding-limits.js';
 
 function slottedKeyspace(): Keyspace {

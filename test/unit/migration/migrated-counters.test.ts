@@ -1,7 +1,7 @@
 /** Random MIGRATEs of counters that clients increment meanwhile, over a network that fails at random. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { GateRank, type Gate } from '../../../src/server/gates.js';
+import { GateRank, type Gate } from '../../../src/server/dispatch/gates.js';
 import {
   type MemoryConnection,
   PORT,

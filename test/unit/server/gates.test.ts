@@ -1,6 +1,6 @@
 /** The checks before execution, and their precedence. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { GateRank, Gates, type Gate } from '../../../src/server/gates.js';
+import { GateRank, Gates, type Gate } from '../../../src/server/dispatch/gates.js';
 import { errorReply } from '../../support/resp.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 

@@ -6,9 +6,9 @@ import {
   keysCountedAt,
   type CommandSpec,
   type KeySpec,
-} from '../../../src/server/command.js';
-import { findKeys } from '../../../src/server/key-finding.js';
-import { legacyKeyRange } from '../../../src/server/legacy-key-range.js';
+} from '../../../src/server/dispatch/command.js';
+import { findKeys } from '../../../src/server/dispatch/key-finding.js';
+import { legacyKeyRange } from '../../../src/server/dispatch/legacy-key-range.js';
 
 const behindKeyword: KeySpec = {
   flags: ['RW'],

@@ -1,8 +1,8 @@
 /** Latency histograms and the latency monitor. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { LatencyHistogram } from '../../../src/server/latency-histogram.js';
-import { LatencyMonitor } from '../../../src/server/latency-monitor.js';
+import { LatencyHistogram } from '../../../src/server/statistics/latency-histogram.js';
+import { LatencyMonitor } from '../../../src/server/statistics/latency-monitor.js';
 
 describe('a histogram', () => {
   test('a percentile is at most 1/64 above the exact value', () => {

@@ -1,6 +1,6 @@
 /** Propagation: execution units, MULTI and EXEC around them, and the database of each command. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Propagation, type Audience, type Destination } from '../../../src/server/propagation.js';
+import { Propagation, type Audience, type Destination } from '../../../src/server/dispatch/propagation.js';
 import { showCommand } from '../../support/resp.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 

@@ -1,6 +1,6 @@
 /** Arguments that are cut in SLOWLOG and MONITOR. */
 import { describe, expect, test } from 'vitest';
-import { truncateArgument, formatForMonitor } from '../../../src/server/shown-arguments.js';
+import { truncateArgument, formatForMonitor } from '../../../src/server/statistics/shown-arguments.js';
 
 describe("a command in MONITOR's output", () => {
   test('a command is shown completely, with quotes', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../../src/log/logger.js';
 import type { Timer } from '../../../src/platform/platform.js';
-import type { Pause } from '../../../src/server/pause.js';
+import type { Pause } from '../../../src/server/dispatch/pause.js';
 import { Shutdown } from '../../../src/server/shutdown.js';
 import type { ShutdownOptions, ShutdownParticipant } from '../../../src/server/shutdown.js';
 

@@ -1,6 +1,6 @@
 /** Deletion of slots that a master has lost. */
 import { beforeEach, expect, test } from 'vitest';
-import { keySlot } from '../../../src/keyspace/key-slot.js';
+import { keySlot } from '../../../src/resp/key-slot.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 
 let server: TestServer;

@@ -2,7 +2,7 @@
  * Plans a new cluster: the slots of each master and the master of each replica. The rules are redis-cli's, so that
  * the same nodes in the same order give the same cluster. Pure.
  */
-import { SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { SlotRange } from '../../../client/cluster-nodes.js';
 
 /** With fewer masters there is no majority after the failure of one. */

@@ -1,5 +1,5 @@
 /** Plans the transfers of slots that give every master its share by weight. Pure. */
-import { SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { SlotSet } from '../slot-set.js';
 
 export interface WeightedMaster<Node> {

@@ -1,5 +1,5 @@
 /** `help`: lists every subcommand with its words and options. */
-import { SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { Subcommand } from './subcommand.js';
 
 const NAME_WIDTH = 15;

@@ -4,7 +4,7 @@ import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';
 import { SlotRepair } from '../repair/slot-repair.js';
 import type { ClusterSession } from '../session.js';
-import { SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import { ANY_NODE, readAddress, type Subcommand } from './subcommand.js';
 
 export const info: Subcommand = {

@@ -12,7 +12,7 @@ import { sameId, type ClusterNode } from '../node.js';
 import { planReshard } from '../plan/reshard-plan.js';
 import type { ClusterSession } from '../session.js';
 import { moveSlots, type NodeMove } from '../slot-moves.js';
-import { SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import { ANY_NODE, readAddress, type Subcommand } from './subcommand.js';
 
 export const reshard: Subcommand = {

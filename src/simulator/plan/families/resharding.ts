@@ -1,5 +1,5 @@
 /** Slots move between two shards, key by key or whole. One end of a move fails, or both, and the operator runs `fix`. */
-import { keySlot, SLOT_COUNT } from '../../../keyspace/key-slot.js';
+import { keySlot, SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Fault } from '../../faults/fault.js';
 import { ALL_STEPS } from '../../run/slot-move.js';

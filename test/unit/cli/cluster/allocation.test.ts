@@ -6,7 +6,7 @@ import {
   divideSlots,
   interleaveByHost,
 } from '../../../../src/cli/cluster/plan/allocation.js';
-import { SLOT_COUNT } from '../../../../src/keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../../src/resp/key-slot.js';
 
 interface Node {
   readonly host: string;

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { planRebalance } from '../../../../src/cli/cluster/plan/rebalance-plan.js';
 import { planReshard } from '../../../../src/cli/cluster/plan/reshard-plan.js';
 import { SlotSet } from '../../../../src/cli/cluster/slot-set.js';
-import { SLOT_COUNT } from '../../../../src/keyspace/key-slot.js';
+import { SLOT_COUNT } from '../../../../src/resp/key-slot.js';
 
 /** A master with `count` slots from `first` on. */
 function master(name: string, count: number, first = 0) {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '../../../../src/client/command-link.js';
 import { parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
-import { keySlot } from '../../../../src/keyspace/key-slot.js';
+import { keySlot } from '../../../../src/resp/key-slot.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const TAG = '{b}';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Deque } from '../../../../src/keyspace/values/deque.js';
+import { Deque } from '../../../../src/keyspace/store/deque.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
 import { ListValue } from '../../../../src/keyspace/values/list-value.js';
 

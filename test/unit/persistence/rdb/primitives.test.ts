@@ -1,18 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { packedSize } from '../../../../src/keyspace/values/packed-size.js';
-import { Crc64 } from '../../../../src/persistence/rdb/crc64.js';
-import { MalformedPart } from '../../../../src/persistence/rdb/errors.js';
-import { RdbInput } from '../../../../src/persistence/rdb/input.js';
-import { ListpackBuilder } from '../../../../src/persistence/rdb/listpack-builder.js';
-import { decompressLzf, LzfCompressor } from '../../../../src/persistence/rdb/lzf.js';
-import { RdbOutput } from '../../../../src/persistence/rdb/output.js';
-import {
-  readIntset,
-  readListpack,
-  readZiplist,
-  readZipmap,
-} from '../../../../src/persistence/rdb/packed-encodings.js';
+import { packedSize } from '../../../../src/rdb/listpack-size.js';
+import { Crc64 } from '../../../../src/rdb/crc64.js';
+import { MalformedPart } from '../../../../src/rdb/errors.js';
+import { RdbInput } from '../../../../src/rdb/input.js';
+import { ListpackBuilder } from '../../../../src/rdb/listpack-builder.js';
+import { decompressLzf, LzfCompressor } from '../../../../src/rdb/lzf.js';
+import { RdbOutput } from '../../../../src/rdb/output.js';
+import { readIntset, readListpack, readZiplist, readZipmap } from '../../../../src/rdb/compact-encodings.js';
 
 const byteString = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).latin1Slice());
 /** Compressible bytes: few different values and some long runs. */

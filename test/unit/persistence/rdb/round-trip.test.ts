@@ -10,7 +10,7 @@ import {
   DumpDecoder,
   encodeDumpPayload,
 } from '../../../../src/persistence/rdb/dump-payload.js';
-import { RdbError } from '../../../../src/persistence/rdb/errors.js';
+import { RdbError } from '../../../../src/rdb/errors.js';
 import { plainOf, valueOf, type Plain } from './plain.js';
 import { readSnapshot, snapshotBytes } from './snapshot-bytes.js';
 

@@ -1,9 +1,9 @@
 /** Whole snapshots in memory: made from entries, and read into a list of the calls that the sink got. */
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
 import { freezeValue, type Value } from '../../../../src/keyspace/values/value.js';
-import { Crc64 } from '../../../../src/persistence/rdb/crc64.js';
-import type { WritableRdbVersion } from '../../../../src/persistence/rdb/format.js';
-import { RdbOutput } from '../../../../src/persistence/rdb/output.js';
+import { Crc64 } from '../../../../src/rdb/crc64.js';
+import type { WritableRdbVersion } from '../../../../src/rdb/format.js';
+import { RdbOutput } from '../../../../src/rdb/output.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../../../../src/persistence/rdb/reader.js';
 import {
   makeTrailer,

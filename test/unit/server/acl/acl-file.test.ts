@@ -4,7 +4,7 @@ import { dataCommands } from '../../../../src/commands/index.js';
 import { serverCommands } from '../../../../src/commands/server-commands.js';
 import { NodeHashing } from '../../../../src/platform/node/hashing.js';
 import { readAclFile, writeAclFile } from '../../../../src/server/acl/acl-file.js';
-import { CommandTable } from '../../../../src/server/command-table.js';
+import { CommandTable } from '../../../../src/server/dispatch/command-table.js';
 
 const commands = new CommandTable();
 commands.register([...dataCommands, ...serverCommands]);

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { dataCommands } from '../../../../src/commands/index.js';
 import { serverCommands } from '../../../../src/commands/server-commands.js';
 import { NodeHashing } from '../../../../src/platform/node/hashing.js';
-import { CommandTable } from '../../../../src/server/command-table.js';
+import { CommandTable } from '../../../../src/server/dispatch/command-table.js';
 import { ruleProblemText } from '../../../../src/server/acl/rule-error.js';
 import { User, type RuleContext } from '../../../../src/server/acl/user.js';
 

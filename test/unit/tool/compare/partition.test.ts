@@ -1,6 +1,6 @@
 /** The clients of `vedette compare` when a master is cut off together with half of them, in simulated time. */
 import { expect, test } from 'vitest';
-import { keySlot } from '../../../../src/keyspace/key-slot.js';
+import { keySlot } from '../../../../src/resp/key-slot.js';
 import { unavailableMs } from '../../../../src/tool/compare/analysis.js';
 import { ClusterClient } from '../../../../src/tool/compare/cluster-client.js';
 import { keyOf } from '../../../../src/tool/compare/operations.js';

@@ -1,0 +1,250 @@
+/**
+ * A hash index: finds references (integers other than 0) by hash. It holds neither keys nor entries. The caller compares
+ * the keys, because several references can have the same hash.
+ *
+ * It is an extendible hash table: a directory of segments, each a small open-addressing table of (hash, reference) pairs
+ * in one typed array. The hashes are stored, so growing does not read any key. A full segment is split into two on its
+ * own, so an insertion costs at most the work for one segment (about 30 microseconds) at any size. A JavaScript Map
+ * blocks for seconds when it grows at millions of entries, throws at 2^24, and takes more than twice the memory.
+ *
+ * The upper bits of a hash choose the segment, the next ones the slot inside it, which is the home of the hash. So the
+ * homes are in the order of the hashes, at any size. {@link HashIndex.scan} relies on this: its cursor is a hash.
+ */
+
+import type { Randomness } from '../../platform/platform.js';
+import { keepRead } from './prefetchable.js';
+
+/** The number of slots in a new index. It doubles up to {@link SEGMENT_SLOTS}; then the segment splits. */
+const FIRST_SLOT_BITS = 4;
+const SEGMENT_SLOT_BITS = 13;
+/** The greatest number of hash bits for the directory. A segment of 8192 slots uses the other 13. */
+const DIRECTORY_BITS = 19;
+const HASH_BITS = 32;
+const HASHES = 2 ** HASH_BITS;
+/** Enough for segments that are at least an eighth full, as they are without many removals. */
+const RANDOM_TRIES = 60;
+
+class Segment {
+  /** Pairs of a hash and a reference; the reference 0 marks a free slot. */
+  cells: Int32Array;
+  slotBits: number;
+  slotMask: number;
+  used = 0;
+
+  constructor(
+    slotBits: number,
+    /** The number of upper hash bits that all hashes of this segment share. */
+    readonly depth: number,
+  ) {
+    this.slotBits = slotBits;
+    this.slotMask = (1 << slotBits) - 1;
+    this.cells = new Int32Array(2 << slotBits);
+  }
+
+  home(hash: number): number {
+    return (hash << this.depth) >>> (HASH_BITS - this.slotBits);
+  }
+
+  /** Inserts a pair into the first free slot of its run. The caller ensures that the segment has one. */
+  insert(hash: number, reference: number): void {
+    const cells = this.cells;
+    let slot = this.home(hash);
+    while (cells[2 * slot + 1] !== 0) slot = (slot + 1) & this.slotMask;
+    cells[2 * slot] = hash;
+    cells[2 * slot + 1] = reference;
+    this.used++;
+  }
+
+  /** The slot of this pair, which must exist. */
+  slotOf(hash: number, reference: number): number {
+    const cells = this.cells;
+    let slot = this.home(hash);
+    while (cells[2 * slot + 1] !== reference) {
+      if (cells[2 * slot + 1] === 0) throw new Error('hash index: the reference does not exist');
+      slot = (slot + 1) & this.slotMask;
+    }
+    return slot;
+  }
+
+  /** Frees a slot and moves later pairs of the run back, so that no tombstone is left. */
+  free(slot: number): void {
+    const cells = this.cells;
+    const mask = this.slotMask;
+    let hole = slot;
+    let next = slot;
+    for (;;) {
+      next = (next + 1) & mask;
+      if (cells[2 * next + 1] === 0) break;
+      const home = this.home(cells[2 * next]);
+      // The pair may move back only if its home is not after the hole (cyclically).
+      if (((next - home) & mask) < ((next - hole) & mask)) continue;
+      cells[2 * hole] = cells[2 * next];
+      cells[2 * hole + 1] = cells[2 * next + 1];
+      hole = next;
+    }
+    cells[2 * hole + 1] = 0;
+    this.used--;
+  }
+
+  resize(slotBits: number): void {
+    const old = this.cells;
+    this.slotBits = slotBits;
+    this.slotMask = (1 << slotBits) - 1;
+    this.cells = new Int32Array(2 << slotBits);
+    this.used = 0;
+    for (let i = 0; i < old.length; i += 2) if (old[i + 1] !== 0) this.insert(old[i], old[i + 1]);
+  }
+
+  /** Adds the references with this home to a list. They are all in the run that begins there. */
+  collect(home: number, found: number[]): void {
+    const cells = this.cells;
+    for (let slot = home; cells[2 * slot + 1] !== 0; slot = (slot + 1) & this.slotMask) {
+      if (this.home(cells[2 * slot]) === home) found.push(cells[2 * slot + 1]);
+    }
+  }
+}
+
+export class HashIndex {
+  /** Segments by the upper bits of the hash. The length is a power of two and at least 2. */
+  private directory: Segment[];
+  private directoryShift = HASH_BITS - 1;
+  private segmentSlots = 1 << FIRST_SLOT_BITS;
+
+  constructor() {
+    const first = new Segment(FIRST_SLOT_BITS, 0);
+    this.directory = [first, first];
+  }
+
+  /** The memory of the index. */
+  get sizeBytes(): number {
+    return this.segmentSlots * 8 + this.directory.length * 8 + 200;
+  }
+
+  /**
+   * Finds a slot with this hash. Several slots can have it; further calls with `from` find the others.
+   * @param from -1 to begin, or the last returned slot + 1
+   * @returns a slot for {@link referenceAt}, or -1
+   */
+  find(hash: number, from: number): number {
+    const segment = this.directory[hash >>> this.directoryShift];
+    const cells = segment.cells;
+    const mask = segment.slotMask;
+    let slot = from === -1 ? segment.home(hash) : from & mask;
+    while (cells[2 * slot + 1] !== 0) {
+      if (cells[2 * slot] === hash) return slot;
+      slot = (slot + 1) & mask;
+    }
+    return -1;
+  }
+
+  /** Replaces each hash by its first reference, or by 0. The processor waits for the memory of all of them at once. */
+  findAll(hashes: Int32Array, count: number): void {
+    let sum = 0;
+    for (let i = 0; i < count; i++) {
+      const segment = this.directory[hashes[i] >>> this.directoryShift];
+      sum ^= segment.cells[2 * segment.home(hashes[i])];
+    }
+    keepRead(sum);
+    for (let i = 0; i < count; i++) {
+      const slot = this.find(hashes[i], -1);
+      hashes[i] = slot === -1 ? 0 : this.referenceAt(hashes[i], slot);
+    }
+  }
+
+  /** The reference in a slot that {@link find} returned for this hash. */
+  referenceAt(hash: number, slot: number): number {
+    return this.directory[hash >>> this.directoryShift].cells[2 * slot + 1];
+  }
+
+  insert(hash: number, reference: number): void {
+    let segment = this.directory[hash >>> this.directoryShift];
+    // The load is at most three quarters, because longer runs would cost more time than they save memory.
+    while ((segment.used + 1) * 4 > (segment.slotMask + 1) * 3) {
+      this.makeRoom(segment, hash);
+      segment = this.directory[hash >>> this.directoryShift];
+    }
+    segment.insert(hash, reference);
+  }
+
+  remove(hash: number, reference: number): void {
+    const segment = this.directory[hash >>> this.directoryShift];
+    segment.free(segment.slotOf(hash, reference));
+    const { slotBits } = segment;
+    if (slotBits > FIRST_SLOT_BITS && segment.used * 8 < 1 << slotBits) this.resize(segment, slotBits - 1);
+  }
+
+  replace(hash: number, from: number, to: number): void {
+    const segment = this.directory[hash >>> this.directoryShift];
+    segment.cells[2 * segment.slotOf(hash, from) + 1] = to;
+  }
+
+  /**
+   * Finds the next references in the order of their hashes.
+   * @param cursor 0 to begin, otherwise the result of the last call. A reference that is in the index all the time is
+   * found at least once, however the index changes between the calls.
+   * @param found receives at least one reference, unless there are no more
+   * @returns the next cursor; 0 when there are no more
+   */
+  scan(cursor: number, found: number[]): number {
+    let from = cursor;
+    while (from < HASHES) {
+      const segment = this.directory[from >>> this.directoryShift];
+      const segmentHashes = 2 ** (HASH_BITS - segment.depth);
+      const firstHash = from - (from % segmentHashes);
+      const slots = segment.slotMask + 1;
+      for (let home = segment.home(from); home < slots; home++) {
+        if (segment.cells[2 * home + 1] === 0) continue;
+        segment.collect(home, found);
+        if (found.length === 0) continue;
+        const next = Math.ceil(firstHash + ((home + 1) * segmentHashes) / slots);
+        return next < HASHES ? next : 0;
+      }
+      from = firstHash + segmentHashes;
+    }
+    return 0;
+  }
+
+  /** A random reference; 0 when the index is empty. Each has about the same chance. */
+  random(random: Randomness): number {
+    for (let tries = 0; tries < RANDOM_TRIES; tries++) {
+      const { cells, slotMask } = this.directory[random.integer(this.directory.length)];
+      const reference = cells[2 * random.integer(slotMask + 1) + 1];
+      if (reference !== 0) return reference;
+    }
+    // Most segments are empty, after the removal of many references. The next one from a random hash on is taken.
+    const found: number[] = [];
+    if (this.scan(random.integer(HASHES), found) === 0 && found.length === 0) this.scan(0, found);
+    return found.length === 0 ? 0 : found[0];
+  }
+
+  private makeRoom(segment: Segment, hash: number): void {
+    const { slotBits, depth } = segment;
+    if (slotBits < SEGMENT_SLOT_BITS || depth >= DIRECTORY_BITS) this.resize(segment, slotBits + 1);
+    else this.split(segment, hash);
+  }
+
+  private resize(segment: Segment, slotBits: number): void {
+    this.segmentSlots += (1 << slotBits) - (1 << segment.slotBits);
+    segment.resize(slotBits);
+  }
+
+  /** Replaces a full segment by two, which the next bit of the hash distinguishes. */
+  private split(segment: Segment, hash: number): void {
+    const { depth, slotBits, cells } = segment;
+    if (depth === HASH_BITS - this.directoryShift) {
+      this.directory = this.directory.flatMap((each) => [each, each]);
+      this.directoryShift--;
+    }
+    const zero = new Segment(slotBits, depth + 1);
+    const one = new Segment(slotBits, depth + 1);
+    this.segmentSlots += 1 << slotBits;
+    for (let i = 0; i < cells.length; i += 2) {
+      if (cells[i + 1] === 0) continue;
+      (cells[i] << depth >= 0 ? zero : one).insert(cells[i], cells[i + 1]);
+    }
+    const half = 1 << (HASH_BITS - this.directoryShift - depth - 1);
+    const first = (hash >>> this.directoryShift) & ~(2 * half - 1);
+    this.directory.fill(zero, first, first + half);
+    this.directory.fill(one, first + half, first + 2 * half);
+  }
+}

@@ -1,0 +1,310 @@
+/**
+ * Reads the primitives of the RDB format from the bytes that have arrived. If a primitive is incomplete, it throws
+ * {@link UNDERFLOW}. The reader then returns to its last mark and waits for more bytes.
+ *
+ * Bytes are read from the caller's chunk and copied only when an item continues in the next chunk. Memory grows with
+ * the bytes received, not with the length that a header announces.
+ */
+
+import { parseSafeInteger } from '../resp/numbers.js';
+import { sliceBytes } from '../resp/short-bytes.js';
+import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
+import { StringEncoding } from './format.js';
+import { corrupt, unsupported } from './errors.js';
+import { decompressLzf, expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
+
+/** Thrown when more bytes are needed. It does not mean an error. */
+export const UNDERFLOW = Symbol('more bytes are needed');
+
+/** The limit of the packed form of a collection, or of a part of one. Redis begins another one at 1 GiB. */
+const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
+
+/** String values of this size or more are read into a Buffer without becoming text first. */
+const LARGE_STRING_BYTES = 1024 * 1024;
+
+/** Compressed text up to this size is expanded in a buffer that is reused. */
+const EXPANSION_BYTES = 4096;
+
+const UINT32_LIMIT = 0x1_0000_0000;
+
+export class RdbInput {
+  private window: Buffer = Buffer.alloc(0);
+  private position = 0;
+  private end = 0;
+  /** Whether the window is memory of this class, to which bytes can be appended. */
+  private isOwn = false;
+  private discardedBytes = 0;
+  private expansion: Buffer | null = null;
+  /** The compressed length of the string that is being read. */
+  private packedLength = 0;
+
+  /** Bytes from the start of the snapshot to the next unread byte. */
+  get offset(): number {
+    return this.discardedBytes + this.position;
+  }
+
+  get availableBytes(): number {
+    return this.end - this.position;
+  }
+
+  /** The window. {@link mark} is the position in it. */
+  get bytes(): Buffer {
+    return this.window;
+  }
+
+  get mark(): number {
+    return this.position;
+  }
+
+  /** Returns to a mark in this window. */
+  rewind(mark: number): void {
+    this.position = mark;
+  }
+
+  /** Adds received bytes. The chunk must stay unchanged until {@link keep}. */
+  append(chunk: Buffer): void {
+    const left = this.availableBytes;
+    if (left === 0) {
+      this.discardedBytes += this.position;
+      this.window = chunk;
+      this.position = 0;
+      this.end = chunk.length;
+      this.isOwn = false;
+      return;
+    }
+    if (!this.isOwn || this.end + chunk.length > this.window.length) this.makeRoom(chunk.length);
+    chunk.copy(this.window, this.end);
+    this.end += chunk.length;
+  }
+
+  /**
+   * Reads the first `length` bytes of a buffer from now on, and drops all earlier input. The buffer must stay
+   * unchanged.
+   */
+  restart(bytes: Buffer, length: number): void {
+    this.window = bytes;
+    this.position = 0;
+    this.end = length;
+    this.isOwn = false;
+    this.discardedBytes = 0;
+  }
+
+  /** Copies the unread rest of the caller's chunk, so that the caller can reuse it. */
+  keep(): void {
+    if (!this.isOwn) this.makeRoom(0);
+  }
+
+  /** Removes and returns all unread bytes. */
+  takeRest(): Buffer {
+    const rest = Buffer.from(this.window.subarray(this.position, this.end));
+    this.position = this.end;
+    return rest;
+  }
+
+  byte(): number {
+    if (this.position >= this.end) throw UNDERFLOW;
+    return this.window[this.position++];
+  }
+
+  int32(): number {
+    return this.window.readInt32LE(this.advance(4));
+  }
+
+  /** A signed 64-bit integer as a number. Values beyond the safe range are not exact. */
+  int64(): number {
+    const at = this.advance(8);
+    return this.window.readInt32LE(at + 4) * UINT32_LIMIT + this.window.readUInt32LE(at);
+  }
+
+  double(): number {
+    return this.window.readDoubleLE(this.advance(8));
+  }
+
+  /** Bytes without a length before them, as a byte string. */
+  rawText(length: number): string {
+    const at = this.advance(length);
+    return this.window.latin1Slice(at, at + length);
+  }
+
+  skip(length: number): void {
+    this.advance(length);
+  }
+
+  /** A length as a plain number. Values above 2^53 become Infinity. */
+  lengthOf(): number {
+    const first = this.byte();
+    if (first >= 0xc0)
+      return corrupt('Unknown length encoding: a string encoding where a length is expected');
+    return this.lengthFrom(first);
+  }
+
+  /** An unsigned 64-bit number. Values beyond the safe range are exact, as a bigint. */
+  uint64(): number | bigint {
+    const mark = this.position;
+    const value = this.lengthOf();
+    if (Number.isSafeInteger(value)) return value;
+    return this.window.readBigUInt64BE(mark + 1);
+  }
+
+  /** A string in any of its encodings. An integer of up to 32 bits stays a number. */
+  stringOrInteger(): string | number {
+    const first = this.byte();
+    if (first < 0xc0) return this.text(textLength(this.lengthFrom(first)));
+    switch (first as StringEncoding) {
+      case StringEncoding.Int8:
+        return this.window.readInt8(this.advance(1));
+      case StringEncoding.Int16:
+        return this.window.readInt16LE(this.advance(2));
+      case StringEncoding.Int32:
+        return this.window.readInt32LE(this.advance(4));
+      case StringEncoding.Compressed:
+        return this.expandedText(textLength(this.compressedLengths()));
+      default:
+        return corrupt(`Unknown RDB string encoding type ${first & 0x3f}`);
+    }
+  }
+
+  /**
+   * The length of a string value that is so long that it is read piece by piece, with {@link someOf}. Returns null and
+   * reads nothing for a shorter one, which {@link stringValue} reads.
+   */
+  longValueLength(): number | null {
+    const mark = this.position;
+    const first = this.byte();
+    const length = first < 0xc0 ? valueLength(this.lengthFrom(first)) : 0;
+    if (length >= LARGE_STRING_BYTES) return length;
+    this.position = mark;
+    return null;
+  }
+
+  /** At least one and at most `most` of the next bytes. Valid until more bytes are appended. */
+  someOf(most: number): Buffer {
+    if (this.availableBytes === 0) throw UNDERFLOW;
+    const at = this.advance(Math.min(most, this.availableBytes));
+    return this.window.subarray(at, this.position);
+  }
+
+  /**
+   * A string value in the form that the keyspace uses: a canonical integer is a number, a very long string is a Buffer.
+   */
+  stringValue(): string | number | Buffer {
+    const first = this.byte();
+    if (first < 0xc0) {
+      const length = valueLength(this.lengthFrom(first));
+      if (length < LARGE_STRING_BYTES) return storedString(this.text(length));
+      const at = this.advance(length);
+      return Buffer.from(this.window.subarray(at, at + length));
+    }
+    if ((first as StringEncoding) === StringEncoding.Compressed) {
+      const length = valueLength(this.compressedLengths());
+      return length < LARGE_STRING_BYTES ? storedString(this.expandedText(length)) : this.expanded(length);
+    }
+    this.position--;
+    return this.stringOrInteger();
+  }
+
+  string(): string {
+    const value = this.stringOrInteger();
+    return typeof value === 'string' ? value : String(value);
+  }
+
+  /** A string as bytes. The buffer is valid until more bytes are appended. */
+  blob(): Buffer {
+    const first = this.byte();
+    if (first < 0xc0) {
+      const length = blobLength(this.lengthFrom(first));
+      const at = this.advance(length);
+      return this.window.subarray(at, at + length);
+    }
+    if ((first as StringEncoding) === StringEncoding.Compressed)
+      return this.expanded(blobLength(this.compressedLengths()));
+    this.position--;
+    return Buffer.from(this.string(), 'latin1');
+  }
+
+  private text(length: number): string {
+    const at = this.advance(length);
+    return sliceBytes(this.window, at, length);
+  }
+
+  /** Reads the compressed length and returns the expanded length. The compressed bytes have to be expanded next. */
+  private compressedLengths(): number {
+    this.packedLength = blobLength(this.lengthOf());
+    const length = this.lengthOf();
+    if (length > this.packedLength * LARGEST_LZF_EXPANSION) corrupt('Invalid LZF compressed string');
+    return length;
+  }
+
+  private expanded(length: number): Buffer {
+    const at = this.advance(this.packedLength);
+    return decompressLzf(this.window.subarray(at, at + this.packedLength), length);
+  }
+
+  private expandedText(length: number): string {
+    if (length > EXPANSION_BYTES) return this.expanded(length).latin1Slice();
+    const expansion = (this.expansion ??= Buffer.allocUnsafeSlow(EXPANSION_BYTES));
+    const at = this.advance(this.packedLength);
+    expandLzf(this.window, at, at + this.packedLength, expansion, length);
+    return expansion.latin1Slice(0, length);
+  }
+
+  private lengthFrom(first: number): number {
+    switch (first >>> 6) {
+      case 0:
+        return first & 0x3f;
+      case 1:
+        return ((first & 0x3f) << 8) | this.byte();
+      default:
+        break;
+    }
+    if (first === 0x80) return this.window.readUInt32BE(this.advance(4));
+    if (first !== 0x81) return corrupt(`Unknown length encoding ${first} in rdbLoadLen()`);
+    const at = this.advance(8);
+    const value = this.window.readUInt32BE(at) * UINT32_LIMIT + this.window.readUInt32BE(at + 4);
+    return Number.isSafeInteger(value) ? value : Infinity;
+  }
+
+  /** Skips `count` bytes and returns the position of the first one. */
+  private advance(count: number): number {
+    const at = this.position;
+    if (at + count > this.end) throw UNDERFLOW;
+    this.position = at + count;
+    return at;
+  }
+
+  private makeRoom(addedBytes: number): void {
+    const left = this.availableBytes;
+    const needed = left + addedBytes;
+    const fits = this.isOwn && needed * 2 <= this.window.length;
+    const target = fits ? this.window : Buffer.allocUnsafe(Math.max(needed * 2, 1024));
+    this.window.copy(target, 0, this.position, this.end);
+    this.discardedBytes += this.position;
+    this.window = target;
+    this.position = 0;
+    this.end = left;
+    this.isOwn = true;
+  }
+}
+
+function storedString(text: string): string | number {
+  const integer = text.length > 17 ? NaN : parseSafeInteger(text);
+  return Number.isNaN(integer) ? text : integer;
+}
+
+/** Checks the length of a key, a field, an element or a function source. */
+function textLength(length: number): number {
+  if (length <= LONGEST_STRING_BYTES) return length;
+  return unsupported(
+    `A key or an element has ${length} bytes; this server cannot hold more than ${LONGEST_STRING_BYTES}`,
+  );
+}
+
+function valueLength(length: number): number {
+  if (length <= LONGEST_VALUE_BYTES) return length;
+  return unsupported(`A value has ${length} bytes; this server cannot hold more than ${LONGEST_VALUE_BYTES}`);
+}
+
+function blobLength(length: number): number {
+  if (length <= LONGEST_BLOB_BYTES) return length;
+  return corrupt(`A packed form of ${length} bytes is longer than the limit of ${LONGEST_BLOB_BYTES}`);
+}

@@ -1,0 +1,68 @@
+/**
+ * The size of elements in a listpack. Redis uses these sizes to decide when a list becomes a quicklist and
+ * when a stream starts a new node. Both are visible to clients, so the sizes must be exact. The bytes
+ * themselves are written in persistence/rdb/.
+ */
+
+import { parseInt64, parseSafeInteger } from '../resp/numbers.js';
+import { sliceBytes } from '../resp/short-bytes.js';
+
+/** The header (total size, count) and end mark of a listpack. */
+export const LISTPACK_OVERHEAD_BYTES = 7;
+
+/** The length of the longest decimal 64-bit integer. */
+const LONGEST_INTEGER = 20;
+
+/**
+ * The size of an element in a listpack. A canonical integer has its smallest encoding, other elements are
+ * strings.
+ */
+export function packedSize(element: string): number {
+  const length = element.length;
+  if (length > 0 && length <= LONGEST_INTEGER && looksNumeric(element)) {
+    const integer = parseSafeInteger(element);
+    if (!Number.isNaN(integer)) return packedIntegerSize(integer);
+    if (parseInt64(element) !== null) return 10;
+  }
+  return packedTextSize(length);
+}
+
+/** As {@link packedSize}, for an element that lies in a buffer. */
+export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): number {
+  const length = end - start;
+  const mayBeInteger = length > 0 && length <= LONGEST_INTEGER && isDigit(bytes[end - 1]);
+  return mayBeInteger ? packedSize(sliceBytes(bytes, start, length)) : packedTextSize(length);
+}
+
+function packedTextSize(length: number): number {
+  const sizeBytes = length + (length < 64 ? 1 : length < 4096 ? 2 : 5);
+  return sizeBytes + backLengthSize(sizeBytes);
+}
+
+/** The size of a safe integer in a listpack. */
+export function packedIntegerSize(integer: number): number {
+  if (integer >= 0 && integer <= 127) return 2;
+  if (integer >= -4096 && integer <= 4095) return 3;
+  if (integer >= -32768 && integer <= 32767) return 4;
+  if (integer >= -8388608 && integer <= 8388607) return 5;
+  if (integer >= -2147483648 && integer <= 2147483647) return 6;
+  return 10;
+}
+
+/** The size of the field that makes it possible to read a listpack backwards. */
+export function backLengthSize(sizeBytes: number): number {
+  if (sizeBytes <= 127) return 1;
+  if (sizeBytes < 16383) return 2;
+  if (sizeBytes < 2097151) return 3;
+  if (sizeBytes < 268435455) return 4;
+  return 5;
+}
+
+function looksNumeric(element: string): boolean {
+  const first = element.charCodeAt(0);
+  return isDigit(element.charCodeAt(element.length - 1)) && (isDigit(first) || first === 45);
+}
+
+function isDigit(code: number): boolean {
+  return code >= 48 && code <= 57;
+}

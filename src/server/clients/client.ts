@@ -1,0 +1,499 @@
+/**
+ * A client: one connection, its input, its output and its state. A client without a connection stands for a
+ * master's stream, a script, or a file that is being loaded.
+ *
+ * The client decodes its input. The dispatcher executes commands, and the server decides when output is written
+ * (`Server.scheduleFlush`).
+ */
+import type { Database } from '../../keyspace/database.js';
+import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import { OutputBuffer } from '../../resp/output-buffer.js';
+import { Decoded, RequestDecoder } from '../../resp/request-decoder.js';
+import type { Request } from '../../resp/request.js';
+import type { User } from '../acl/user.js';
+import type { BlockedState } from '../keys/blocking.js';
+import type { Command } from '../dispatch/command.js';
+import { prefetchKeys } from '../dispatch/prefetch.js';
+import type { ReplayWatch } from '../dispatch/replay-watch.js';
+import type { Server } from '../server.js';
+import type { TrackingState } from '../keys/tracking.js';
+import type { Transaction } from '../dispatch/transaction.js';
+
+/** The kind of a client. Its output limits and the `type` filter of CLIENT LIST depend on it. */
+export type ClientKind = 'normal' | 'replica' | 'pubsub' | 'master';
+
+/** Output that does not come from the reply buffer: the replication stream of a replica. */
+export interface OutputSource {
+  /** Bytes that have not reached the kernel. They replace the reply buffer's in the client's count. */
+  readonly pendingBytes: number;
+}
+
+/** The modes of CLIENT REPLY. `skip-next` applies to the next command, `skipping` to the running one. */
+export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
+
+/** Output beyond this is written before the rest of a pipeline is executed. */
+const EARLY_FLUSH_BYTES = 64 * 1024;
+
+/** The server stops reading from a waiting client above this amount of unexecuted input. */
+const READ_AHEAD_BYTES = 1024 * 1024;
+
+/** Subscriptions of one client. Created by its first SUBSCRIBE. */
+export class Subscriptions {
+  readonly channels = new Set<string>();
+  readonly patterns = new Set<string>();
+  readonly shardChannels = new Set<string>();
+
+  get count(): number {
+    return this.channels.size + this.patterns.size;
+  }
+
+  get isEmpty(): boolean {
+    return this.channels.size + this.patterns.size + this.shardChannels.size === 0;
+  }
+}
+
+const NO_ARGUMENTS: string[] = [];
+
+export class Client implements ConnectionHandler {
+  readonly reply: OutputBuffer;
+  readonly decoder = new RequestDecoder();
+  database: Database;
+  user: User;
+  authenticated: boolean;
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  kind: ClientKind = 'normal';
+
+  /**
+   * The last command name that was looked up, and its result. The decoder reuses the same string for a repeated
+   * name.
+   */
+  lastName = '';
+  lastFound: Command | undefined = undefined;
+  /** The command being executed, or last executed. */
+  command: Command | null = null;
+  /** The command being executed, if it reads its arguments as bytes and they were not needed as strings. */
+  request: Request | null = null;
+  private argumentTexts: string[] = [];
+
+  /** Positions of secret arguments of the running command; see {@link hideArgument}. */
+  secretArguments: number[] | null = null;
+
+  transaction: Transaction | null = null;
+  subscriptions: Subscriptions | null = null;
+  blocked: BlockedState | null = null;
+  /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
+  postponed: string[] | null = null;
+  /** The postponed command waits, or has waited, for {@link LongArguments}. */
+  awaitsLongArgument = false;
+  /**
+   * Set if another part than {@link processInput} executes the input. It is then called instead of {@link resume}.
+   */
+  onResume: (() => void) | null = null;
+
+  isMonitor = false;
+  /** READONLY: keys may be read from a replica of their node. */
+  isReadOnlyMode = false;
+  /** ASKING: the next command may use a slot that is being imported. */
+  isAsking = false;
+  /** The client is another master of the cluster that sends slots as a whole. */
+  isImportingSlots = false;
+  /** The command to which ASKING applies, once it has arrived. */
+  askingFor: readonly string[] | null = null;
+  noEvict = false;
+  noTouch = false;
+  /** CLIENT TRACKING is on. */
+  tracking: TrackingState | null = null;
+  /** The connection closes after the output is written. No further command is read. */
+  closeAfterReply = false;
+  closed = false;
+  /** True while this client is in the server's list of clients to flush. */
+  flushScheduled = false;
+  /** The replication offset after this client's last write. WAIT waits for it. */
+  lastWriteOffset = 0;
+  /** Set for replicas, whose output comes from the backlog. */
+  outputSource: OutputSource | null = null;
+  /**
+   * True while a command of this client is being executed. Pub/sub messages to the client are sent after the reply.
+   */
+  isReplying = false;
+  messagesAfterReply: (() => void)[] = [];
+  /**
+   * True for the client of a script. Its commands must not block, and their results must not depend on hash order.
+   */
+  isScript = false;
+  /** The client that called the running script, if this is the client of a script. */
+  caller: Client | null = null;
+  /**
+   * True for a master's stream and for a file that is being loaded. READONLY, OOM, expiry and ACL rules do not
+   * apply to them.
+   */
+  isTrusted = false;
+  /**
+   * True if its changes are propagated. False while a file is loaded, because its commands are in the log already.
+   */
+  propagates = true;
+  /** Set for the client of a master's stream and for that of a log. */
+  replay: ReplayWatch | null = null;
+  /** The position of the append-only log after this client's last write. WAITAOF waits for it. */
+  lastLogPosition = 0;
+  /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
+  heldBytes = 0;
+  /** The client has read or written data of a durable group on this server. */
+  usesData = false;
+  /** How many of the unwritten bytes tell nothing of the dataset; see {@link HeldReplies.sparesPlainReplies}. */
+  plainReplyBytes = 0;
+  /** A script in a transaction was suspended. The peer may have the reply up to there only. */
+  mayHaveHalfReply = false;
+
+  /** By the server's steady clock. */
+  readonly createdAtMs: number;
+  lastInteractionMs: number;
+  /** The client's memory at the last measurement; see {@link Clients.remeasure}. */
+  memoryBytes = 0;
+  /** The time at which the output exceeded the soft limit; 0 while it is below. */
+  softLimitReachedAtMs = 0;
+  totalBytesIn = 0;
+  totalBytesOut = 0;
+  totalCommands = 0;
+
+  /** Number of open {@link holdReplies} calls. */
+  private holds = 0;
+  private mode: ReplyMode = 'on';
+  private processing = false;
+  private readingStopped = false;
+  /** The peer closed its side while a command was postponed. The end of input is handled after that command. */
+  private hasInputEnded = false;
+
+  constructor(
+    readonly server: Server,
+    readonly id: number,
+    /** Null for clients without a network. Their output is never flushed. */
+    readonly connection: Connection | null,
+    nowMs: number,
+    reply: OutputBuffer = new OutputBuffer(server.chunkPool),
+  ) {
+    this.reply = reply;
+    this.database = server.keyspace.databases[0];
+    this.user = server.acl.defaultUser;
+    this.authenticated = server.acl.defaultUser.isOpen;
+    this.decoder.authenticated = this.authenticated;
+    this.createdAtMs = nowMs;
+    this.lastInteractionMs = nowMs;
+  }
+
+  /** Called after a successful authentication. */
+  authenticateAs(user: User): void {
+    this.user = user;
+    this.authenticated = true;
+    this.decoder.authenticated = true;
+  }
+
+  /** Arguments of the command being executed; handlers may replace them to change what is propagated. */
+  get args(): string[] {
+    return this.request === null ? this.argumentTexts : this.request.texts();
+  }
+
+  set args(args: string[]) {
+    this.argumentTexts = args;
+    this.request = null;
+  }
+
+  get replyMode(): ReplyMode {
+    return this.mode;
+  }
+
+  /** Sets the mode of CLIENT REPLY. */
+  set replyMode(mode: ReplyMode) {
+    this.mode = mode;
+    this.reply.isMuted = mode === 'off';
+  }
+
+  /**
+   * Suppresses the replies of the command that begins. In mode `skip-next` this is the command after CLIENT REPLY
+   * SKIP.
+   */
+  muteCommand(): void {
+    if (this.mode === 'skip-next') this.mode = 'skipping';
+    this.reply.isMuted = true;
+  }
+
+  /** Ends the effect of CLIENT REPLY SKIP, unless the command still waits. */
+  commandEnded(): void {
+    if (this.mode === 'on' || this.blocked !== null || this.postponed !== null || this.closed) return;
+    this.replyMode = this.mode === 'skipping' ? 'on' : this.mode;
+  }
+
+  /** Resets the user to that of a new connection: the default user, authenticated only if it needs no password. */
+  forgetAuthentication(): void {
+    this.user = this.server.acl.defaultUser;
+    this.authenticated = this.user.isOpen;
+    this.decoder.authenticated = this.authenticated;
+  }
+
+  /** Keeps an argument of the running command (a password) out of MONITOR and SLOWLOG. */
+  hideArgument(position: number): void {
+    (this.secretArguments ??= []).push(position);
+  }
+
+  /** The arguments with secrets replaced. */
+  withoutSecrets(args: readonly string[]): readonly string[] {
+    const { secretArguments } = this;
+    if (secretArguments === null) return args;
+    return args.map((arg, position) => (secretArguments.includes(position) ? '(redacted)' : arg));
+  }
+
+  /** Whether the client, or the one that called this script, uses TLS. It is then told the TLS ports of other nodes. */
+  get isTls(): boolean {
+    return (this.connection ?? this.caller?.connection)?.isTls === true;
+  }
+
+  /** Bytes of output that have not reached the kernel. */
+  get pendingOutputBytes(): number {
+    if (this.outputSource !== null) return this.outputSource.pendingBytes;
+    return this.reply.pendingBytes + this.heldBytes + (this.connection?.bufferedBytes ?? 0);
+  }
+
+  onConnect(): void {
+    throw new Error('accepted connections do not connect');
+  }
+
+  onData(chunk: Buffer): void {
+    if (this.closed) return;
+    this.totalBytesIn += chunk.length;
+    this.server.statistics.totalNetInputBytes += chunk.length;
+    this.server.statistics.totalReadsProcessed++;
+    this.decoder.maxBulkBytes = this.server.maxBulkBytes;
+    this.decoder.feed(chunk);
+    this.server.beginTurn();
+    this.lastInteractionMs = this.server.steadyNowMs;
+    this.processInput();
+    this.decoder.retain();
+    if (this.server.clients.measuresMemory) {
+      this.server.clients.remeasure(this);
+      // The rest of a command that is too large may arrive in this turn. The client must be evicted before the
+      // command is executed.
+      if (this.decoder.unreturnedBytes > 0) this.server.clients.evictSurplus();
+      if (this.closed) return;
+    }
+    // Queued commands of a transaction count as unexecuted input.
+    const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
+    if (unexecutedBytes > this.server.queryBufferLimitBytes) {
+      this.server.log.warning(
+        `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
+      );
+      this.close();
+    } else if (!this.mayProceed() && this.decoder.unreturnedBytes > READ_AHEAD_BYTES) {
+      this.readingStopped = true;
+      this.connection?.pause();
+    }
+  }
+
+  /** Lets other clients be served before more is read. Node would read megabytes from one fast sender in a turn. */
+  readAgainNextTurn(): void {
+    if (this.readingStopped || !this.mayProceed()) return;
+    this.readingStopped = true;
+    this.connection?.pause();
+    this.server.resumeLater(this);
+  }
+
+  onDrain(): void {
+    this.server.clients.outputShrank(this);
+    if (this.reply.pendingBytes > 0) this.scheduleFlush();
+    else this.endIfDone();
+  }
+
+  onEnd(): void {
+    // The command was complete when the input ended, so it is executed before the end of input is handled.
+    if (this.awaitsLongArgument && this.postponed !== null) {
+      this.hasInputEnded = true;
+      return;
+    }
+    // A half-closed client may still read replies to earlier commands. A blocked client would wait forever without
+    // being noticed, so the end of input closes it, as in Redis.
+    if (this.blocked !== null || this.reply.pendingBytes + this.heldBytes === 0) this.close();
+    else this.closeAfterReply = true;
+  }
+
+  onClose(): void {
+    this.close();
+  }
+
+  /** Executes received commands until the client has to wait or the input is exhausted. */
+  processInput(): void {
+    if (this.processing) return;
+    this.processing = true;
+    const { decoder, server } = this;
+    const { dispatcher } = server;
+    let mayProcessRequests = dispatcher.mayProcessRequests(this);
+    let prefetchedUntil = 0;
+    while (this.mayProceed()) {
+      if (mayProcessRequests) {
+        const request = decoder.locate();
+        if (request !== null && request.start >= prefetchedUntil) {
+          prefetchedUntil = prefetchKeys(this.database.entries, request);
+        }
+        if (request !== null && dispatcher.processRequest(this, request)) {
+          decoder.skip(request);
+          if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
+          continue;
+        }
+      }
+      const decoded = decoder.next();
+      if (decoded === Decoded.Command) {
+        if (decoder.args.length === 0) continue;
+        dispatcher.process(this, decoder.args);
+        if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
+        mayProcessRequests = dispatcher.mayProcessRequests(this);
+      } else if (decoded === Decoded.Incomplete) {
+        break;
+      } else if (decoded === Decoded.TooLong) {
+        dispatcher.refuse(this, decoder.args, decoder.errorText);
+      } else {
+        server.clients.protocolError(this, decoder.errorText);
+        break;
+      }
+    }
+    this.endInput();
+    this.processing = false;
+  }
+
+  /** Called when no further command is executed now, before the input buffer is used again. */
+  endInput(): void {
+    this.server.dispatcher.timing.endRun();
+    if (this.request !== null) this.args = NO_ARGUMENTS;
+  }
+
+  /** Continues with the received input after a wait. */
+  resume(): void {
+    if (this.closed || this.processing) return;
+    if (this.onResume !== null) {
+      this.onResume();
+      return;
+    }
+    // The time spent waiting does not count as idle time.
+    this.lastInteractionMs = this.server.steadyNowMs;
+    const { postponed } = this;
+    this.postponed = null;
+    if (postponed !== null) this.server.dispatcher.process(this, postponed);
+    this.processInput();
+    this.decoder.retain();
+    if (this.readingStopped && this.mayProceed()) {
+      this.readingStopped = false;
+      this.connection?.resume();
+    }
+    if (this.hasInputEnded && !this.closed) {
+      this.hasInputEnded = false;
+      this.onEnd();
+    }
+  }
+
+  /** Called after the reply to a command. Sends the pub/sub messages that the command sent to its own client. */
+  replyWritten(): void {
+    this.isReplying = false;
+    if (this.messagesAfterReply.length === 0) return;
+    const messages = this.messagesAfterReply;
+    this.messagesAfterReply = [];
+    for (const write of messages) write();
+  }
+
+  /** Schedules the output for writing at the end of this turn. */
+  scheduleFlush(): void {
+    if (this.flushScheduled || this.connection === null) return;
+    this.flushScheduled = true;
+    this.server.scheduleFlush(this);
+  }
+
+  /**
+   * True if the peer does not read fast enough. New output then stays in the reply buffer, because the connection
+   * would keep a whole chunk for each small message.
+   */
+  get isStalled(): boolean {
+    return this.connection !== null && this.connection.bufferedBytes > 0 && this.outputSource === null;
+  }
+
+  /** Writes the output to the connection. Only the server calls it, after the tasks before replies. */
+  flush(): void {
+    this.flushScheduled = false;
+    const connection = this.connection;
+    if (connection === null || this.closed) {
+      this.reply.clear();
+      return;
+    }
+    if (this.holds > 0 || (this.isStalled && !this.closeAfterReply)) return;
+    const { heldReplies } = this.server;
+    if (heldReplies.isHolding && heldReplies.mustHold(this)) {
+      heldReplies.hold(this);
+      return;
+    }
+    this.plainReplyBytes = 0;
+    this.countOutput(this.reply.pendingBytes);
+    this.reply.flush(connection);
+    if (this.closeAfterReply) connection.end();
+  }
+
+  /**
+   * Holds this client's replies, from those of this turn on, until the returned function is called, because a reply
+   * acknowledges a change that is not on disk yet. The client's commands are still executed.
+   */
+  holdReplies(): () => void {
+    this.holds++;
+    let isHeld = true;
+    return () => {
+      if (!isHeld) return;
+      isHeld = false;
+      this.holds--;
+      if (this.holds === 0 && (this.reply.pendingBytes > 0 || this.closeAfterReply)) this.scheduleFlush();
+    };
+  }
+
+  /** Writes output that was taken from the reply buffer and counted in {@link heldBytes}. */
+  release(pieces: readonly Buffer[], bytes: number): void {
+    const { connection } = this;
+    if (connection === null || this.closed) return;
+    this.heldBytes -= bytes;
+    this.countOutput(bytes);
+    for (const piece of pieces) connection.write(piece);
+    this.server.clients.outputShrank(this);
+    if (connection.bufferedBytes === 0) this.endIfDone();
+  }
+
+  private countOutput(bytes: number): void {
+    this.totalBytesOut += bytes;
+    this.server.statistics.totalNetOutputBytes += bytes;
+    this.server.statistics.totalWritesProcessed++;
+  }
+
+  private endIfDone(): void {
+    if (this.closeAfterReply && this.reply.pendingBytes + this.heldBytes === 0) this.connection?.end();
+  }
+
+  /** Closes the connection at once. Unwritten output is lost. */
+  close(): void {
+    if (this.closed) return;
+    this.leaveServer();
+    this.connection?.destroy();
+  }
+
+  /** Closes the connection. The peer gets this error in the place of all output that was not written. */
+  closeWithError(text: string): void {
+    if (this.closed) return;
+    const { connection } = this;
+    const canReply = this.mode === 'on' && !this.mayHaveHalfReply;
+    this.leaveServer();
+    if (canReply) connection?.write(Buffer.from(`-${text}\r\n`, 'latin1'));
+    connection?.end();
+  }
+
+  private leaveServer(): void {
+    this.closed = true;
+    this.server.clients.release(this);
+    this.reply.clear();
+    this.reply.isMuted = true;
+  }
+
+  private mayProceed(): boolean {
+    return !this.closed && !this.closeAfterReply && this.blocked === null && this.postponed === null;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * How long commands take: for their statistics, the slow log and the latency events.
+ *
+ * A run is a sequence of the same quick command from one client. It is timed as a whole, because reading the clock
+ * costs up to a sixth of a GET. Any other command ends the run first, so that it reads exact statistics.
+ */
+import type { Client } from '../clients/client.js';
+import type { Command } from './command.js';
+import type { Server } from '../server.js';
+
+/** Limit to the number of commands that are timed as one run. */
+const LONGEST_RUN = 16;
+/** Below this threshold for slow commands, every command is timed by itself. */
+const SHORTEST_NOTEWORTHY_RUN_MS = 1;
+/** A reply of this size takes noticeable time, so the run ends with its command. */
+const LARGE_REPLY_BYTES = 16 * 1024;
+
+export class CommandTiming {
+  /** The end time of the last command, which is the start time of the next one. Valid within one turn. */
+  private lastTimeMs = 0;
+  private runCommand: Command | null = null;
+  private runClient: Client | null = null;
+  private runLength = 0;
+
+  constructor(private readonly server: Server) {}
+
+  /** Sets the start time of the next command. Called at the start of a turn. */
+  beginTurn(nowMs: number): void {
+    this.lastTimeMs = nowMs;
+  }
+
+  /** Called before each command. */
+  begin(command: Command): void {
+    if (command !== this.runCommand) this.endRun();
+  }
+
+  /** Records the duration of a command, also for the slow log and the latency events. */
+  time(client: Client, command: Command, args: readonly string[]): void {
+    const elapsedMs = this.elapsedMs();
+    this.addTime(command, elapsedMs, 1);
+    if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, args, elapsedMs);
+  }
+
+  addToRun(client: Client, command: Command): void {
+    this.runCommand = command;
+    this.runClient = client;
+    this.runLength++;
+    if (
+      this.runLength === LONGEST_RUN ||
+      client.reply.pendingBytes > LARGE_REPLY_BYTES ||
+      this.server.slowCommandMs < SHORTEST_NOTEWORTHY_RUN_MS
+    ) {
+      this.endRun();
+    }
+  }
+
+  /** Ends the run and records its duration. Called when the client's input is exhausted. */
+  endRun(): void {
+    const { runCommand: command, runClient: client, runLength } = this;
+    if (command === null || client === null) return;
+    this.runCommand = null;
+    this.runClient = null;
+    this.runLength = 0;
+    const elapsedMs = this.elapsedMs();
+    this.addTime(command, elapsedMs, runLength);
+    // A slow command in a run has an external cause, such as garbage collection or a large value. A command with a
+    // large reply is always the last of its run, so the last one is recorded.
+    if (elapsedMs >= this.server.slowCommandMs)
+      this.server.recordSlow(client, command, client.args, elapsedMs);
+  }
+
+  private elapsedMs(): number {
+    const endMs = this.server.platform.clock.monotonicMs();
+    const elapsedMs = endMs - this.lastTimeMs;
+    this.lastTimeMs = endMs;
+    return elapsedMs;
+  }
+
+  /** @param count number of calls that took this time together */
+  private addTime(command: Command, elapsedMs: number, count: number): void {
+    command.microseconds += elapsedMs * 1000;
+    if (this.server.tracksLatency) command.recordLatency(elapsedMs / count, count);
+    this.server.statistics.commandMilliseconds += elapsedMs;
+  }
+}

@@ -1,0 +1,372 @@
+/**
+ * The declaration of a command, which dispatch, COMMAND, ACL, routing and the documentation read, and the command's
+ * record in a running server.
+ */
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../clients/client.js';
+import { findKeyPositions, findKeys, type KeyReference } from './key-finding.js';
+import { LatencyHistogram } from '../statistics/latency-histogram.js';
+import type { LongArgument } from './long-arguments.js';
+
+export type { KeyReference } from './key-finding.js';
+
+/**
+ * Flags in Redis's spelling and bit order. COMMAND INFO shows them, except `may_replicate` and
+ * `touches_arbitrary_keys`, which are internal in Redis as well.
+ */
+export const COMMAND_FLAGS = [
+  'write',
+  'readonly',
+  'denyoom',
+  'module',
+  'admin',
+  'pubsub',
+  'noscript',
+  'blocking',
+  'loading',
+  'stale',
+  'skip_monitor',
+  'skip_slowlog',
+  'asking',
+  'fast',
+  'no_auth',
+  'may_replicate',
+  'no_mandatory_keys',
+  'no_async_loading',
+  'no_multi',
+  'movablekeys',
+  'allow_busy',
+  'touches_arbitrary_keys',
+] as const;
+
+export type CommandFlag = (typeof COMMAND_FLAGS)[number];
+
+/** ACL categories in the order of ACL CAT. */
+export const ACL_CATEGORIES = [
+  'keyspace',
+  'read',
+  'write',
+  'set',
+  'sortedset',
+  'list',
+  'hash',
+  'string',
+  'bitmap',
+  'hyperloglog',
+  'geo',
+  'stream',
+  'pubsub',
+  'admin',
+  'fast',
+  'slow',
+  'blocking',
+  'dangerous',
+  'connection',
+  'transaction',
+  'scripting',
+] as const;
+
+export type AclCategory = (typeof ACL_CATEGORIES)[number];
+
+export type KeySpecFlag =
+  | 'RO'
+  | 'RW'
+  | 'OW'
+  | 'RM'
+  | 'access'
+  | 'update'
+  | 'insert'
+  | 'delete'
+  | 'not_key'
+  | 'incomplete'
+  | 'variable_flags';
+
+/** The positions of keys among the arguments, in the form of COMMAND INFO's key specifications. */
+export interface KeySpec {
+  readonly flags: readonly KeySpecFlag[];
+  readonly begin:
+    { readonly index: number } | { readonly keyword: string; readonly startFrom: number } | 'unknown';
+  readonly find:
+    | { readonly lastKey: number; readonly step: number; readonly limit: number }
+    | { readonly keyCountIndex: number; readonly firstKey: number; readonly step: number }
+    | 'unknown';
+}
+
+/** One key at argument `index`. */
+export function keyAt(index: number, ...flags: KeySpecFlag[]): KeySpec {
+  return { flags, begin: { index }, find: { lastKey: 0, step: 1, limit: 0 } };
+}
+
+/** Keys from `first` to `last`, every `step` arguments. A negative `last` counts from the end. */
+export function keyRange(first: number, last: number, step: number, ...flags: KeySpecFlag[]): KeySpec {
+  return {
+    flags,
+    begin: { index: first },
+    find: { lastKey: last < 0 ? last : last - first, step, limit: 0 },
+  };
+}
+
+/** A key count at argument `index`, followed by the keys. */
+export function keysCountedAt(index: number, ...flags: KeySpecFlag[]): KeySpec {
+  return { flags, begin: { index }, find: { keyCountIndex: 0, firstKey: 1, step: 1 } };
+}
+
+/** The arguments that are channels, or patterns of channels, to which the command publishes or subscribes. */
+export interface ChannelArguments {
+  readonly first: number;
+  /** Number of channels; `all`: up to the last argument. */
+  readonly count: number | 'all';
+  readonly arePatterns: boolean;
+}
+
+/**
+ * Runs a command. `args[0]` is the name of the command, and `args[1]` that of the subcommand if there is one. The
+ * number of arguments has been checked. Replies go to `client.reply`, changes to the keyspace of `client.server`
+ * (see propagation.ts for their propagation). A handler must not throw for any input of a client.
+ */
+export type CommandHandler = (client: Client, args: string[]) => void;
+
+/**
+ * Runs a frequent command, which reads its arguments as bytes; see {@link Request}. Otherwise as {@link CommandHandler}.
+ */
+export type RequestHandler = (client: Client, request: Request) => void;
+
+/** Called before each execution of the command, until it returns null. */
+export type LongArgumentFinder = (client: Client, args: readonly string[]) => LongArgument | null;
+
+/** The declaration of a command. */
+export interface CommandSpec {
+  /** Lower case. For a subcommand it is the subcommand's name alone. */
+  readonly name: string;
+  /** The arguments, in the notation of commands/argument-syntax.ts; absent or empty when there are none. */
+  readonly syntax?: string;
+  readonly summary: string;
+  readonly since: string;
+  /** Later changes of the command, oldest first: the version, a blank, and a description. */
+  readonly changes?: readonly string[];
+  /** The group of COMMAND DOCS: `string`, `list`, `generic`, `server`, `connection`, ... */
+  readonly group: string;
+  readonly complexity?: string;
+  /** Number of arguments including the names. A negative number is a minimum. */
+  readonly arity: number;
+  readonly flags: readonly CommandFlag[];
+  /** Categories that cannot be derived from the flags and the group; see {@link categoriesOf}. */
+  readonly categories?: readonly AclCategory[];
+  /** The category of the data type, if it differs from the group's; null: no such category (SORT). */
+  readonly groupCategory?: AclCategory | null;
+  readonly keys?: readonly KeySpec[];
+  /** The positions of the keys, for commands whose key specifications cannot express them. Null: syntax error. */
+  readonly findKeys?: (args: readonly string[]) => number[] | null;
+  /** The flags of the key at a position, for commands where other arguments decide them (SET ... GET). */
+  readonly keyFlags?: (args: readonly string[], position: number) => readonly KeySpecFlag[];
+  readonly channels?: ChannelArguments;
+  /** Finds an argument that must be read in slices before the command is executed; null if there is none. */
+  readonly findLongArgument?: LongArgumentFinder;
+  /**
+   * The command whose flags apply to this call in gates and pauses. It differs from the called one for scripts,
+   * which declare flags of their own.
+   */
+  readonly findEffectiveCommand?: (args: readonly string[], called: Command) => Command;
+  /** Command tips: hints for client libraries. */
+  readonly tips?: readonly string[];
+  readonly deprecatedSince?: string;
+  readonly replacedBy?: string;
+  readonly subcommands?: readonly CommandSpec[];
+  /** A command has one of these handlers, or neither if it is a container that cannot be called without a subcommand. */
+  readonly handler?: CommandHandler;
+  readonly requestHandler?: RequestHandler;
+}
+
+/** A registered command or subcommand with its statistics. */
+export class Command {
+  readonly spec: CommandSpec;
+  readonly name: string;
+  /** `config|get` for a subcommand, the name otherwise. */
+  readonly fullName: string;
+  readonly parent: Command | null;
+  readonly arity: number;
+  readonly handler: CommandHandler | null;
+  readonly requestHandler: RequestHandler | null;
+  readonly findLongArgument: LongArgumentFinder | null;
+  readonly subcommands: Map<string, Command> | null;
+  readonly categories: ReadonlySet<AclCategory>;
+  /** Position in the table. ACL rules have one bit for each command. */
+  readonly id: number;
+
+  readonly isWrite: boolean;
+  readonly isReadOnly: boolean;
+  readonly deniedWhenOutOfMemory: boolean;
+  readonly isAdmin: boolean;
+  readonly isBlocking: boolean;
+  readonly allowedWhileLoading: boolean;
+  readonly allowedWhenStale: boolean;
+  readonly skipsMonitor: boolean;
+  readonly skipsSlowLog: boolean;
+  readonly needsNoAuth: boolean;
+  readonly mayReplicate: boolean;
+  readonly isFast: boolean;
+  /** The command is so quick that a run of calls is timed as a whole; see Dispatcher. */
+  readonly isTimedInRuns: boolean;
+  readonly deniedInMulti: boolean;
+  readonly allowedWhenBusy: boolean;
+  readonly deniedInScripts: boolean;
+  readonly isPubSub: boolean;
+  readonly deniedWhileAsyncLoading: boolean;
+  /**
+   * The command reads keys that are not among its arguments. Expiries that it causes are not part of its
+   * transaction.
+   */
+  readonly touchesArbitraryKeys: boolean;
+  /** False for PING, INFO, CONFIG and others whose replies tell nothing of the dataset; see plain-replies.ts. */
+  readonly tellsOfData: boolean;
+
+  calls = 0;
+  microseconds = 0;
+  rejectedCalls = 0;
+  failedCalls = 0;
+  /** Created by the first call with `latency-tracking`. */
+  latency: LatencyHistogram | null = null;
+
+  constructor(spec: CommandSpec, parent: Command | null, takeId: () => number) {
+    this.spec = spec;
+    this.parent = parent;
+    this.id = takeId();
+    this.name = spec.name;
+    this.fullName = parent === null ? spec.name : `${parent.name}|${spec.name}`;
+    this.arity = spec.arity;
+    this.handler = spec.handler ?? null;
+    this.requestHandler = spec.requestHandler ?? null;
+    this.findLongArgument = spec.findLongArgument ?? null;
+    this.categories = categoriesOf(spec, parent);
+    const has = (flag: CommandFlag): boolean => spec.flags.includes(flag);
+    this.isWrite = has('write');
+    this.isReadOnly = has('readonly');
+    this.deniedWhenOutOfMemory = has('denyoom');
+    this.isAdmin = has('admin');
+    this.isBlocking = has('blocking');
+    this.allowedWhileLoading = has('loading');
+    this.allowedWhenStale = has('stale');
+    // Administrative commands may contain secrets.
+    this.skipsMonitor = has('skip_monitor') || has('admin');
+    this.skipsSlowLog = has('skip_slowlog');
+    this.needsNoAuth = has('no_auth');
+    this.mayReplicate = has('may_replicate');
+    this.isFast = has('fast');
+    this.isTimedInRuns =
+      (this.isFast || spec.complexity === 'O(1)') &&
+      (this.isWrite || this.isReadOnly || this.requestHandler !== null) &&
+      !has('blocking');
+    this.deniedInMulti = has('no_multi');
+    this.allowedWhenBusy = has('allow_busy');
+    this.deniedInScripts = has('noscript');
+    this.isPubSub = has('pubsub');
+    this.deniedWhileAsyncLoading = has('no_async_loading');
+    this.touchesArbitraryKeys = has('touches_arbitrary_keys');
+    this.tellsOfData =
+      !GROUPS_WITHOUT_DATA.has(spec.group) ||
+      COMMANDS_WITH_DATA.has(this.fullName) ||
+      this.hasKeys ||
+      this.isWrite ||
+      this.isReadOnly ||
+      this.isPubSub ||
+      this.mayReplicate;
+    this.subcommands =
+      spec.subcommands === undefined
+        ? null
+        : new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, this, takeId)]));
+  }
+
+  /** The command whose flags apply to this call; see {@link CommandSpec.findEffectiveCommand}. */
+  effectiveCommand(args: readonly string[]): Command {
+    return this.spec.findEffectiveCommand === undefined ? this : this.spec.findEffectiveCommand(args, this);
+  }
+
+  /** False for a container that needs a subcommand. */
+  get isCallable(): boolean {
+    return this.handler !== null || this.requestHandler !== null;
+  }
+
+  acceptsArgumentCount(count: number): boolean {
+    return this.arity >= 0 ? count === this.arity : count >= -this.arity;
+  }
+
+  get hasKeys(): boolean {
+    return (this.spec.keys?.length ?? 0) > 0 || this.spec.findKeys !== undefined;
+  }
+
+  resetStatistics(): void {
+    this.calls = 0;
+    this.microseconds = 0;
+    this.rejectedCalls = 0;
+    this.failedCalls = 0;
+    this.latency = null;
+  }
+
+  /** Adds `count` calls of this duration. */
+  recordLatency(milliseconds: number, count: number): void {
+    (this.latency ??= new LatencyHistogram()).record(milliseconds, count);
+  }
+
+  /** The keys in `args` with their flags; see {@link findKeys}. */
+  keyReferences(args: readonly string[]): KeyReference[] | null {
+    return findKeys(this.spec, args);
+  }
+
+  /** Positions of the keys in `args`; see {@link findKeys}. */
+  keyPositions(args: readonly string[]): readonly number[] | null {
+    return findKeyPositions(this.spec, args);
+  }
+}
+
+/**
+ * The ACL categories that follow from the flags (by Redis's rules) and from the data type's group, and those that
+ * the declaration adds.
+ */
+function categoriesOf(spec: CommandSpec, parent: Command | null): Set<AclCategory> {
+  const categories = new Set<AclCategory>(spec.categories ?? []);
+  const has = (flag: CommandFlag): boolean => spec.flags.includes(flag);
+  const isContainer = spec.handler === undefined && spec.subcommands !== undefined;
+  const group = spec.groupCategory === undefined ? GROUP_CATEGORY[spec.group] : spec.groupCategory;
+  if (group !== undefined && group !== null && !isContainer) categories.add(group);
+  if (has('write')) categories.add('write');
+  if (has('readonly') && spec.group !== 'scripting') categories.add('read');
+  if (has('admin')) {
+    categories.add('admin');
+    categories.add('dangerous');
+  }
+  if (has('pubsub')) categories.add('pubsub');
+  if (has('blocking')) categories.add('blocking');
+  categories.add(has('fast') ? 'fast' : 'slow');
+  if (parent !== null) for (const inherited of parent.spec.categories ?? []) categories.add(inherited);
+  return categories;
+}
+
+const GROUPS_WITHOUT_DATA: ReadonlySet<string> = new Set([
+  'cluster',
+  'connection',
+  'sentinel',
+  'server',
+  'transactions',
+]);
+const COMMANDS_WITH_DATA: ReadonlySet<string> = new Set([
+  'cluster|countkeysinslot',
+  'cluster|getkeysinslot',
+  'debug',
+  'exec',
+]);
+
+const GROUP_CATEGORY: Readonly<Record<string, AclCategory | undefined>> = {
+  generic: 'keyspace',
+  string: 'string',
+  list: 'list',
+  set: 'set',
+  'sorted-set': 'sortedset',
+  hash: 'hash',
+  bitmap: 'bitmap',
+  hyperloglog: 'hyperloglog',
+  geo: 'geo',
+  stream: 'stream',
+  connection: 'connection',
+  transactions: 'transaction',
+  scripting: 'scripting',
+};

@@ -1,0 +1,103 @@
+/**
+ * Gates are conditions under which commands are refused. A gate is registered only while its condition is possible
+ * (this server is a replica, a file is loading, a disk failed), so a healthy master checks no gates.
+ */
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../clients/client.js';
+import type { Command } from './command.js';
+
+/** The precedence of refusals, as in Redis. EXEC has the ranks of the commands in its transaction. */
+export enum GateRank {
+  Cluster = 10,
+  OutOfMemory = 20,
+  Misconfiguration = 30,
+  /** A master of a durable group that does not know whether it still is the master. */
+  NotLeading = 35,
+  NotEnoughReplicas = 40,
+  ReadOnlyReplica = 50,
+  StaleReplica = 60,
+  Loading = 70,
+  Busy = 80,
+}
+
+export interface Gate {
+  readonly rank: GateRank;
+  /** The error text, or null if the command may run. `writes`: the command, or its transaction, writes. */
+  refusal(client: Client, command: Command, args: readonly string[], writes: boolean): string | null;
+  /**
+   * Whether a command outside of a transaction surely passes, judged without strings and without any effect. Otherwise,
+   * and for a gate without this method, {@link refusal} decides.
+   */
+  admits?(client: Client, command: Command, request: Request): boolean;
+}
+
+export class Gates {
+  private gates: Gate[] = [];
+
+  get isEmpty(): boolean {
+    return this.gates.length === 0;
+  }
+
+  add(gate: Gate): void {
+    if (this.gates.includes(gate)) return;
+    this.gates = [...this.gates, gate].sort((a, b) => a.rank - b.rank);
+  }
+
+  remove(gate: Gate): void {
+    this.gates = this.gates.filter((other) => other !== gate);
+  }
+
+  refusal(client: Client, command: Command, args: readonly string[], writes: boolean): string | null {
+    for (const gate of this.gates) {
+      const text = gate.refusal(client, command, args, writes);
+      if (text !== null) return text;
+    }
+    return null;
+  }
+
+  /** Whether all gates admit a command; see {@link Gate.admits}. */
+  admit(client: Client, command: Command, request: Request): boolean {
+    for (const gate of this.gates) if (gate.admits?.(client, command, request) !== true) return false;
+    return true;
+  }
+
+  /** Whether a gate of this rank is registered. */
+  has(rank: GateRank): boolean {
+    for (const gate of this.gates) if (gate.rank === rank) return true;
+    return false;
+  }
+
+  /** Whether a gate of this rank would refuse the command. */
+  refuses(
+    rank: GateRank,
+    client: Client,
+    command: Command,
+    args: readonly string[],
+    writes: boolean,
+  ): boolean {
+    return this.gates.some(
+      (gate) => gate.rank === rank && gate.refusal(client, command, args, writes) !== null,
+    );
+  }
+
+  /**
+   * Like {@link refusal}, for a command that a script calls.
+   * @param ruling what the script does with a gate: `ignore` skips it, null applies it, another text replaces the
+   * gate's text
+   */
+  refusalInScript(
+    client: Client,
+    command: Command,
+    args: readonly string[],
+    writes: boolean,
+    ruling: (rank: GateRank) => 'ignore' | string | null,
+  ): string | null {
+    for (const gate of this.gates) {
+      const ruled = ruling(gate.rank);
+      if (ruled === 'ignore') continue;
+      const text = gate.refusal(client, command, args, writes);
+      if (text !== null) return ruled ?? text;
+    }
+    return null;
+  }
+}

@@ -1,0 +1,27 @@
+/**
+ * The rules of cluster mode for keys inside scripts. The cluster sets them on the server. Without them a script may
+ * use any key.
+ */
+import type { Client } from '../clients/client.js';
+import type { Command } from './command.js';
+
+/** The slot of a running script. */
+export interface ScriptSlots {
+  /** True if the script is an EVAL without declared flags, or if its flags allow keys of several slots. */
+  readonly allowsCrossSlotKeys: boolean;
+  /** The slot of the keys used so far, -1 before the first one. The rules set it. */
+  slot: number;
+}
+
+export interface SlotRules {
+  /**
+   * The error for a command of a script that may not use its keys here, beginning with the error code; null if it
+   * may. `args[0]` is the name of the command.
+   */
+  scriptRefusal(
+    caller: Client,
+    command: Command,
+    args: readonly string[],
+    script: ScriptSlots,
+  ): string | null;
+}

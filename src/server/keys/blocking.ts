@@ -1,0 +1,253 @@
+/**
+ * Clients that wait for keys: BLPOP and similar commands.
+ *
+ * A blocked client keeps its command. A write that adds data to a key marks the key as ready. When the execution
+ * unit of that write has ended, the commands of the clients that wait for the key are executed again, in the order
+ * in which the clients blocked. Each is a unit of its own. A command that still finds no data leaves its client
+ * blocked in the same place. There is no polling.
+ */
+import type { Database } from '../../keyspace/database.js';
+import { typeOf, type ValueType } from '../../keyspace/values/value.js';
+import type { Timer } from '../../platform/platform.js';
+import type { Client } from '../clients/client.js';
+import type { Command } from '../dispatch/command.js';
+import type { Server } from '../server.js';
+
+/**
+ * The state of a wait. A `keys` wait is served by executing the command again, an `other` wait (WAIT, FAILOVER and
+ * others) by the part that began it.
+ */
+export interface BlockedState {
+  readonly kind: 'keys' | 'other';
+  readonly command: Command | null;
+  readonly args: string[];
+  readonly database: Database;
+  readonly keys: readonly string[];
+  /** The type of value that can serve the client. A key with a value of another type does not wake it. */
+  readonly type: ValueType | null;
+  /** The client is also woken when a key is deleted or changes its type (XREADGROUP). */
+  readonly wakeOnDelete: boolean;
+  readonly timer: Timer | null;
+  /** Writes the reply after a timeout. Null: CLIENT UNBLOCK cannot end the wait. */
+  readonly onTimeout: ((client: Client) => void) | null;
+  /** The client's count of errors when the wait began. */
+  readonly errorsBefore: number;
+  /** Called at the end of an `other` wait, so that its owner removes the client. */
+  readonly onRelease: ((client: Client) => void) | null;
+}
+
+export interface BlockOnKeysOptions {
+  readonly keys: readonly string[];
+  readonly type: ValueType;
+  /** 0: no timeout. */
+  readonly timeoutMs: number;
+  readonly wakeOnDelete?: boolean;
+  readonly onTimeout: (client: Client) => void;
+}
+
+export class Blocking {
+  /** Waiting clients by database and key, in the order in which they blocked. */
+  private readonly waiting = new Map<Database, Map<string, Set<Client>>>();
+  private readyKeys: { database: Database; key: string }[] = [];
+  private readonly readySet = new Map<Database, Set<string>>();
+  private serving = false;
+  blockedClients = 0;
+  /** Set when a command that was executed again stays blocked. */
+  staysBlocked = false;
+
+  constructor(private readonly server: Server) {}
+
+  /** The number of keys for which clients wait. */
+  get waitedKeyCount(): number {
+    let count = 0;
+    for (const keys of this.waiting.values()) count += keys.size;
+    return count;
+  }
+
+  /** The number of keys with clients that also wait for the deletion of the key. */
+  get waitedForDeletionCount(): number {
+    let count = 0;
+    for (const keys of this.waiting.values()) {
+      for (const clients of keys.values()) {
+        if ([...clients].some(({ blocked }) => blocked?.wakeOnDelete === true)) count++;
+      }
+    }
+    return count;
+  }
+
+  /**
+   * Whether a command without data may block. Inside EXEC, in a script and in a replication stream it must reply at
+   * once, as after a timeout.
+   */
+  mayBlock(client: Client): boolean {
+    return !client.isTrusted && !this.server.dispatcher.deniesBlocking;
+  }
+
+  /** Blocks the client until its command, executed again, finds data. */
+  blockOnKeys(client: Client, options: BlockOnKeysOptions): void {
+    if (client.blocked !== null) {
+      this.staysBlocked = true;
+      return;
+    }
+    client.blocked = {
+      kind: 'keys',
+      command: client.command,
+      args: client.args,
+      database: client.database,
+      keys: options.keys,
+      type: options.type,
+      wakeOnDelete: options.wakeOnDelete ?? false,
+      timer: this.timeout(client, options.timeoutMs),
+      onTimeout: options.onTimeout,
+      onRelease: null,
+      errorsBefore: client.reply.errorCount,
+    };
+    this.blockedClients++;
+    const byKey = this.waiting.get(client.database) ?? new Map<string, Set<Client>>();
+    this.waiting.set(client.database, byKey);
+    for (const key of options.keys) {
+      const clients = byKey.get(key);
+      if (clients === undefined) byKey.set(key, new Set([client]));
+      else clients.add(client);
+    }
+  }
+
+  /** Blocks the client until the caller calls {@link release}. */
+  block(
+    client: Client,
+    timeoutMs: number,
+    onTimeout: ((client: Client) => void) | null,
+    onRelease: (client: Client) => void,
+  ): void {
+    client.blocked = {
+      kind: 'other',
+      command: client.command,
+      // These arguments are for the slow log only. The command is not executed again.
+      args: [...client.withoutSecrets(client.args)],
+      database: client.database,
+      keys: [],
+      type: null,
+      wakeOnDelete: false,
+      timer: this.timeout(client, timeoutMs),
+      onTimeout,
+      onRelease,
+      errorsBefore: client.reply.errorCount,
+    };
+    this.blockedClients++;
+  }
+
+  /** Ends a wait. The caller has written the reply, or none if the client is closing. */
+  release(client: Client): void {
+    if (client.blocked !== null && !client.closed) {
+      this.server.dispatcher.countUnblocked(client, client.blocked);
+      // Only a push message could be among the output besides this reply.
+      const getsMessages = client.subscriptions !== null || client.tracking !== null || client.isMonitor;
+      if (client.blocked.command?.tellsOfData === false && !getsMessages) {
+        client.plainReplyBytes = client.reply.pendingBytes;
+      }
+    }
+    this.forget(client);
+  }
+
+  /** Like {@link release}, for a command that was executed again and counted then. */
+  forget(client: Client): void {
+    const state = client.blocked;
+    if (state === null) return;
+    client.blocked = null;
+    this.blockedClients--;
+    state.timer?.cancel();
+    const byKey = this.waiting.get(state.database);
+    for (const key of state.keys) {
+      const clients = byKey?.get(key);
+      clients?.delete(client);
+      if (clients?.size === 0) byKey?.delete(key);
+    }
+    state.onRelease?.(client);
+    if (client.closed) return;
+    client.commandEnded();
+    client.scheduleFlush();
+    // Commands that the client sent meanwhile are executed at the end of the turn, not inside the command that woke
+    // the client.
+    this.server.resumeLater(client);
+  }
+
+  /** Ends a wait with an error or like a timeout, for CLIENT UNBLOCK and role changes. */
+  unblock(client: Client, errorText: string | null): void {
+    const state = client.blocked;
+    if (state === null) return;
+    if (errorText === null) state.onTimeout?.(client);
+    else client.reply.error(errorText);
+    this.release(client);
+  }
+
+  /** Marks a key as ready. It returns quickly if no client is blocked. */
+  keyReady(database: Database, key: string): void {
+    if (this.blockedClients === 0) return;
+    if (this.waiting.get(database)?.has(key) !== true) return;
+    const ready = this.readySet.get(database) ?? new Set<string>();
+    this.readySet.set(database, ready);
+    if (ready.has(key)) return;
+    ready.add(key);
+    this.readyKeys.push({ database, key });
+  }
+
+  /** A key was deleted or replaced. Wakes the clients that wait for that, too. */
+  keyRemoved(database: Database, key: string): void {
+    if (this.blockedClients === 0) return;
+    const clients = this.waiting.get(database)?.get(key);
+    if (clients === undefined) return;
+    for (const client of clients) {
+      if (client.blocked?.wakeOnDelete === true) {
+        this.keyReady(database, key);
+        return;
+      }
+    }
+  }
+
+  /** After SWAPDB and FLUSHALL any awaited key may exist or be deleted. */
+  databaseReplaced(database: Database): void {
+    for (const key of this.waiting.get(database)?.keys() ?? []) {
+      if (database.entries.get(key) !== undefined) this.keyReady(database, key);
+      else this.keyRemoved(database, key);
+    }
+  }
+
+  /** Serves clients of ready keys after an execution unit. This may make further keys ready. */
+  serveReadyKeys(): void {
+    if (this.serving || this.readyKeys.length === 0 || this.server.dispatcher.isExecuting) return;
+    this.serving = true;
+    // The time is constant within a unit, but each served client is a unit of its own.
+    this.server.beginTurn();
+    while (this.readyKeys.length > 0) {
+      const ready = this.readyKeys;
+      this.readyKeys = [];
+      this.readySet.clear();
+      for (const { database, key } of ready) this.serveKey(database, key);
+    }
+    this.serving = false;
+  }
+
+  private serveKey(database: Database, key: string): void {
+    const clients = this.waiting.get(database)?.get(key);
+    if (clients === undefined) return;
+    for (const client of [...clients]) {
+      const state = client.blocked;
+      if (state === null || state.command === null) continue;
+      const entry = database.entries.get(key);
+      const canServe =
+        entry !== undefined && !database.isExpired(entry) && typeOf(entry.value) === state.type;
+      if (!canServe && !state.wakeOnDelete) continue;
+      const { keyHolds } = this.server;
+      if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.args, database, key)) continue;
+      this.server.dispatcher.executeAgain(client, state);
+    }
+  }
+
+  private timeout(client: Client, timeoutMs: number): Timer | null {
+    if (timeoutMs <= 0) return null;
+    return this.server.platform.timers.after(timeoutMs, () => {
+      this.server.beginTurn();
+      this.unblock(client, null);
+    });
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Measures memory, and evicts keys or refuses commands when it is short.
+ *
+ * There are two limits. `maxmemory` is compared with the server's own count of its dataset, buffers and backlog,
+ * because V8's figure covers the whole process and falls only after garbage collection. V8's heap limit is compared
+ * with V8's figure, even without `maxmemory`, because a process that reaches the limit dies. The periodic work
+ * reads that figure, since reading it for every command would be too expensive.
+ */
+import type { Client } from '../clients/client.js';
+import type { Command } from '../dispatch/command.js';
+import { Eviction } from './eviction.js';
+import { GateRank, type Gate } from '../dispatch/gates.js';
+import type { Server } from '../server.js';
+
+const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
+/**
+ * Usable shares of V8's heap limit and of the machine's memory. The rest is for the garbage collector and for other
+ * processes.
+ */
+const HEAP_SHARE = 0.92;
+const MACHINE_SHARE = 0.8;
+/** Below this share of the fatal size the heap cannot reach it within a second. */
+const SAFE_SHARE = 0.25;
+const CHECKS_PER_SECOND = 10;
+/** Commands that may be sent inside MULTI while memory is short, because they end the transaction. */
+const ALWAYS_ALLOWED_IN_MULTI = new Set(['exec', 'discard', 'multi', 'quit', 'reset']);
+/** The counted memory of an empty server, about that of Redis. */
+const STARTUP_BYTES = 1024 * 1024;
+/** Pause between two rounds of an eviction that needs several. */
+const EVICTION_PAUSE_MS = 1;
+
+export class MemoryUsage implements Gate {
+  readonly rank = GateRank.OutOfMemory;
+  readonly startupBytes = STARTUP_BYTES;
+  peakBytes = STARTUP_BYTES;
+  private readonly eviction: Eviction;
+  private isHeapExhausted = false;
+  /** Number of checks until V8's heap size is read; 1: at the next one. */
+  private checksUntilHeapReading = 1;
+  private isEvictionScheduled = false;
+
+  constructor(private readonly server: Server) {
+    this.eviction = new Eviction(server);
+    const { config } = server;
+    config.onChange('maxmemory', () => {
+      this.check();
+      this.scheduleEviction();
+    });
+    config.onChange('maxmemory-clients', () => this.check());
+  }
+
+  /** At this size V8 aborts the process, or the system kills it. */
+  private get fatalBytes(): number {
+    const { memory } = this.server.platform;
+    return Math.min(memory.heapLimitBytes() * HEAP_SHARE, memory.machineBytes() * MACHINE_SHARE);
+  }
+
+  /** The used memory by the server's own count. */
+  read(): number {
+    const { keyspace, clients, persistenceStatus } = this.server;
+    const replication = this.server.replicationMemory();
+    const used =
+      STARTUP_BYTES +
+      keyspace.memoryBytes +
+      clients.memoryBytes +
+      replication.backlogBytes +
+      replication.beyondBacklogBytes +
+      persistenceStatus.aofBufferedBytes;
+    this.peakBytes = Math.max(this.peakBytes, used);
+    return used;
+  }
+
+  /** Memory that eviction cannot reduce. Each eviction adds to it, because replicas and the log get the deletions. */
+  get notCountedBytes(): number {
+    return (
+      this.server.replicationMemory().beyondBacklogBytes + this.server.persistenceStatus.aofBufferedBytes
+    );
+  }
+
+  /** Measures memory, and adds or removes the gate that checks every command. */
+  check(): void {
+    const { server } = this;
+    const { values } = server.config;
+    const limitsClients = values['maxmemory-clients'].amount !== 0;
+    server.clients.measuresMemory = values.maxmemory > 0 || limitsClients;
+    if (server.clients.measuresMemory) server.clients.measure();
+    // Clients are evicted at the end of the turn, when the memory of this turn's clients is known.
+    if (limitsClients) server.scheduleTurnEnd();
+    this.read();
+    this.checkHeap();
+    if (values.maxmemory > 0 || this.isHeapExhausted) server.gates.add(this);
+    else server.gates.remove(this);
+  }
+
+  /**
+   * Reads V8's heap size. This costs more than the rest of a check, so while the heap is small only every tenth
+   * check does it.
+   */
+  private checkHeap(): void {
+    if (--this.checksUntilHeapReading > 0) return;
+    const usedBytes = this.server.platform.memory.heapUsedBytes();
+    const { fatalBytes: deadlyBytes } = this;
+    this.isHeapExhausted = usedBytes > deadlyBytes;
+    this.checksUntilHeapReading = usedBytes < deadlyBytes * SAFE_SHARE ? CHECKS_PER_SECOND : 1;
+  }
+
+  refusal(client: Client, command: Command): string | null {
+    const { server } = this;
+    if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
+    if (this.makeRoom() && !this.isHeapExhausted) return null;
+    const { transaction } = client;
+    const isRefused =
+      command.deniedWhenOutOfMemory ||
+      (transaction !== null &&
+        (command.name === 'exec'
+          ? transaction.hasMemoryConsumers
+          : !ALWAYS_ALLOWED_IN_MULTI.has(command.name)));
+    return isRefused ? OUT_OF_MEMORY : null;
+  }
+
+  admits(): boolean {
+    const limitsClients = this.server.config.values['maxmemory-clients'].amount !== 0;
+    return !limitsClients && !this.isHeapExhausted && this.isWithinLimit();
+  }
+
+  private isWithinLimit(): boolean {
+    const { maxmemory } = this.server.config.values;
+    return maxmemory === 0 || this.read() - this.notCountedBytes <= maxmemory;
+  }
+
+  /** Evicts keys if memory is short. False if the limit is exceeded and there is nothing to evict. */
+  private makeRoom(): boolean {
+    const { server } = this;
+    if (this.isWithinLimit() || !this.mayEvict()) return true;
+    const result = this.eviction.makeRoom(() => this.isWithinLimit());
+    if (result === 'more') this.scheduleEviction();
+    return result !== 'stuck' || server.config.values.maxmemory === 0;
+  }
+
+  /** A replica leaves eviction to its master. While writes are paused the dataset must not change. */
+  private mayEvict(): boolean {
+    const { server } = this;
+    if (server.pause.pausesWrites || server.persistenceStatus.loading !== null) return false;
+    return server.role === 'master' || !server.config.values['replica-ignore-maxmemory'];
+  }
+
+  private scheduleEviction(): void {
+    if (this.isEvictionScheduled) return;
+    this.isEvictionScheduled = true;
+    this.server.platform.timers.after(EVICTION_PAUSE_MS, () => {
+      this.isEvictionScheduled = false;
+      this.server.beginTurn();
+      this.makeRoom();
+      this.server.scheduleTurnEnd();
+    });
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Deletes all keys of slots that this cluster master has lost. It works in slices and propagates each deletion.
+ *
+ * Clients are served between slices. The cluster's gate redirects their commands for these slots, so no client sees
+ * a part of a slot or adds to it. Before this node takes a slot again, the caller must {@link
+ * SlotDeletion.complete} its deletion, so that old keys do not mix with the new ones.
+ *
+ * A slice is limited by a number of keys instead of a duration, because in the simulator the time is constant
+ * within a step.
+ */
+import type { Timer } from '../../platform/platform.js';
+import { EventClass } from '../keys/notifications.js';
+import type { Server } from '../server.js';
+
+/** Takes less than a millisecond, and about two in a process that has not deleted keys before. */
+const KEYS_PER_SLICE = 100;
+const PAUSE_MS = 1;
+
+export class SlotDeletion {
+  private readonly pending = new Set<number>();
+  private timer: Timer | null = null;
+
+  constructor(private readonly server: Server) {}
+
+  /** Runs the first slice at once. Slots without keys are skipped. */
+  begin(slots: Iterable<number>): void {
+    const { slotIndex } = this.server.keyspace;
+    for (const slot of slots) if (slotIndex !== null && slotIndex.countIn(slot) > 0) this.pending.add(slot);
+    if (this.timer === null) this.slice();
+  }
+
+  /** Whether a slot still has keys to delete. */
+  isPending(slot: number): boolean {
+    return this.pending.has(slot);
+  }
+
+  /** Deletes the remaining keys of a slot at once, if the slot is being deleted. */
+  complete(slot: number): void {
+    if (!this.pending.delete(slot) || this.server.role !== 'master') return;
+    this.deleteKeys(slot, Infinity);
+    this.server.dispatcher.endUnit(true);
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    this.pending.clear();
+  }
+
+  private slice(): void {
+    this.timer = null;
+    // A replica does not delete keys by itself, and it is about to replace its dataset with its master's.
+    if (this.server.role !== 'master') this.pending.clear();
+    let left = KEYS_PER_SLICE;
+    for (const slot of this.pending) {
+      left -= this.deleteKeys(slot, left);
+      if (left === 0) break;
+      this.pending.delete(slot);
+    }
+    this.server.dispatcher.endUnit(true);
+    this.server.scheduleTurnEnd();
+    if (this.pending.size === 0) return;
+    this.timer = this.server.platform.timers.after(PAUSE_MS, () => {
+      this.server.beginTurn();
+      this.slice();
+    });
+  }
+
+  /** Returns the number of deleted keys. */
+  private deleteKeys(slot: number, limit: number): number {
+    const { server } = this;
+    const { keyspace, config, propagation } = server;
+    const database = keyspace.databases[0];
+    const word = config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
+    const keys = keyspace.slotIndex?.keysIn(slot, limit) ?? [];
+    for (const key of keys) {
+      const entry = database.entries.get(key);
+      if (entry === undefined) throw new Error('slot deletion: a key of the index is not in the database');
+      database.remove(entry);
+      database.modified(key);
+      propagation.add(database.index, [word, key]);
+      server.notify(EventClass.Generic, 'del', key, database.index);
+    }
+    return keys.length;
+  }
+}

@@ -1,0 +1,31 @@
+/** Arguments in the output of SLOWLOG and MONITOR. Long ones are cut, with the number of missing bytes. */
+import { quoteBytes } from '../../resp/ascii.js';
+
+/**
+ * Limit to the bytes of one command in MONITOR's output. Quoting can make them four times as long, and a line is
+ * one string.
+ */
+const MOST_MONITORED_BYTES = 16 * 1024 * 1024;
+/** Two quotes and a space. */
+const BYTES_AROUND_ARGUMENT = 3;
+
+export function truncateArgument(argument: string, maxBytes: number): string {
+  if (argument.length <= maxBytes) return argument;
+  // A copy, because a substring keeps the whole string in memory.
+  const beginning = Buffer.from(argument.slice(0, maxBytes), 'latin1').latin1Slice();
+  return `${beginning}... (${argument.length - maxBytes} more bytes)`;
+}
+
+export function formatForMonitor(args: readonly string[], mostBytes = MOST_MONITORED_BYTES): string {
+  const shown: string[] = [];
+  let leftBytes = mostBytes;
+  for (const argument of args) {
+    if (leftBytes <= 0) {
+      shown.push(`... (${args.length - shown.length} more arguments)`);
+      break;
+    }
+    shown.push(quoteBytes(truncateArgument(argument, leftBytes)));
+    leftBytes -= argument.length + BYTES_AROUND_ARGUMENT;
+  }
+  return shown.join(' ');
+}
