@@ -21,7 +21,7 @@ export const LAYERS = [
   ['migration'],
   ['sentinel', 'cluster'],
   ['launch'],
-  ['cli', 'check'],
+  ['cli', 'check', 'monitoring'],
   ['topologies'],
   ['tool', 'simulator'],
   ['embedding'],

@@ -1,7 +1,11 @@
 /** Parsers for option values on the command line of `vedette`. */
 import { InvalidArgumentError } from 'commander';
+import { parseAddress, type HostAndPort } from '../client/address.js';
 import { LAST_PORT } from '../topologies/ports/ports.js';
 import type { Engine } from '../topologies/programs.js';
+
+export const SENTINEL_PORT = 26379;
+export const SERVER_PORT = 6379;
 
 export function countFrom(least: number): (text: string) => number {
   return (text) => {
@@ -20,4 +24,15 @@ export function portNumber(text: string): number {
 export function engineName(text: string): Engine {
   if (text === 'vedette' || text === 'stock') return text;
   throw new InvalidArgumentError('It is vedette or stock.');
+}
+
+/** Parses an option that may be repeated. */
+export function addressesWithPort(
+  defaultPort: number,
+): (text: string, earlier?: readonly HostAndPort[]) => readonly HostAndPort[] {
+  return (text, earlier = []) => {
+    const address = parseAddress(text, defaultPort);
+    if (address === null) throw new InvalidArgumentError('It must be host:port.');
+    return [...earlier, address];
+  };
 }

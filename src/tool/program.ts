@@ -1,6 +1,6 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { parseAddress, type HostAndPort } from '../client/address.js';
+import type { HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
 import { SLOT_COUNT } from '../resp/key-slot.js';
@@ -10,13 +10,11 @@ import { bytesFromText } from '../resp/ascii.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { discover, discoverCluster } from './discover.js';
 import { LabError } from '../topologies/errors.js';
-import { countFrom } from './option-values.js';
+import { addMonitoringCommands } from './monitoring-commands.js';
+import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { Screen } from './screen.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { addUpCommands } from './up/up-command.js';
-
-const SENTINEL_PORT = 26379;
-const SERVER_PORT = 6379;
 
 const OTHER_EXECUTABLES = `
 Other executables, each with its own --help:
@@ -62,6 +60,8 @@ export async function runVedette(
 
   const upCommand = program.command('up').description('start a topology of local processes');
   addUpCommands(upCommand, platform, terminal, (upStatus) => (status = upStatus));
+
+  addMonitoringCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const discoverCommand = program
     .command('discover')
@@ -146,15 +146,4 @@ function slotNumber(text: string): number {
   const slot = countFrom(0)(text);
   if (slot >= SLOT_COUNT) throw new InvalidArgumentError(`There are ${SLOT_COUNT} slots.`);
   return slot;
-}
-
-/** Parses an option that may be repeated. */
-function addressesWithPort(
-  defaultPort: number,
-): (text: string, earlier?: readonly HostAndPort[]) => readonly HostAndPort[] {
-  return (text, earlier = []) => {
-    const address = parseAddress(text, defaultPort);
-    if (address === null) throw new InvalidArgumentError('It must be host:port.');
-    return [...earlier, address];
-  };
 }

@@ -1,5 +1,7 @@
 /** Breaks text into lines of at most 80 columns, the usual width of a terminal. Pure. */
 
+export { counted } from '../monitoring/format.js';
+
 export const COLUMNS = 80;
 const COLOR_CODES = /\x1b\[[0-9;]*m/g;
 
@@ -25,11 +27,6 @@ export function wrap(text: string, indent = 0, usedColumns = indent): string {
   }
   lines.push(line);
   return lines.join(`\n${' '.repeat(indent)}`);
-}
-
-/** `1 replica`, `2 replicas`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function widthOf(word: string): number {

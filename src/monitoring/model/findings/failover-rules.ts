@@ -1,0 +1,130 @@
+/** Findings about masters that are down, and about replicas that could not replace them. */
+import { listed } from '../../format.js';
+import type { Finding } from '../status.js';
+import { numberSetting, type Candidate, type Group } from '../topology.js';
+import { allServers, type Rule, type Scene } from './rule.js';
+import type { Shell } from './shell.js';
+
+export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
+
+function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
+  const { seeds, byAddress, names, mode } = readings;
+  const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
+  if (isSilent) {
+    const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
+    const option = mode === 'sentinel' ? '--sentinel-password' : '--password';
+    const advice = problems.some(({ kind }) => kind === 'denied') ? ` Give the password with ${option}.` : '';
+    yield {
+      code: 'no-answer',
+      severity: 'down',
+      title: mode === 'sentinel' ? 'No sentinel answers' : 'No node answers',
+      members: seeds,
+      reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,
+      commands: seeds.map((address) => shell.at({ address }, 'PING')),
+    };
+    return;
+  }
+  const unknown = names.filter((name) => !topology.groups.some((group) => group.name === name));
+  if (mode === 'cluster' || (names.length > 0 && unknown.length === 0)) return;
+  const [sentinel] = topology.sentinels;
+  yield {
+    code: 'no-answer',
+    severity: 'down',
+    title: `No sentinel monitors ${unknown.length === 0 ? 'a master' : listed(unknown)}`,
+    members: [sentinel.address],
+    reason: 'Clients that ask the sentinels find no master.',
+    commands: [shell.at(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM')],
+  };
+}
+
+function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
+  for (const { master, replicas, verdict } of groups) {
+    if (verdict.outage === null) continue;
+    const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
+    yield {
+      code: 'master-down',
+      severity: 'down',
+      title: 'A master takes no writes',
+      members: [master.address],
+      reason: `The cause: ${verdict.outage}.`,
+      commands:
+        stopped.length > 0
+          ? stopped.map((server) => shell.start(server, 'server'))
+          : [shell.at(master, 'INFO')],
+    };
+  }
+}
+
+function* uncoveredSlots({ topology, shell }: Scene): Iterable<Finding> {
+  if (topology.uncovered.length === 0) return;
+  const [node] = allServers(topology).filter(({ answer }) => answer !== null);
+  yield {
+    code: 'uncovered-slots',
+    severity: 'down',
+    title: 'Slots have no master',
+    members: [],
+    reason: `No node serves the keys of ${listed(topology.uncovered)}.`,
+    commands: [shell.manager('fix', node.address)],
+  };
+}
+
+function* noSuccessor({ groups, shell }: Scene): Iterable<Finding> {
+  for (const group of groups) {
+    const { master, replicas, replicaObstacle } = group;
+    if (replicaObstacle === null) continue;
+    const common = { severity: 'at-risk', members: [master.address] } as const;
+    if (replicas.length === 0) {
+      const reason = 'Nothing can take over, and the data exist only once.';
+      yield {
+        ...common,
+        code: 'no-replica',
+        title: 'A master has no replica',
+        reason,
+        commands: [shell.addReplica(master)],
+      };
+      continue;
+    }
+    const commands = replicas.flatMap((replica) => mendReplica(replica, group, shell));
+    yield {
+      ...common,
+      code: 'no-successor',
+      title: 'No replica can take over',
+      reason: `The cause: ${replicaObstacle}.`,
+      commands: commands.length > 0 ? commands : [shell.addReplica(master)],
+    };
+  }
+}
+
+function mendReplica(replica: Candidate, { limits, master, replicas }: Group, shell: Shell): string[] {
+  const { facts, info } = replica;
+  if (!replica.isAlive) return [shell.start(replica, 'server')];
+  if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
+  if (replica.answer?.cluster?.myself.flags.has('nofailover')) {
+    return [shell.set(replica, 'cluster-replica-no-failover', 'no')];
+  }
+  if (limits.membersOnly && facts.durable === null) {
+    return [
+      shell.set(replica, 'min-replicas-to-acknowledge', master.info.get('min_replicas_to_acknowledge') ?? 1),
+    ];
+  }
+  if ((numberSetting(replica, 'min-replicas-to-write') ?? 0) >= replicas.length) {
+    return [shell.set(replica, 'min-replicas-to-write', replicas.length - 1)];
+  }
+  return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
+}
+
+function* openSlots({ topology, shell }: Scene): Iterable<Finding> {
+  const open = allServers(topology).flatMap(({ address, answer }) => {
+    const { migrating = [], importing = [] } = answer?.cluster?.myself ?? {};
+    return [...migrating, ...importing].map(([slot]) => ({ address, slot }));
+  });
+  if (open.length === 0) return;
+  yield {
+    code: 'open-slot',
+    severity: 'advice',
+    title: `Open slots: ${listed([...new Set(open.map(({ slot }) => String(slot)))])}`,
+    members: open.map(({ address }) => address),
+    reason: 'A move of keys has begun and has not ended. If no move is running, complete it.',
+    commands: [shell.manager('fix', open[0].address)],
+  };
+}

@@ -1,0 +1,161 @@
+/** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
+import { formatDuration } from '../../format.js';
+import { fieldsOfValue, numberIn, partsOf, type Fields } from '../../reading/member-text.js';
+import type { Finding } from '../status.js';
+import type { Peer } from '../topology.js';
+import { allServers, type Rule, type Scene } from './rule.js';
+import { leftOverIn } from './voter-rules.js';
+
+export const MEMBER_RULES: readonly Rule[] = [absentMembers, disagreements, brokenReplication, certificates];
+
+const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
+
+function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
+  // Other findings tell of these.
+  const told = new Set(groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id }) => id)));
+  const sentinels = new Set<Peer>(topology.sentinels);
+  const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
+  for (const member of [...allServers(topology), ...sentinels]) {
+    const { problem, isAlive, isSuspected, answer } = member;
+    const isSentinel = sentinels.has(member);
+    const common = { severity: 'advice', members: [member.address] } as const;
+    const announce = isSentinel
+      ? shell.at(member, 'SENTINEL', 'CONFIG', 'SET', 'announce-ip', 'REACHABLE_IP')
+      : shell.set(member, `${serverPrefix}-ip`, 'REACHABLE_IP');
+    if (problem?.kind === 'denied') {
+      const option = isSentinel ? '--sentinel-password' : '--password';
+      yield {
+        ...common,
+        code: 'no-access',
+        title: 'Members refuse this program',
+        reason: `They reply "${problem.text}" Give the password with ${option}. If theirs differs from the others, set it.`,
+        commands: [
+          isSentinel
+            ? shell.at(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')
+            : shell.set(member, 'requirepass', 'PASSWORD'),
+        ],
+      };
+    } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
+      const from =
+        problem === null ? 'Most voters do not reach it' : `This program does not reach it (${problem.text})`;
+      yield {
+        ...common,
+        code: 'unreachable-address',
+        title: 'An announced address cannot be reached',
+        reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
+        commands: [
+          answer === null || problem !== null
+            ? announce.replace(/ -h \S+ -p \S+/, ' -h ITS_HOST -p ITS_PORT')
+            : announce,
+        ],
+      };
+    } else if (!isAlive && !told.has(member.id)) {
+      yield {
+        ...common,
+        code: 'member-down',
+        title: isSentinel ? 'A sentinel is down' : 'A server is down',
+        reason: `The cause: ${problem?.text ?? 'it does not answer'}. Start it on its host.`,
+        commands: [shell.start(member, isSentinel ? 'sentinel' : 'server')],
+      };
+    }
+  }
+}
+
+/** Whether a master has a working replica that announces this address. */
+function isLinkedUnder({ address, problem }: Peer, groups: Scene['groups']): boolean {
+  const { host, port } = partsOf(address);
+  const start = `ip=${host},port=${port},state=online,`;
+  return groups.some(({ master: { answer } }) => {
+    if (answer === null || answer.atMs < (problem?.sinceMs ?? 0)) return false;
+    const line = [...answer.info.values()].find((value) => value.startsWith(start));
+    // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
+    const silentSeconds = problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : Infinity;
+    return line !== undefined && (numberIn(fieldsOfValue(line), 'lag') ?? Infinity) + 1 < silentSeconds;
+  });
+}
+
+function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
+  const finding = (member: Peer, command: string): Finding => ({
+    code: 'disagreement',
+    severity: 'advice',
+    title: 'Members disagree',
+    members: [member.address],
+    reason: `In contrast to the others: ${member.disagreement}. After a failover this ends within seconds.`,
+    commands: [command],
+  });
+  for (const sentinel of topology.sentinels) {
+    if (sentinel.disagreement !== null) yield finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
+  }
+  if (readings.mode === 'cluster') {
+    for (const node of allServers(topology)) {
+      if (node.disagreement !== null) yield finding(node, shell.manager('check', node.address));
+    }
+    return;
+  }
+  for (const { master, replicas } of groups) {
+    const { host, port } = partsOf(master.address);
+    for (const replica of replicas) {
+      if (replica.disagreement !== null) yield finding(replica, shell.at(replica, 'REPLICAOF', host, port));
+    }
+  }
+}
+
+function* brokenReplication({ groups, shell }: Scene): Iterable<Finding> {
+  for (const { replicas, verdict } of groups) {
+    if (verdict.outage !== null) continue;
+    for (const replica of replicas) {
+      const info = replica.answer?.info;
+      if (info?.get('master_link_status') !== 'down' || info.get('master_sync_in_progress') === '1') continue;
+      const cause = info.get('master_link_problem_reason');
+      yield {
+        code: 'broken-replication',
+        severity: 'advice',
+        title: 'A replica has no link to its master',
+        members: [replica.address],
+        reason: `It gets no new writes. ${cause === undefined ? 'Its log tells the cause.' : `The cause: ${cause}`}`,
+        commands: [shell.at(replica, 'INFO', 'replication')],
+      };
+    }
+  }
+}
+
+export interface CertificateEnd {
+  readonly use: string;
+  readonly leftMs: number;
+}
+
+/** The certificates that Vedette and Valkey list in INFO. Redis does not list its own. */
+export function certificateEnds(info: Fields, nowMs: number): CertificateEnd[] {
+  const ends: CertificateEnd[] = [];
+  for (let index = 0; info.has(`certificate${index}`); index++) {
+    const [, use = '', until = ''] =
+      /^use=(\w+),valid_until=([^,]*)/.exec(info.get(`certificate${index}`)!) ?? [];
+    ends.push({ use, leftMs: Date.parse(until) - nowMs });
+  }
+  for (const use of ['server', 'client', 'ca']) {
+    const seconds = numberIn(info, `tls_${use}_cert_expires_in_seconds`);
+    if (seconds !== null && info.get(`tls_${use}_cert_serial`) !== 'none')
+      ends.push({ use, leftMs: seconds * 1000 });
+  }
+  return ends.filter(({ leftMs }) => !Number.isNaN(leftMs));
+}
+
+function* certificates({ readings, topology, shell }: Scene): Iterable<Finding> {
+  for (const member of [...allServers(topology), ...topology.sentinels]) {
+    if (member.answer === null) continue;
+    for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
+      if (leftMs > CERTIFICATE_NOTICE_MS) continue;
+      const directive = use === 'server' ? 'tls-cert-file' : `tls-${use}-cert-file`;
+      const isSentinel = member.answer.info.has('sentinel_masters');
+      yield {
+        code: 'certificate',
+        severity: 'advice',
+        title:
+          leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
+        members: [member.address],
+        reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
+        commands: [isSentinel ? shell.at(member, 'INFO', 'tls') : shell.set(member, directive, 'NEW_FILE')],
+      };
+    }
+  }
+}

@@ -1,0 +1,168 @@
+/** Findings about settings: those that differ between members, and those that make a failure worse. */
+import { formatBytes, formatDuration } from '../../format.js';
+import { viewOf } from '../sentinel-topology.js';
+import type { Finding } from '../status.js';
+import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
+import { addressesOf, allServers, serversOf, type Rule, type Scene } from './rule.js';
+
+export const SETTING_RULES: readonly Rule[] = [settingsDiffer, passwordsDiffer, noPersistence, smallBacklog];
+
+/** A replica with another value behaves differently when it has become master. */
+const GROUP_SETTINGS = [
+  ...['maxmemory', 'maxmemory-policy', 'databases', 'appendonly', 'min-replicas-to-write'],
+  ...['min-replicas-to-acknowledge', 'replica-refuse-empty-master'],
+];
+const CLUSTER_SETTINGS = [
+  ...['cluster-node-timeout', 'cluster-require-full-coverage', 'cluster-replica-validity-factor'],
+  ...['cluster-election-delay', 'cluster-down-when-refused'],
+];
+/** With the value that a sentinel has if it does not show the setting. */
+const SENTINEL_SETTINGS = {
+  quorum: null,
+  'down-after-milliseconds': null,
+  'failover-timeout': null,
+  'parallel-syncs': null,
+  'down-when-refused': 'no',
+  'preferred-zone': '',
+};
+
+const MEGABYTE = 1024 * 1024;
+/** A backlog should also last for a replica that restarts. */
+const SHORTEST_ABSENCE_MS = 10_000;
+
+function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
+  const ofServers = (servers: readonly Peer[], name: string) =>
+    differing(
+      servers,
+      name,
+      (server) => settingOf(server, name),
+      (server, value) => shell.set(server, name, value),
+    );
+  for (const group of groups) {
+    for (const name of GROUP_SETTINGS) yield* ofServers(serversOf(group), name);
+    if (readings.mode === 'cluster') continue;
+    for (const [name, unshown] of Object.entries(SENTINEL_SETTINGS)) {
+      const valueOf = (sentinel: Peer): string | null => {
+        const fields = viewOf(sentinel, group.name)?.fields;
+        return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
+      };
+      yield* differing(group.voters, name, valueOf, (sentinel, value) =>
+        shell.at(sentinel, 'SENTINEL', 'SET', group.name, name, value),
+      );
+    }
+  }
+  if (readings.mode === 'cluster')
+    for (const name of CLUSTER_SETTINGS) yield* ofServers(allServers(topology), name);
+}
+
+function* differing(
+  members: readonly Peer[],
+  name: string,
+  valueOf: (member: Peer) => string | null,
+  set: (member: Peer, value: string) => string,
+): Iterable<Finding> {
+  const usual = commonest(members.flatMap((member) => valueOf(member) ?? []));
+  for (const member of members) {
+    const value = valueOf(member);
+    if (usual === undefined || value === null || value === usual) continue;
+    yield {
+      code: 'settings-differ',
+      severity: 'advice',
+      title: `The setting ${name} differs`,
+      members: [member.address],
+      reason: `It is "${value}" here and "${usual}" elsewhere, so the group behaves differently after a failover.`,
+      commands: [set(member, usual)],
+    };
+  }
+}
+
+function* passwordsDiffer({ groups, shell }: Scene): Iterable<Finding> {
+  const common = { code: 'passwords-differ', severity: 'advice', title: 'Passwords differ' } as const;
+  for (const group of groups) {
+    const servers = serversOf(group);
+    const password = commonest(servers.flatMap((server) => settingOf(server, 'requirepass') ?? []));
+    if (password === undefined) continue;
+    const mend = (server: Peer, name: string): string =>
+      shell.set(server, name, password === '' ? '' : 'PASSWORD');
+    for (const server of servers) {
+      const members = [server.address];
+      if ((settingOf(server, 'requirepass') ?? password) !== password) {
+        const reason =
+          'Its requirepass is not that of the other servers, so clients fail when it is the master.';
+        yield { ...common, members, reason, commands: [mend(server, 'requirepass')] };
+      }
+      // With a user of its own, replication has a password that no setting shows.
+      const usesDefaultUser =
+        password !== '' && ['', 'default'].includes(settingOf(server, 'masteruser') ?? '');
+      if (usesDefaultUser && (settingOf(server, 'masterauth') ?? password) !== password) {
+        const reason =
+          'Its masterauth is not the password of the other servers, so it cannot follow a new master.';
+        yield { ...common, members, reason, commands: [mend(server, 'masterauth')] };
+      }
+    }
+    // A sentinel with a wrong auth-pass gets replies to PING, but no valid ones.
+    for (const sentinel of group.voters) {
+      const fields = viewOf(sentinel, group.name)?.fields;
+      const ageOf = (name: string): number => Number(fields?.get(name));
+      const isRefused =
+        ageOf('last-ok-ping-reply') - ageOf('last-ping-reply') >
+        Math.min(ageOf('down-after-milliseconds'), 2000);
+      if (!isRefused || password === '' || group.master.answer === null) continue;
+      yield {
+        ...common,
+        members: [sentinel.address],
+        reason: 'The master refuses the PING of this sentinel, as it does if auth-pass is wrong.',
+        commands: [shell.at(sentinel, 'SENTINEL', 'SET', group.name, 'auth-pass', 'PASSWORD')],
+      };
+    }
+  }
+}
+
+function* noPersistence({ groups, shell }: Scene): Iterable<Finding> {
+  for (const group of groups) {
+    const { master, replicas, limits } = group;
+    const isVolatile = settingOf(master, 'save') === '' && settingOf(master, 'appendonly') === 'no';
+    if (!isVolatile || limits.membersOnly) continue;
+    const guard = 'replica-refuse-empty-master';
+    const answering = serversOf(group).filter(({ answer }) => answer !== null);
+    const canGuard = replicas.length > 0 && answering.every(isVedette);
+    const unguarded = answering.filter((server) => settingOf(server, guard) !== 'yes');
+    if (canGuard && unguarded.every((server) => server === master)) continue;
+    yield {
+      code: 'no-persistence',
+      severity: 'advice',
+      title: 'A master has neither persistence nor a guard',
+      members: [master.address],
+      reason: 'If it restarts before a failover, it comes back empty and its replicas copy that.',
+      commands: canGuard
+        ? unguarded.map((server) => shell.set(server, guard, 'yes'))
+        : [shell.set(master, 'appendonly', 'yes')],
+    };
+  }
+}
+
+function* smallBacklog({ groups, shell }: Scene): Iterable<Finding> {
+  for (const group of groups) {
+    const absenceMs = Math.max(group.takesMs, SHORTEST_ABSENCE_MS);
+    const writtenBytes = ((group.master.answer?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
+    const neededBytes = Math.max(writtenBytes, MEGABYTE);
+    const small = serversOf(group).filter(
+      (server) => (numberSetting(server, 'repl-backlog-size') ?? Infinity) < neededBytes,
+    );
+    if (small.length === 0 || group.replicas.length === 0) continue;
+    const need =
+      writtenBytes > MEGABYTE
+        ? `Clients write ${formatBytes(writtenBytes)} in ${formatDuration(absenceMs)}, which is more than it holds.`
+        : 'It is smaller than the default of 1 MB.';
+    const megabytes =
+      2 ** Math.ceil(Math.log2((writtenBytes > MEGABYTE ? 2 * writtenBytes : MEGABYTE) / MEGABYTE));
+    yield {
+      code: 'small-backlog',
+      severity: 'advice',
+      title: 'The backlog is too small',
+      members: addressesOf(small),
+      reason: `${need} A replica that was away for a moment must then copy all data.`,
+      commands: small.map((server) => shell.set(server, 'repl-backlog-size', `${megabytes}mb`)),
+    };
+  }
+}

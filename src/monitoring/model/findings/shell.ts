@@ -1,0 +1,53 @@
+/** Writes the commands that mend findings. Words from members are quoted, so a command is safe to paste. Pure. */
+import { partsOf } from '../../reading/member-text.js';
+import type { Mode } from '../../reading/reading.js';
+import type { Peer } from '../topology.js';
+
+export class Shell {
+  constructor(
+    private readonly cliWords: readonly string[],
+    private readonly mode: Mode,
+  ) {}
+
+  /** Sends a command to a member. */
+  at({ address }: Pick<Peer, 'address'>, ...words: readonly (string | number)[]): string {
+    const { host, port } = partsOf(address);
+    return line([...this.cliWords, '-h', host, '-p', port, ...words]);
+  }
+
+  set(server: Peer, name: string, value: string | number): string {
+    return this.at(server, 'CONFIG', 'SET', name, value);
+  }
+
+  /** A command of the cluster manager. */
+  manager(...words: readonly string[]): string {
+    return line([...this.cliWords, '--cluster', ...words]);
+  }
+
+  /** Starts a member again, on its own machine. */
+  start({ lastAnswer }: Peer, program: 'server' | 'sentinel'): string {
+    return line([`vedette-${program}`, lastAnswer?.info.get('config_file') || 'ITS_FILE']);
+  }
+
+  /** Adds a replica to a master. */
+  addReplica(master: Peer): string {
+    const { host, port } = partsOf(master.address);
+    if (this.mode === 'sentinel') return line(['vedette-server', '--replicaof', host, port]);
+    return this.manager(
+      'add-node',
+      'NEW_HOST:PORT',
+      master.address,
+      '--cluster-slave',
+      '--cluster-master-id',
+      master.id,
+    );
+  }
+}
+
+export function line(words: readonly (string | number)[]): string {
+  return words.map((word) => quoted(String(word))).join(' ');
+}
+
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,155 @@
+/** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
+import { counted, listed } from '../../format.js';
+import { numberIn, partsOf } from '../../reading/member-text.js';
+import { viewOf, whyNoVote } from '../sentinel-topology.js';
+import type { Finding } from '../status.js';
+import { majorityOf, type Group, type Peer } from '../topology.js';
+import { addressesOf, type Rule, type Scene } from './rule.js';
+import { line } from './shell.js';
+
+export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
+
+const LEAST_VOTERS = 3;
+
+function* noQuorum(scene: Scene): Iterable<Finding> {
+  for (const group of scene.groups) {
+    const { known, working, needed } = group.votes;
+    if (working >= needed) continue;
+    const { absent, causes, commands } = (
+      scene.readings.mode === 'sentinel' ? absentSentinels : absentMasters
+    )(group, scene);
+    const isTooSmall = needed > known - Number(scene.readings.mode === 'cluster');
+    yield {
+      code: 'no-quorum',
+      severity: 'at-risk',
+      title: 'No quorum',
+      members: addressesOf(absent),
+      reason:
+        `A failover needs ${counted(needed, 'vote')} of ${known}, and would get ${working}. ${causes}`.trimEnd(),
+      commands: commands.length > 0 && !isTooSmall ? commands : [...commands, addVoter(group, scene)],
+    };
+  }
+}
+
+interface Absence {
+  readonly absent: readonly Peer[];
+  readonly causes: string;
+  readonly commands: readonly string[];
+}
+
+function absentSentinels({ name, master, voters, votes }: Group, { shell }: Scene): Absence {
+  const whyAbsent = (voter: Peer): string | null =>
+    whyNoVote(voter, name) ?? (voter.isSuspected ? 'is not reached by the others' : null);
+  const absent = voters.filter((voter) => whyAbsent(voter) !== null);
+  const { host, port } = partsOf(master.address);
+  const quorum = majorityOf(votes.known);
+  const mend = (voter: Peer): string => {
+    if (!voter.isAlive) return shell.start(voter, 'sentinel');
+    if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
+    return shell.at(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
+  };
+  const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
+  return {
+    absent,
+    causes:
+      absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
+    commands: [
+      ...absent.map(mend),
+      ...demanding.map((voter) => shell.at(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)),
+    ],
+  };
+}
+
+function absentMasters({ voters }: Group, { shell }: Scene): Absence {
+  const absent = voters.filter(({ isAlive, isSuspected }) => !isAlive || isSuspected);
+  return {
+    absent,
+    causes: 'Only masters with slots vote, and a dead master does not.',
+    commands: absent.map((voter) =>
+      voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : shell.start(voter, 'server'),
+    ),
+  };
+}
+
+function quorumAt(sentinel: Peer, name: string): number {
+  return numberIn(viewOf(sentinel, name)?.fields, 'quorum') ?? 0;
+}
+
+function addVoter({ voters }: Group, { readings, shell }: Scene): string {
+  if (readings.mode === 'sentinel') return line(['vedette-sentinel', 'NEW_FILE']);
+  const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
+  const rebalance = shell.manager('rebalance', address, '--cluster-use-empty-masters');
+  return `${shell.manager('add-node', 'NEW_HOST:PORT', address)} && ${rebalance}`;
+}
+
+/**
+ * Sentinels that are gone for good, as far as that can be told: their address or their work has gone to another one, or
+ * more are known than the quorum was chosen for.
+ */
+export function leftOverIn({ name, voters }: Group): Peer[] {
+  const quorum = Math.max(...voters.map((voter) => quorumAt(voter, name)));
+  if (quorum === 0) return [];
+  const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
+  return voters.filter((voter) =>
+    voter.isAlive
+      ? voter.answer !== null && viewOf(voter, name) === undefined
+      : isSurplus || voter.problem?.kind === 'unexpected',
+  );
+}
+
+function* leftOverSentinels({ groups, shell }: Scene): Iterable<Finding> {
+  for (const group of groups) {
+    const leftOver = leftOverIn(group);
+    if (leftOver.length === 0) continue;
+    const monitoring = group.voters.filter((voter) => viewOf(voter, group.name) !== undefined);
+    yield {
+      code: 'left-over-sentinels',
+      severity: 'advice',
+      title: 'Left-over sentinels',
+      members: addressesOf(leftOver),
+      reason:
+        'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +
+        'reset the others, one every 30 seconds.',
+      commands: monitoring.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'RESET', group.name)),
+    };
+  }
+}
+
+/** All shards of a cluster have the same voters. */
+function electorates({ groups, readings }: Scene): readonly Group[] {
+  return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
+}
+
+function* evenVoters(scene: Scene): Iterable<Finding> {
+  for (const group of electorates(scene)) {
+    const count = group.voters.length - leftOverIn(group).length;
+    if (count % 2 === 1) continue;
+    yield {
+      code: 'even-voters',
+      severity: 'advice',
+      title: 'An even number of voters',
+      members: [],
+      reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority. Add one.`,
+      commands: [addVoter(group, scene)],
+    };
+  }
+}
+
+function* oneHost(scene: Scene): Iterable<Finding> {
+  for (const group of electorates(scene)) {
+    const hosts = new Set(group.voters.map(({ address }) => machineOf(partsOf(address).host)));
+    if (hosts.size > 1) continue;
+    yield {
+      code: 'one-host',
+      severity: 'advice',
+      title: `All voters are on ${[...hosts][0]}`,
+      members: [],
+      reason: 'If that host fails, no failover happens. Run voters on three hosts.',
+      commands: [addVoter(group, scene)],
+    };
+  }
+}
+
+function machineOf(host: string): string {
+  return /^(127\.|::1$|localhost$)/.test(host) ? 'localhost' : host;
+}

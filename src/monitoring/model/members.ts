@@ -1,0 +1,60 @@
+/** The rows of the members. Pure. */
+import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { lagOf } from './replica-facts.js';
+import type { MemberState, MemberStatus } from './status.js';
+import type { Peer, Server, Topology } from './topology.js';
+
+/** Each master before its replicas, then the other nodes and the sentinels. */
+export function membersOf({ groups, spares, sentinels }: Topology): MemberStatus[] {
+  return [
+    ...groups.flatMap(({ name, master, replicas }) => [
+      serverRow(master, 'master', name),
+      ...replicas.map((replica) => ({ ...serverRow(replica, 'replica', name), ...lagOf(replica, master) })),
+    ]),
+    ...spares.map(({ server, role }) => serverRow(server, role, null)),
+    ...sentinels.map((sentinel) => row(sentinel, 'sentinel', null)),
+  ];
+}
+
+function serverRow(server: Server, knownRole: 'master' | 'replica', group: string | null): MemberStatus {
+  const info = server.answer?.info;
+  if (info === undefined) return row(server, knownRole, group);
+  if (info.get('role') === 'master') return row(server, 'master', group);
+  return { ...row(server, 'replica', group), follows: addressIn(info, 'master_host', 'master_port') };
+}
+
+function row(peer: Peer, role: MemberStatus['role'], group: string | null): MemberStatus {
+  const { address, id, answer, lastAnswer, epoch, disagreement } = peer;
+  return {
+    address,
+    id,
+    role,
+    group,
+    state: stateOf(peer),
+    problem: peer.problem?.text ?? null,
+    version: lastAnswer === null ? null : versionOf(lastAnswer.info),
+    follows: null,
+    epoch,
+    lagBytes: null,
+    lagSeconds: null,
+    clients: numberIn(answer?.info, 'connected_clients'),
+    memoryBytes: numberIn(answer?.info, 'used_memory'),
+    commandsPerSecond: numberIn(answer?.info, 'instantaneous_ops_per_sec'),
+    disagreement,
+  };
+}
+
+function stateOf({ answer, isAlive, isSuspected }: Peer): MemberState {
+  if (answer === null) return isAlive ? 'unreachable' : 'down';
+  const { info } = answer;
+  if (info.get('loading') === '1') return 'loading';
+  if (isSuspected) return 'suspected';
+  if (info.get('master_sync_in_progress') === '1') return 'syncing';
+  return info.get('master_link_status') === 'down' ? 'unlinked' : 'up';
+}
+
+/** Vedette and Valkey also report the version of Redis that they are compatible with. */
+function versionOf(info: Fields): string {
+  const product = ['vedette', 'valkey'].find((name) => info.has(`${name}_version`)) ?? 'redis';
+  return `${product} ${info.get(`${product}_version`) ?? '?'}`;
+}

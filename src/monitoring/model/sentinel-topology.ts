@@ -1,0 +1,286 @@
+/** Puts the views of all sentinels and the answers of their servers together. Pure. */
+import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import type { Answer, Readings, SentinelView } from '../reading/reading.js';
+import { replicaFacts } from './replica-facts.js';
+import {
+  answersById,
+  commonest,
+  compareAddresses,
+  isVedette,
+  majorityOf,
+  type Group,
+  type Peer,
+  type Server,
+  type Topology,
+} from './topology.js';
+
+/** The time from the end of `down-after-milliseconds` to the first write, as `vedette compare` measures it. */
+const FAILOVER_MS = { vedette: 100, stock: 1200 };
+const DEFAULT_DOWN_AFTER_MS = 30_000;
+/** A sentinel refuses a replica whose link has been down for this many times `down-after-milliseconds`. */
+const LINK_DOWN_FACTOR = 10;
+
+/** A sentinel with its view of one master. */
+interface Witness {
+  readonly sentinel: Peer;
+  readonly view: SentinelView;
+}
+
+/** The fields that a sentinel has for another member, and when it was asked. */
+interface Opinion {
+  readonly fields: Fields;
+  readonly atMs: number;
+}
+
+export function sentinelTopology(readings: Readings): Topology {
+  const sentinels = sentinelsIn(readings);
+  const disagreements = new Map<Peer, string>();
+  const groups = readings.names.flatMap((name) => {
+    const witnesses = sentinels.flatMap((sentinel) => {
+      const view = viewOf(sentinel, name);
+      return view === undefined ? [] : [{ sentinel, view }];
+    });
+    if (witnesses.length === 0) return [];
+    const group = groupOf(readings, name, witnesses, sentinels);
+    for (const witness of witnesses) {
+      const text = disagreementOf(witness, group.master);
+      if (text !== null)
+        disagreements.set(witness.sentinel, readings.names.length > 1 ? `${name}: ${text}` : text);
+    }
+    return [group];
+  });
+  return {
+    groups,
+    sentinels: sentinels.map((sentinel) => ({
+      ...sentinel,
+      disagreement: disagreements.get(sentinel) ?? null,
+    })),
+    spares: [],
+    uncovered: [],
+  };
+}
+
+export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
+  return answer?.masters.find((view) => view.name === name);
+}
+
+/** The sentinels that answer, and those that the answering ones know. */
+function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
+  const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
+  const answering = answersById(readings);
+  const viewsOf = ({ masters }: Answer) => masters.filter(({ name }) => names.includes(name));
+  const opinions = new Map<string, Opinion[]>();
+  for (const { answer } of answering.values()) {
+    for (const fields of viewsOf(answer).flatMap(({ sentinels }) => sentinels)) {
+      const id = fields.get('runid') ?? '';
+      opinions.set(id, [...(opinions.get(id) ?? []), { fields, atMs: answer.atMs }]);
+    }
+  }
+  const peerOf = (id: string, address: string, known: readonly Opinion[]): Peer => {
+    const reading = byAddress.get(address);
+    const answer = answering.get(id)?.answer ?? (reading?.answer?.id === '' ? reading.answer : null);
+    // Another sentinel has taken over the address.
+    const isReplaced = answer === null && reading?.problem === null;
+    const epochs =
+      answer === null ? [] : viewsOf(answer).map(({ fields }) => numberIn(fields, 'config-epoch') ?? 0);
+    return {
+      address,
+      id,
+      answer,
+      lastAnswer: answer ?? (isReplaced ? null : (reading?.lastAnswer ?? null)),
+      problem: isReplaced
+        ? { kind: 'unexpected', text: 'another sentinel has its address', sinceMs: 0 }
+        : (reading?.problem ?? null),
+      isAlive: answer !== null || (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
+      isSuspected: isSuspectedByMost(known),
+      epoch: epochs.length === 0 ? null : Math.max(...epochs),
+      disagreement: null,
+    };
+  };
+  const peers = [...opinions].map(([id, known]) => peerOf(id, addressIn(known[0].fields), known));
+  for (const [id, { address, answer }] of answering) {
+    const isListed = peers.some((peer) => peer.answer === answer || peer.id === id);
+    if (!isListed && (viewsOf(answer).length > 0 || seeds.includes(address)))
+      peers.push(peerOf(id, address, []));
+  }
+  return peers.sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+function flagsOf(fields: Fields): string[] {
+  return (fields.get('flags') ?? '').split(',');
+}
+
+function isReached(fields: Fields): boolean {
+  return !flagsOf(fields).some((flag) => flag === 's_down' || flag === 'disconnected');
+}
+
+/** Whether a sentinel has heard from a member that does not answer this program. */
+function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): boolean {
+  return opinions.some(({ fields, atMs }) => {
+    // A view from before the problem says nothing about it.
+    if (!isReached(fields) || atMs < (problem?.sinceMs ?? 0)) return false;
+    const heardMs = atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
+    return problem?.kind !== 'silent' || heardMs > problem.sinceMs;
+  });
+}
+
+function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
+  const suspicions = opinions.filter(({ fields }) => flagsOf(fields).includes('s_down'));
+  return suspicions.length >= majorityOf(opinions.length);
+}
+
+function groupOf(
+  readings: Readings,
+  name: string,
+  witnesses: readonly Witness[],
+  all: readonly Peer[],
+): Group {
+  const epochOf = ({ view }: Witness): number => numberIn(view.fields, 'config-epoch') ?? 0;
+  const latestEpoch = Math.max(...witnesses.map(epochOf));
+  const latest = witnesses.filter((witness) => epochOf(witness) === latestEpoch);
+  const masterAddress = commonest(latest.map(({ view }) => view.master))!;
+  const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
+  for (const { sentinel, view } of witnesses) {
+    for (const fields of [view.fields, ...view.replicas]) {
+      const opinion = { fields, atMs: sentinel.answer!.atMs };
+      opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
+    }
+  }
+  const servers = [...opinions].map(([address, known]) => serverOf(readings, address, known));
+  const master = servers[0];
+  const { fields } = latest[0].view;
+  const preferredZone = fields.get('preferred-zone') ?? '';
+  const replicas = servers
+    .slice(1)
+    // The master may be known under a second address.
+    .filter(({ answer }) => answer === null || answer.id !== master.answer?.id)
+    .sort((a, b) => compareAddresses(a.address, b.address))
+    .map((replica) => {
+      const priority = numberIn(replica.info, 'slave_priority') ?? 100;
+      const facts = replicaFacts(replica, master, { priority, preferredZone });
+      return { ...replica, facts, disagreement: roleDisagreement(replica, master) };
+    });
+  const ids = new Set(witnesses.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
+  const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
+  const [votes] = witnesses
+    .map((witness) => votesFor(witness, voters))
+    .sort((a, b) => b.working - b.needed - (a.working - a.needed));
+  const downAfterMs = detectionMs(witnesses, numberIn(fields, 'quorum') ?? 1);
+  const isOurs = witnesses.every(({ sentinel }) => isVedette(sentinel));
+  const failoverMs = isOurs ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
+  const noticing = witnesses.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
+  const isAgreedDown = latest.some(
+    ({ view }) => addressIn(view.fields) === masterAddress && isObjectivelyDown(view),
+  );
+  const masterDownMs = Math.max(0, ...latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0));
+  const isDurable = servers.some(({ info }) => info.has('durable_state'));
+  const unsafe = witnesses.map(({ view }) => /^NOTSAFE .*?reached\. (.*)/.exec(view.quorumCheck)?.[1]);
+  const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
+  return {
+    name,
+    master,
+    replicas,
+    limits: {
+      maxSilentMs: Infinity,
+      maxInfoAgeMs: Infinity,
+      maxMasterLinkDownMs: hasLostData ? Infinity : LINK_DOWN_FACTOR * downAfterMs + masterDownMs,
+      membersOnly: isDurable,
+    },
+    voters,
+    votes,
+    outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
+    // The master's own word about its durable group is newer than that of the sentinels.
+    obstacle: master.answer === null && unsafe.every((text) => text !== undefined) ? unsafe[0] : null,
+    takesMs: downAfterMs + failoverMs,
+    takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
+  };
+}
+
+function isObjectivelyDown({ fields }: SentinelView): boolean {
+  return flagsOf(fields).includes('o_down');
+}
+
+/** The time after which as many sentinels as the quorum suspect a dead master. */
+function detectionMs(witnesses: readonly Witness[], quorum: number): number {
+  const times = witnesses.map(
+    ({ view }) => numberIn(view.fields, 'down-after-milliseconds') ?? DEFAULT_DOWN_AFTER_MS,
+  );
+  return times.sort((a, b) => a - b)[Math.min(Math.max(quorum, 1), times.length) - 1];
+}
+
+function serverOf({ byAddress }: Readings, address: string, opinions: readonly Opinion[]): Server {
+  const { answer = null, lastAnswer = null, problem = null } = byAddress.get(address) ?? {};
+  const known = (opinions.find(({ fields }) => isReached(fields)) ?? opinions.at(0))?.fields ?? new Map();
+  return {
+    address,
+    id: answer?.id ?? known.get('runid') ?? '',
+    answer,
+    lastAnswer,
+    problem,
+    isAlive: answer !== null || isVouchedFor(opinions, problem),
+    isSuspected: isSuspectedByMost(opinions),
+    epoch: null,
+    disagreement: null,
+    info: answer?.info ?? infoFrom(known),
+  };
+}
+
+/** The names in INFO of the fields that a sentinel has for a server. */
+const INFO_NAMES = {
+  runid: 'run_id',
+  'role-reported': 'role',
+  'slave-priority': 'slave_priority',
+  'slave-repl-offset': 'slave_repl_offset',
+  'durable-state': 'durable_state',
+  'durable-is-member': 'durable_is_member',
+};
+
+function infoFrom(known: Fields): Fields {
+  const info = new Map<string, string>();
+  for (const [field, name] of Object.entries(INFO_NAMES))
+    if (known.has(field)) info.set(name, known.get(field)!);
+  if (!known.has('master-link-status')) return info;
+  const downMs = numberIn(known, 'master-link-down-time') ?? 0;
+  info.set('master_link_status', known.get('master-link-status') === 'ok' ? 'up' : 'down');
+  return info.set('master_link_down_since_seconds', String(downMs < 0 ? -1 : downMs / 1000));
+}
+
+/** The votes that one sentinel would get as a candidate. Each sentinel counts the majority of those that it knows. */
+function votesFor({ sentinel, view }: Witness, voters: readonly Peer[]): Group['votes'] {
+  const reached = new Set(view.sentinels.filter(isReached).map((fields) => fields.get('runid')));
+  const supporters = voters.filter((voter) => voter === sentinel || reached.has(voter.id));
+  const known = view.sentinels.length + 1;
+  return {
+    known,
+    working:
+      whyNoVote(sentinel, view.name) === null
+        ? supporters.filter((voter) => whyNoVote(voter, view.name) === null).length
+        : 0,
+    needed: Math.max(numberIn(view.fields, 'quorum') ?? 1, majorityOf(known)),
+  };
+}
+
+/** Null if the sentinel would take part in a failover of that master. */
+export function whyNoVote(sentinel: Peer, name: string): string | null {
+  if (!sentinel.isAlive) return 'is down';
+  if (sentinel.answer === null) return null;
+  const view = viewOf(sentinel, name);
+  if (view === undefined) return 'does not monitor this master';
+  if (sentinel.answer.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
+  return view.quorumCheck.includes('cannot save') ? 'cannot save its file' : null;
+}
+
+function disagreementOf({ view }: Witness, master: Server): string | null {
+  if (view.master !== master.address) return `names ${view.master} as the master`;
+  const isBlind = flagsOf(view.fields).includes('s_down') && addressIn(view.fields) === master.address;
+  return isBlind && master.answer !== null ? 'holds the master to be down' : null;
+}
+
+function roleDisagreement({ answer, info }: Server, master: Server): string | null {
+  if (answer === null) return null;
+  if (info.get('role') === 'master') return 'acts as a master';
+  const followed = addressIn(info, 'master_host', 'master_port');
+  // The same master may have another name here. Then the replica has its stream.
+  const hasStream = master.answer === null || info.get('master_replid') === master.info.get('master_replid');
+  return followed === master.address || hasStream ? null : `follows ${followed}`;
+}

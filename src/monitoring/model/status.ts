@@ -1,0 +1,115 @@
+/**
+ * The model of a topology. `vedette status`, the page, the metrics, the health checks and the table of `vedette up` all
+ * show it. It is plain data without passwords, and it is the JSON that docs/monitoring.md describes.
+ */
+
+/** `at-risk`: a failover would not work now. `down`: some data cannot be written now, or no member answers. */
+export type Health = 'healthy' | 'at-risk' | 'down';
+
+export interface Status {
+  readonly mode: 'sentinel' | 'cluster';
+  readonly timeMs: number;
+  readonly health: Health;
+  /** The health in one sentence. */
+  readonly summary: string;
+  readonly members: readonly MemberStatus[];
+  readonly groups: readonly GroupStatus[];
+  /** The gravest first. */
+  readonly findings: readonly Finding[];
+}
+
+/**
+ * `unlinked`: a replica without a link to its master. `unreachable`: this program gets no answer, but other members do.
+ * `suspected`: the reverse.
+ */
+export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected' | 'unreachable' | 'down';
+
+/** Figures are null where the member does not answer or has none. */
+export interface MemberStatus {
+  readonly address: string;
+  readonly id: string;
+  /** The role that the member itself reports. If it does not answer, the role that the others know. */
+  readonly role: 'master' | 'replica' | 'sentinel';
+  /** The name of its group; null for a sentinel, and for a node outside of all shards with slots. */
+  readonly group: string | null;
+  readonly state: MemberState;
+  /** Why it does not answer. */
+  readonly problem: string | null;
+  /** `vedette 0.1.0`, `redis 7.0.15`, `valkey 9.1.0` */
+  readonly version: string | null;
+  /** The address of the master that a replica follows. */
+  readonly follows: string | null;
+  /** The configuration epoch of a cluster node, or the greatest one of a sentinel. */
+  readonly epoch: number | null;
+  /** The bytes of the master's stream that a replica lacks. */
+  readonly lagBytes: number | null;
+  /** The time since a replica has last confirmed its position to the master. */
+  readonly lagSeconds: number | null;
+  readonly clients: number | null;
+  readonly memoryBytes: number | null;
+  readonly commandsPerSecond: number | null;
+  /** In what its view differs from that of the others. */
+  readonly disagreement: string | null;
+}
+
+/** A master with its replicas. */
+export interface GroupStatus {
+  /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. */
+  readonly name: string;
+  readonly master: string;
+  readonly replicas: readonly string[];
+  readonly isDurable: boolean;
+  /** The sentinels, or the masters of a cluster. `working` counts those that would vote after the master's death. */
+  readonly voters: { readonly known: number; readonly working: number; readonly needed: number };
+  readonly verdict: Verdict;
+}
+
+/** What would happen if the master died now. */
+export interface Verdict {
+  readonly health: Health;
+  /** The whole verdict in sentences. */
+  readonly text: string;
+  /** Why the master does not serve now; null if it does. */
+  readonly outage: string | null;
+  /** Why no replica would take over; null if one would. */
+  readonly obstacle: string | null;
+  readonly successor: string | null;
+  /** Replicas of a cluster with the same data as the successor. Chance decides between them. */
+  readonly rivals: readonly string[];
+  /** An estimate of the time without a master, if it hangs or its machine fails. */
+  readonly takesMs: number | null;
+  /** The same, if only its process ends. It is shorter with `down-when-refused`. */
+  readonly takesAfterExitMs: number | null;
+  /** What could be lost. */
+  readonly loss: string | null;
+  readonly refused: readonly { readonly replica: string; readonly reason: string }[];
+}
+
+export const FINDING_CODES = [
+  ...[
+    'no-answer',
+    'master-down',
+    'uncovered-slots',
+    'no-quorum',
+    'no-replica',
+    'no-successor',
+    'member-down',
+  ],
+  ...['unreachable-address', 'no-access', 'disagreement', 'broken-replication', 'left-over-sentinels'],
+  ...['passwords-differ', 'certificate', 'open-slot', 'no-persistence', 'small-backlog', 'settings-differ'],
+  ...['even-voters', 'one-host'],
+] as const;
+
+export type FindingCode = (typeof FINDING_CODES)[number];
+
+export interface Finding {
+  readonly code: FindingCode;
+  /** The health that it causes. Advice does not change the health. */
+  readonly severity: Exclude<Health, 'healthy'> | 'advice';
+  readonly title: string;
+  /** The addresses of the members that it concerns. */
+  readonly members: readonly string[];
+  readonly reason: string;
+  /** Shell commands that mend it. Words in capitals stand for values that only the operator knows. */
+  readonly commands: readonly string[];
+}

@@ -1,0 +1,95 @@
+/** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
+import type { EligibilityLimits, ReplicaFacts } from '../../failover/replica-ranking.js';
+import { numberIn, type Fields } from '../reading/member-text.js';
+import type { Answer, Problem, Reading } from '../reading/reading.js';
+import type { GroupStatus } from './status.js';
+
+/** A member, with its own answer and the opinion of the voters. */
+export interface Peer {
+  /** The address that the other members know. */
+  readonly address: string;
+  readonly id: string;
+  /** Its own answer, which may have come from another of its addresses. */
+  readonly answer: Answer | null;
+  readonly lastAnswer: Answer | null;
+  /** Why this program gets no answer at `address`. */
+  readonly problem: Problem | null;
+  /** It answers this program, or the voters have heard from it since this program has not. */
+  readonly isAlive: boolean;
+  /** Most voters do not reach it. */
+  readonly isSuspected: boolean;
+  readonly epoch: number | null;
+  readonly disagreement: string | null;
+}
+
+/** A data server. */
+export interface Server extends Peer {
+  /** The fields of its INFO. If it does not answer, those that a sentinel knows. */
+  readonly info: Fields;
+}
+
+export interface Candidate extends Server {
+  readonly facts: ReplicaFacts;
+}
+
+export interface Group {
+  readonly name: string;
+  readonly master: Server;
+  readonly replicas: readonly Candidate[];
+  readonly limits: EligibilityLimits;
+  /** All that have a vote in a failover of this master. */
+  readonly voters: readonly Peer[];
+  readonly votes: GroupStatus['voters'];
+  /** A reason outside of the master itself why it does not serve. */
+  readonly outage: string | null;
+  /** A reason that only the voters know why no failover would work. */
+  readonly obstacle: string | null;
+  readonly takesMs: number;
+  readonly takesAfterExitMs: number;
+}
+
+export interface Topology {
+  readonly groups: readonly Group[];
+  readonly sentinels: readonly Peer[];
+  /** Nodes of a cluster that belong to no shard with slots, with the role that the others know. */
+  readonly spares: readonly { readonly server: Server; readonly role: 'master' | 'replica' }[];
+  /** Ranges of slots without an owner. */
+  readonly uncovered: readonly string[];
+}
+
+/** The answers by the ids of their members. A member may answer at several addresses. */
+export function answersById(readings: Iterable<Reading>): Map<string, Reading & { readonly answer: Answer }> {
+  const byId = new Map<string, Reading & { readonly answer: Answer }>();
+  for (const reading of readings) {
+    const { answer, address } = reading;
+    const id = answer?.id || address;
+    if (answer !== null && !byId.has(id)) byId.set(id, { ...reading, answer });
+  }
+  return byId;
+}
+
+export function isVedette({ lastAnswer }: Pick<Peer, 'lastAnswer'>): boolean {
+  return lastAnswer?.info.has('vedette_version') === true;
+}
+
+export function settingOf({ answer }: Peer, name: string): string | null {
+  return answer?.settings.get(name) ?? null;
+}
+
+export function numberSetting({ answer }: Peer, name: string): number | null {
+  return numberIn(answer?.settings, name);
+}
+
+export function majorityOf(count: number): number {
+  return Math.floor(count / 2) + 1;
+}
+
+/** The value that most items have. Of equally frequent ones the first. */
+export function commonest<Value>(values: readonly Value[]): Value | undefined {
+  const counts = new Map<Value, number>();
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return [...counts].sort((a, b) => b[1] - a[1])[0]?.[0];
+}
+
+/** Sorts addresses as people do: port 999 before port 1000. */
+export const compareAddresses = new Intl.Collator('en', { numeric: true }).compare;

@@ -1,0 +1,65 @@
+/** Turns the bytes that a member sends into text that is safe to show. All replies pass here before anything uses them. Pure. */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { fieldsOf, type Reply } from '../../client/reply.js';
+import { textFromBytes } from '../../resp/ascii.js';
+
+export type Fields = ReadonlyMap<string, string>;
+
+/** Characters that steer a terminal, break a line or change the direction of the text. */
+const CONTROLS = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+const UNUSUAL_IN_LINES = /[^ -~\r\n]|\r(?!\n)/;
+
+/** Decodes UTF-8, and writes control characters as escapes such as `\x1b`. */
+export function printable(bytes: string): string {
+  return textFromBytes(bytes).replace(CONTROLS, (character) => {
+    const code = character.charCodeAt(0).toString(16);
+    return code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`;
+  });
+}
+
+/** The lines of a text, each one printable. */
+export function printableLines(bytes: string): string[] {
+  const lines = bytes.split(bytes.includes('\r\n') ? '\r\n' : '\n');
+  const isUsual = !UNUSUAL_IN_LINES.test(bytes) && !lines.some((line) => line.includes('\n'));
+  return isUsual ? lines : lines.map(printable);
+}
+
+/** The `name:value` lines of INFO and CLUSTER INFO. */
+export function fieldsOfLines(bytes: string): Map<string, string> {
+  const fields = new Map<string, string>();
+  for (const line of printableLines(bytes)) {
+    const colon = line.indexOf(':');
+    if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1));
+  }
+  return fields;
+}
+
+/** The fields of a reply that is a map; none for any other reply. */
+export function fieldsOfMap(reply: Reply): Fields {
+  return new Map([...(fieldsOf(reply) ?? [])].map(([name, value]) => [printable(name), printable(value)]));
+}
+
+/** The parts of a value of INFO such as `ip=10.0.0.1,port=6379`. */
+export function fieldsOfValue(value: string): Fields {
+  return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));
+}
+
+/** Null if the field is missing or is no number. */
+export function numberIn(fields: Fields | null | undefined, name: string): number | null {
+  const text = fields?.get(name);
+  return text !== undefined && text !== '' && Number.isFinite(Number(text)) ? Number(text) : null;
+}
+
+/** `host:port` from two fields. */
+export function addressIn(fields: Fields, host = 'ip', port = 'port'): string {
+  return formatAddress({ host: fields.get(host) ?? '', port: numberIn(fields, port) ?? 0 });
+}
+
+/** The reverse of `formatAddress`, for every host that a member may name. */
+export function partsOf(address: string): HostAndPort {
+  const colon = address.lastIndexOf(':');
+  return {
+    host: address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'),
+    port: Number(address.slice(colon + 1)),
+  };
+}

@@ -1,0 +1,127 @@
+/** The connection to one member, and its latest reading. A member that does not reply delays no other probe. */
+import { ClientConnection, type ClientPlatform, type Credentials } from '../../client/connection.js';
+import { ClientError, reasonOf } from '../../client/errors.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import { isError } from '../../platform/is-error.js';
+import type { Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { numberIn, partsOf, printable, type Fields } from './member-text.js';
+import { askMember, type Ask } from './questions.js';
+import type { Answer, MemberKind, Problem, Reading } from './reading.js';
+
+export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock'>;
+
+export interface ProbeOptions {
+  readonly address: string;
+  readonly kind: MemberKind;
+  readonly credentials: Credentials;
+  /** Limit for each reply. */
+  readonly timeoutMs: number;
+  /** Called when the member closes a connection on which it has answered. */
+  readonly onDisconnect: () => void;
+}
+
+const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED']);
+/** Over a shorter time one command would look like a high rate. */
+const SHORTEST_RATE_MS = 150;
+
+export class Probe {
+  /** Null until the first attempt has ended. */
+  reading: Reading | null = null;
+  private connection: ClientConnection | null = null;
+  private underWay: Promise<void> | null = null;
+  private isClosed = false;
+
+  constructor(
+    private readonly platform: ProbePlatform,
+    readonly options: ProbeOptions,
+  ) {}
+
+  /**
+   * Asks the member, unless that is under way. Never rejects: a failure becomes the problem of the reading.
+   * @param isBrief leave out the settings, and the view of a cluster that seems unchanged
+   */
+  read(isBrief = false): Promise<void> {
+    return (this.underWay ??= this.attempt(isBrief).finally(() => (this.underWay = null)));
+  }
+
+  readonly ask: Ask = (...args) =>
+    new Promise<Reply>((resolve, reject) => {
+      if (this.isClosed) throw new ClientError('CLOSED', 'the probe is closed');
+      this.connection ??= this.connect();
+      this.connection.ask(args, (error, reply) => (error === null ? resolve(reply) : reject(error)));
+    });
+
+  /** Opens a further connection, which the caller closes. */
+  open(): ClientConnection {
+    const { address, timeoutMs, credentials } = this.options;
+    const connection = new ClientConnection(this.platform, {
+      address: partsOf(address),
+      connectTimeoutMs: timeoutMs,
+      callTimeoutMs: timeoutMs,
+    });
+    const { username, password } = credentials;
+    // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
+    if (password !== undefined)
+      connection.ask(['AUTH', ...[username ?? []].flat(), password], () => undefined);
+    return connection;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.connection?.close();
+  }
+
+  private connect(): ClientConnection {
+    const connection = this.open();
+    connection.once('close', () => {
+      this.connection = null;
+      if (!this.isClosed && this.underWay === null && this.reading?.answer) this.options.onDisconnect();
+    });
+    return connection;
+  }
+
+  private async attempt(isBrief: boolean): Promise<void> {
+    const { address, kind } = this.options;
+    const earlier = this.reading?.answer ?? null;
+    const atMs = this.platform.clock.monotonicMs();
+    const wasConnected = this.connection !== null;
+    try {
+      const facts = await askMember(this.ask, kind, isBrief && wasConnected ? earlier : null);
+      const answer = { ...facts, atMs, streamBytesPerSecond: streamRate(facts.info, atMs, earlier) };
+      this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
+    } catch (error) {
+      if (!isError(error)) throw error;
+      const problem = problemOf(error, this.reading?.problem?.sinceMs ?? atMs, this.options.timeoutMs);
+      this.connection?.close();
+      // Sentinels disconnect the clients of a server whose role they change. That is no failure of the server.
+      if (wasConnected && problem.kind === 'refused' && !this.isClosed) return this.attempt(false);
+      this.reading = { address, kind, answer: null, problem, lastAnswer: this.reading?.lastAnswer ?? null };
+    }
+  }
+}
+
+function streamRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+  if (earlier === null || earlier.info.get('master_replid') !== info.get('master_replid')) return null;
+  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.streamBytesPerSecond;
+  const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'master_repl_offset') ?? 0);
+  return (Math.max(0, to - from) * 1000) / (atMs - earlier.atMs);
+}
+
+function problemOf(error: Error, sinceMs: number, timeoutMs: number): Problem {
+  const text = printable(reasonOf(error));
+  // A server that refuses a connection replies before it is asked.
+  const replyCode = error instanceof ReplyError ? error.code : text.split(' ')[0];
+  if (DENIALS.has(replyCode)) return { kind: 'denied', text, sinceMs };
+  if (error instanceof ReplyError) return { kind: 'unexpected', text, sinceMs };
+  if (!(error instanceof ClientError)) {
+    return {
+      kind: 'refused',
+      text: isSystemError(error) ? printable(systemErrorText(error)) : text,
+      sinceMs,
+    };
+  }
+  if (error.code === 'TIMEOUT') return { kind: 'silent', text: `no reply in ${timeoutMs} ms`, sinceMs };
+  if (error.code === 'CLOSED') return { kind: 'refused', text: 'it closes the connection', sinceMs };
+  return { kind: 'unexpected', text, sinceMs };
+}

@@ -1,0 +1,146 @@
+/** The commands that each kind of member is asked, and their replies as an {@link Answer}. None of them changes anything. */
+import { formatAddress } from '../../client/address.js';
+import { parseNodeLine, type NodeView } from '../../client/cluster-nodes.js';
+import { ClientError } from '../../client/errors.js';
+import { fieldsOf, ReplyError, type Reply } from '../../client/reply.js';
+import {
+  addressIn,
+  fieldsOfLines,
+  fieldsOfMap,
+  printable,
+  printableLines,
+  type Fields,
+} from './member-text.js';
+import type { Answer, ClusterView, MemberKind, SentinelView } from './reading.js';
+
+/** Sends a command. An error reply is a reply. Rejects if the connection fails. */
+export type Ask = (...args: readonly string[]) => Promise<Reply>;
+
+type Facts = Omit<Answer, 'atMs' | 'streamBytesPerSecond'>;
+
+/** CONFIG GET shows some of them only when it gets their whole names. */
+const SETTINGS = [
+  ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
+  ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
+  ...['min-replicas-to-write', 'min-replicas-to-acknowledge', 'replica-refuse-empty-master'],
+  ...[
+    'cluster-node-timeout',
+    'cluster-election-delay',
+    'cluster-down-when-refused',
+    'cluster-preferred-zone',
+  ],
+  ...['cluster-replica-validity-factor', 'cluster-require-full-coverage'],
+];
+
+/** The fields of CLUSTER INFO that change when the view of a node does. */
+const VIEW_FIELDS = [
+  ...['role', 'master_port', 'master_host', 'cluster_state', 'cluster_known_nodes', 'cluster_size'],
+  ...[
+    'cluster_slots_ok',
+    'cluster_slots_pfail',
+    'cluster_slots_fail',
+    'cluster_current_epoch',
+    'cluster_my_epoch',
+  ],
+];
+
+/**
+ * @param earlier an answer whose settings, and whose view of a cluster, may be used again; null: ask for everything
+ * @throws ReplyError if the member refuses a needed command; ClientError if it is not of that kind
+ */
+export async function askMember(ask: Ask, kind: MemberKind, earlier: Answer | null): Promise<Facts> {
+  if (kind === 'sentinel') return askSentinel(ask);
+  const [infoText, clusterText, settings] = await Promise.all([
+    ask('INFO'),
+    kind === 'node' ? ask('CLUSTER', 'INFO') : '',
+    earlier?.settings ?? askSettings(ask),
+  ]);
+  const info = fieldsOfLines(textOf(infoText));
+  if (kind === 'server') return { id: info.get('run_id') ?? '', info, settings, masters: [], cluster: null };
+  if (info.get('cluster_enabled') !== '1') throw new ClientError('BAD_ANSWER', 'it is no node of a cluster');
+  for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
+  const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
+  const cluster =
+    (isUnchanged ? earlier?.cluster : null) ?? clusterView(textOf(await ask('CLUSTER', 'NODES')));
+  return { id: cluster.myself.id, info, settings, masters: [], cluster };
+}
+
+async function askSettings(ask: Ask): Promise<Fields> {
+  const reply = await ask('CONFIG', 'GET', ...SETTINGS);
+  // Before Redis 7 the command takes one pattern.
+  const takesOne = reply instanceof ReplyError && /wrong number of arguments/i.test(reply.message);
+  return fieldsOfMap(takesOne ? await ask('CONFIG', 'GET', '*') : reply);
+}
+
+function clusterView(text: string): ClusterView {
+  const all = printableLines(text).flatMap((line) => parseNodeLine(line) ?? []);
+  const members = all.filter(({ flags }) => !flags.has('handshake'));
+  const myself = members.find(({ flags }) => flags.has('myself'));
+  if (myself === undefined) throw new ClientError('BAD_ANSWER', 'its CLUSTER NODES does not list itself');
+  const claims = members
+    .filter(({ slots }) => slots.length > 0)
+    .map(({ id, slots }) => `${id} ${slots.join()}`);
+  return {
+    myself,
+    nodes: new Map(members.map((node) => [node.id, node])),
+    owners: claims.sort().join(' '),
+    suspects: members.filter(isSuspected),
+  };
+}
+
+export function isSuspected({ flags }: NodeView): boolean {
+  return flags.has('fail') || flags.has('fail?');
+}
+
+async function askSentinel(ask: Ask): Promise<Facts> {
+  const [infoText, id, list] = await Promise.all([
+    ask('INFO'),
+    ask('SENTINEL', 'MYID'),
+    ask('SENTINEL', 'MASTERS'),
+  ]);
+  const info = fieldsOfLines(textOf(infoText));
+  if (!info.has('sentinel_masters')) throw new ClientError('BAD_ANSWER', 'it is no sentinel');
+  if (list instanceof ReplyError) throw list;
+  const masters = await Promise.all(elementsOf(list).map((master) => askAboutMaster(ask, master)));
+  // Sentinels before Redis 6.2 do not tell their id.
+  return {
+    id: typeof id === 'string' ? printable(id) : '',
+    info,
+    settings: new Map(),
+    masters,
+    cluster: null,
+  };
+}
+
+async function askAboutMaster(ask: Ask, master: Reply): Promise<SentinelView> {
+  const name = fieldsOf(master)?.get('name') ?? '';
+  const subcommands = ['GET-MASTER-ADDR-BY-NAME', 'REPLICAS', 'SENTINELS', 'CKQUORUM'];
+  const [address, replicas, sentinels, check] = await Promise.all(
+    subcommands.map((subcommand) => ask('SENTINEL', subcommand, name)),
+  );
+  for (const reply of [replicas, sentinels])
+    if (reply instanceof ReplyError && reply.code === 'NOPERM') throw reply;
+  const fields = fieldsOfMap(master);
+  const [host, port] = elementsOf(address);
+  return {
+    name: printable(name),
+    master:
+      typeof host === 'string'
+        ? formatAddress({ host: printable(host), port: Number(port) })
+        : addressIn(fields),
+    fields,
+    replicas: elementsOf(replicas).map(fieldsOfMap),
+    sentinels: elementsOf(sentinels).map(fieldsOfMap),
+    quorumCheck: printable(check instanceof ReplyError ? check.message : String(check)),
+  };
+}
+
+export function elementsOf(reply: Reply): readonly Reply[] {
+  return Array.isArray(reply) ? reply : [];
+}
+
+function textOf(reply: Reply): string {
+  if (reply instanceof ReplyError) throw reply;
+  if (typeof reply !== 'string') throw new ClientError('BAD_ANSWER', 'its reply is no text');
+  return reply;
+}

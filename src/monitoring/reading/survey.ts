@@ -1,0 +1,134 @@
+/** Finds the members of a topology from a few addresses, and keeps a probe for each of them. */
+import { EventEmitter } from 'eventemitter3';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import type { Credentials } from '../../client/connection.js';
+import { addressIn } from './member-text.js';
+import { Probe, type ProbePlatform } from './probe.js';
+import type { Answer, MemberKind, Mode, Reading, Readings } from './reading.js';
+
+/** A topology, and how to get into its members. */
+export interface Target {
+  readonly mode: Mode;
+  /** Sentinels, or nodes of a cluster. */
+  readonly seeds: readonly HostAndPort[];
+  /** Only this master of the sentinels; null: all that the seeds monitor. */
+  readonly name: string | null;
+  readonly serverCredentials: Credentials;
+  readonly sentinelCredentials: Credentials;
+  /** Limit for each reply. */
+  readonly timeoutMs: number;
+}
+
+/** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
+export const DEFAULT_TIMEOUT_MS = 1500;
+/** The time between two looks, over which the rate of writes is measured. */
+const SECOND_LOOK_MS = 200;
+
+interface SurveyEvents {
+  /** A probe has a new reading. */
+  reading: [probe: Probe, previous: Reading | null];
+  /** No member names this one any more. */
+  forgotten: [probe: Probe];
+}
+
+export class Survey extends EventEmitter<SurveyEvents> {
+  readonly probes = new Map<string, Probe>();
+  private readonly seeds: readonly string[];
+  private isClosed = false;
+
+  constructor(
+    private readonly platform: ProbePlatform,
+    readonly target: Target,
+  ) {
+    super();
+    this.seeds = [...new Set(target.seeds.map(formatAddress))];
+    for (const seed of this.seeds) this.add(seed, target.mode === 'sentinel' ? 'sentinel' : 'node');
+  }
+
+  get readings(): Readings {
+    const byAddress = new Map<string, Reading>();
+    for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
+    const { seeds, names } = this;
+    return { mode: this.target.mode, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+  }
+
+  /**
+   * Reads all members. Then it reads those that have answered once more: that gives the rate of writes, and the voters'
+   * opinion of the members that have not answered.
+   */
+  async readAll(): Promise<Readings> {
+    await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
+    const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
+    if (answering.length > 0) {
+      await new Promise<void>((resolve) => this.platform.timers.after(SECOND_LOOK_MS, resolve));
+      await Promise.all(answering.map((probe) => this.read(probe, true)));
+    }
+    return this.readings;
+  }
+
+  /** Reads one member, and the members that nobody has named before. */
+  async read(probe: Probe, isBrief = false): Promise<void> {
+    const previous = probe.reading;
+    await probe.read(isBrief);
+    if (this.isClosed) return;
+    this.emit('reading', probe, previous);
+    const answer = probe.reading?.answer ?? null;
+    if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
+    const unknown = [...this.namedBy(answer)].filter(([address]) => !this.probes.has(address));
+    await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
+  }
+
+  /** Closes the probes of former members. While no member answers, all are kept. */
+  forgetUnnamed(): void {
+    const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
+    const named = new Set(answers.flatMap((answer) => [...this.namedBy(answer).keys()]));
+    if (named.size === 0) return;
+    for (const [address, probe] of this.probes) {
+      // A sentinel does not name itself, and it may be the last one that answers.
+      if (named.has(address) || this.seeds.includes(address) || probe.reading?.answer?.masters.length)
+        continue;
+      probe.close();
+      this.probes.delete(address);
+      this.emit('forgotten', probe);
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const probe of this.probes.values()) probe.close();
+  }
+
+  private get names(): readonly string[] {
+    if (this.target.name !== null) return [this.target.name];
+    const views = this.seeds.flatMap((seed) => this.probes.get(seed)?.reading?.lastAnswer?.masters ?? []);
+    return [...new Set(views.map(({ name }) => name))].sort();
+  }
+
+  private namedBy({ masters, cluster }: Answer): Map<string, MemberKind> {
+    const named = new Map<string, MemberKind>();
+    for (const { address } of cluster?.nodes.values() ?? []) {
+      if (address !== null) named.set(formatAddress(address), 'node');
+    }
+    const names = new Set(masters.length === 0 ? [] : this.names);
+    for (const { name, master, fields, replicas, sentinels } of masters) {
+      if (!names.has(name)) continue;
+      named.set(master, 'server');
+      for (const server of [fields, ...replicas]) named.set(addressIn(server), 'server');
+      for (const sentinel of sentinels) named.set(addressIn(sentinel), 'sentinel');
+    }
+    return named;
+  }
+
+  private add(address: string, kind: MemberKind): Probe {
+    const { sentinelCredentials, serverCredentials, timeoutMs } = this.target;
+    const probe: Probe = new Probe(this.platform, {
+      address,
+      kind,
+      credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
+      timeoutMs,
+      onDisconnect: () => void this.read(probe),
+    });
+    this.probes.set(address, probe);
+    return probe;
+  }
+}

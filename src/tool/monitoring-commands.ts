@@ -1,0 +1,32 @@
+/** The command lines of `vedette status`, `history` and `watch`. Their code is loaded when they run. */
+import type { Command } from 'commander';
+import type { Platform } from '../platform/platform.js';
+import type { Terminal } from '../platform/terminal.js';
+import { Screen } from './screen.js';
+import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.js';
+
+interface PrintFlags extends TargetFlags {
+  readonly json?: true;
+  readonly all?: true;
+}
+
+/** @param onStatus gets the exit status */
+export function addMonitoringCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const screenFor = ({ json }: PrintFlags): Screen => new Screen(terminal, platform, json ?? false);
+
+  addTargetOptions(
+    program.command('status').description('tell whether a failover would work now, and what to mend'),
+  )
+    .option('--all', 'leave out no member and no command')
+    .option('--json', 'print one JSON object')
+    .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
+    .action(async (flags: PrintFlags, command: Command) => {
+      const { status } = await import('./status/status.js');
+      onStatus(await status(accessFrom(platform, flags, command), screenFor(flags), flags.all ?? false));
+    });
+}

@@ -1,0 +1,50 @@
+/** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
+import { formatBytes } from '../../monitoring/format.js';
+import type { MemberStatus } from '../../monitoring/model/status.js';
+import type { Screen } from '../screen.js';
+import { COLUMNS } from '../wrap.js';
+
+export interface Column {
+  readonly title: string;
+  readonly cell: (member: MemberStatus) => string;
+}
+
+export const ADDRESS: Column = { title: 'MEMBER', cell: ({ address }) => address };
+export const ROLE: Column = { title: 'ROLE', cell: ({ role }) => role };
+export const STATE: Column = { title: 'STATE', cell: ({ state }) => state };
+export const LAG: Column = {
+  title: 'LAG',
+  cell: ({ lagBytes }) => (lagBytes === null ? '' : formatBytes(lagBytes)),
+};
+export const VERSION: Column = { title: 'VERSION', cell: ({ version }) => version ?? '' };
+
+const GAP = '  ';
+
+/** A member's disagreement follows its row. Columns that do not fit are left out, the last ones first. */
+export function printMembers(
+  screen: Screen,
+  members: readonly MemberStatus[],
+  wanted: readonly Column[],
+): void {
+  const { dim, red, yellow, green } = screen.colors;
+  let room = COLUMNS + GAP.length;
+  const columns = wanted
+    .filter(({ cell }) => members.some((member) => cell(member) !== ''))
+    .map((column) => ({
+      ...column,
+      width: Math.max(column.title.length, ...members.map((member) => column.cell(member).length)),
+    }))
+    .filter(({ width }, index) => (room -= width + GAP.length) >= 0 || index === 0);
+  const lineOf = (cells: readonly string[]): string =>
+    cells
+      .map((cell, index) => cell.padEnd(columns[index].width))
+      .join(GAP)
+      .trimEnd();
+  screen.line(dim(lineOf(columns.map(({ title }) => title))));
+  for (const member of members) {
+    const line = lineOf(columns.map(({ cell }) => cell(member)));
+    if (member.state !== 'up') screen.line((member.state === 'down' ? red : yellow)(line));
+    else screen.line(member.role === 'master' ? green(line) : line);
+    if (member.disagreement !== null) screen.indented(yellow(`disagrees: ${member.disagreement}`));
+  }
+}

@@ -1,0 +1,26 @@
+/** `vedette status`: reads a topology once, and prints its members, the verdicts and the findings. */
+import { assess } from '../../monitoring/model/assess.js';
+import type { Health, Status } from '../../monitoring/model/status.js';
+import { Survey } from '../../monitoring/reading/survey.js';
+import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
+import { printStatus } from './status-screen.js';
+
+const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1, down: 2 };
+
+/** @param showsAll leave nothing out to fit the screen */
+export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
+  const model = await readStatus(access);
+  if (screen.isJson) screen.json(model);
+  else printStatus(screen, model, showsAll);
+  return EXIT_STATUS[model.health];
+}
+
+export async function readStatus({ machine, target, cli }: Access): Promise<Status> {
+  const survey = new Survey(machine, target);
+  try {
+    return assess(await survey.readAll(), cli);
+  } finally {
+    survey.close();
+  }
+}

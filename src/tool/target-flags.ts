@@ -1,0 +1,77 @@
+/** The options by which `vedette status`, `history` and `watch` name a topology and get into its members. */
+import { Option, type Command } from 'commander';
+import type { HostAndPort } from '../client/address.js';
+import { credentialsFromText } from '../client/connection.js';
+import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
+import type { Platform } from '../platform/platform.js';
+import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
+import { typedCommand } from './typed-command.js';
+
+export interface TargetFlags extends TlsFlags {
+  readonly sentinel?: readonly HostAndPort[];
+  readonly cluster?: readonly HostAndPort[];
+  readonly name?: string;
+  readonly user?: string;
+  readonly password?: string;
+  readonly sentinelUser?: string;
+  readonly sentinelPassword?: string;
+  readonly timeout: number;
+}
+
+/** A topology to look at. */
+export interface Access {
+  /** The platform for connections to the members. */
+  readonly machine: Platform;
+  readonly target: Target;
+  /** The words that begin a command of vedette-cli for these members. */
+  readonly cli: readonly string[];
+}
+
+export function addTargetOptions(command: Command): Command {
+  command
+    .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
+    .addOption(
+      new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')
+        .argParser(addressesWithPort(SERVER_PORT))
+        .conflicts(['sentinel', 'name']),
+    )
+    .option('--name <name>', 'only this master of the sentinels')
+    .option('--user <name>', 'user at the servers')
+    .addOption(new Option('--password <password>', 'password at the servers').env('REDISCLI_AUTH'))
+    .option('--sentinel-user <name>', 'user at the sentinels')
+    .addOption(
+      new Option('--sentinel-password <password>', 'password at the sentinels, if it is another one').env(
+        'VEDETTE_SENTINEL_PASSWORD',
+      ),
+    )
+    .option('--timeout <ms>', 'time for each member to reply', countFrom(1), DEFAULT_TIMEOUT_MS);
+  return addTlsOptions(command);
+}
+
+/** @throws TlsFileError */
+export function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Access {
+  const seeds =
+    flags.cluster ?? flags.sentinel ?? command.error('error: --sentinel or --cluster must be given');
+  const serverCredentials = credentialsFromText(flags.user, flags.password);
+  const target: Target = {
+    mode: flags.cluster === undefined ? 'sentinel' : 'cluster',
+    seeds,
+    name: flags.name ?? null,
+    serverCredentials,
+    sentinelCredentials:
+      flags.sentinelPassword === undefined
+        ? serverCredentials
+        : credentialsFromText(flags.sentinelUser, flags.sentinelPassword),
+    timeoutMs: flags.timeout,
+  };
+  const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
+  return { machine: platformFor(platform, flags), target, cli };
+}
+
+function cliOptions({ tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags): string[] {
+  if (tls !== true) return [];
+  const valued = Object.entries({ cacert, cacertdir, cert, key: certKey, sni });
+  const words = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  return ['--tls', ...words, ...(insecure ? ['--insecure'] : [])];
+}
