@@ -39,6 +39,13 @@ export interface OtherLines {
   readonly warnings: readonly string[];
 }
 
+export interface LoadedLines extends OtherLines {
+  /** The last line of each directive. */
+  readonly places: ReadonlyMap<DirectiveName, ConfigLine>;
+}
+
+type OnMistake = (mistake: ConfigFileError) => void;
+
 /** Directives that Redis has removed. Files that still have them are accepted. */
 const RETIRED: ReadonlySet<string> = new Set([
   'list-max-ziplist-entries',
@@ -48,10 +55,16 @@ const RETIRED: ReadonlySet<string> = new Set([
 
 /**
  * Reads all sources into `config`.
+ * @param onMistake gets each mistake, and the reading goes on; by default the first one is thrown
  * @throws {ConfigFileError} when a line cannot be accepted
  * @throws {ConfigFileUnreadable} when a file cannot be read
  */
-export function loadConfig(config: ServerConfig, disk: ReadableDisk, sources: ConfigSources): OtherLines {
+export function loadConfig(
+  config: ServerConfig,
+  disk: ReadableDisk,
+  sources: ConfigSources,
+  onMistake: OnMistake | null = null,
+): LoadedLines {
   config.filePath = sources.path;
   let text = sources.path === null ? '' : readText(disk, sources.path);
   if (sources.standardInput !== null) {
@@ -59,7 +72,7 @@ export function loadConfig(config: ServerConfig, disk: ReadableDisk, sources: Co
     text += decode(Buffer.from(sources.standardInput, 'latin1'), 'Standard input');
   }
   if (sources.options !== '') text += `\n${sources.options}`;
-  const reader = new ConfigReader(config, disk);
+  const reader = new ConfigReader(config, disk, onMistake);
   reader.readLines(text, sources.path === null ? [] : [disk.absolutePath(sources.path)], null);
   reader.checkTogether();
   return reader;
@@ -81,18 +94,24 @@ function decode(bytes: Buffer, source: string): string {
   return text.value;
 }
 
-class ConfigReader implements OtherLines {
+class ConfigReader implements LoadedLines {
   readonly renamedCommands: ConfigLine[] = [];
   readonly users: ConfigLine[] = [];
   readonly sentinel: ConfigLine[] = [];
   readonly warnings: string[] = [];
-  /** The last line of each directive. */
-  private readonly places = new Map<DirectiveName, ConfigLine>();
+  readonly places = new Map<DirectiveName, ConfigLine>();
 
   constructor(
     private readonly config: ServerConfig,
     private readonly disk: ReadableDisk,
+    private readonly onMistake: OnMistake | null,
   ) {}
+
+  private refuse(reason: string, line: ConfigFileError['line']): void {
+    const mistake = new ConfigFileError(reason, line);
+    if (this.onMistake === null) throw mistake;
+    this.onMistake(mistake);
+  }
 
   /** Reads the lines of one file. `openFiles` are the files that include it, outermost first. */
   readLines(text: string, openFiles: readonly string[], includedFrom: string | null): void {
@@ -101,7 +120,7 @@ class ConfigReader implements OtherLines {
       if (line === '' || line.startsWith('#')) return;
       const place = { text: line, lineNumber: index + 1, includedFrom };
       const words = splitWords(line);
-      if (words === null) throw new ConfigFileError('Unbalanced quotes in configuration line', place);
+      if (words === null) return this.refuse('Unbalanced quotes in configuration line', place);
       const [first, ...rest] = words;
       if (first === undefined) return;
       if (!isUtf8(line)) {
@@ -109,7 +128,7 @@ class ConfigReader implements OtherLines {
         this.warnings.push(`WARNING: ${file}:${index + 1}: ${NOT_UTF8}`);
       }
       const refusal = this.readLine({ ...place, words: [toLowerAscii(first), ...rest] }, openFiles);
-      if (refusal !== null) throw new ConfigFileError(refusal, place);
+      if (refusal !== null) this.refuse(refusal, place);
     });
   }
 
@@ -149,9 +168,23 @@ class ConfigReader implements OtherLines {
     for (const path of paths) {
       const absolute = this.disk.absolutePath(path);
       if (openFiles.includes(absolute)) return bytesFromText(`The file '${path}' includes itself`);
-      this.readLines(readText(this.disk, path), [...openFiles, absolute], path);
+      let text: string;
+      try {
+        text = readText(this.disk, path);
+      } catch (error) {
+        if (this.onMistake === null) throw error;
+        if (error instanceof ConfigFileUnreadable) return bytesFromText(error.message);
+        if (error instanceof ConfigFileError) return error.reason;
+        throw error;
+      }
+      this.readLines(text, [...openFiles, absolute], path);
     }
     return null;
+  }
+
+  /** A start names no line for these mistakes, as in Redis. */
+  private placeInTest(name: DirectiveName): ConfigLine | null {
+    return this.onMistake === null ? null : (this.places.get(name) ?? null);
   }
 
   /** Checks that need the complete configuration. */
@@ -162,18 +195,16 @@ class ConfigReader implements OtherLines {
       try {
         this.disk.appendFileSync(textFromBytes(logfile), Buffer.alloc(0));
       } catch (error) {
-        throw new ConfigFileError(`Can't open the log file: ${systemErrorText(error)}`, null);
+        this.refuse(`Can't open the log file: ${systemErrorText(error)}`, this.placeInTest('logfile'));
       }
     }
     for (const { name, reason } of config.invalidForCluster()) {
-      if (config.values['cluster-enabled']) {
-        throw new ConfigFileError(reason, this.places.get(name) ?? null);
-      }
-      this.warnings.push(`WARNING: '${name}' could not be used in cluster mode: ${reason}`);
+      if (config.values['cluster-enabled']) this.refuse(reason, this.places.get(name) ?? null);
+      else this.warnings.push(`WARNING: '${name}' could not be used in cluster mode: ${reason}`);
     }
     if (!config.values['cluster-enabled']) return;
     if (config.values.replicaof !== null) {
-      throw new ConfigFileError('replicaof directive not allowed in cluster mode', null);
+      this.refuse('replicaof directive not allowed in cluster mode', this.placeInTest('replicaof'));
     }
     if (databases > 1) {
       this.warnings.push(

@@ -15,6 +15,7 @@ export function usage(programName: string): string {
 function serverUsage(programName: string): string {
   return `Usage: ${programName} [/path/to/redis.conf] [options] [-]
        ${programName} - (read the configuration from standard input)
+       ${programName} FILE --test-config (check it and the files that it names; start nothing)
        ${programName} -v or --version
        ${programName} -h or --help
 
@@ -36,6 +37,7 @@ Sentinel mode:
 
 function sentinelUsage(programName: string): string {
   return `Usage: ${programName} /path/to/sentinel.conf [options]
+       ${programName} FILE --test-config (check it and the files that it names; start nothing)
        ${programName} -v or --version
        ${programName} -h or --help
 

@@ -12,6 +12,7 @@ export type LaunchRequest =
   | { readonly kind: 'version' }
   | { readonly kind: 'help' }
   | { readonly kind: 'unsupported'; readonly option: string }
+  | { readonly kind: 'test-config'; readonly start: StartRequest }
   | StartRequest;
 
 /** A request to start a server or a sentinel. */
@@ -28,6 +29,8 @@ export interface StartRequest {
   readonly isBare: boolean;
 }
 
+const TEST_CONFIG = '--test-config';
+
 /**
  * Parses a command line.
  * @param programName the name of the executable without its directory; one with `sentinel` in it starts a sentinel
@@ -38,6 +41,13 @@ export function parseCommandLine(programName: string, args: readonly string[]): 
   if (first === '-v' || first === '--version') return { kind: 'version' };
   if (first === '-h' || first === '--help') return { kind: 'help' };
   if (first === '--test-memory' || first === '--check-system') return { kind: 'unsupported', option: first };
+  if (args.includes(TEST_CONFIG)) {
+    const start = parseCommandLine(
+      programName,
+      args.filter((arg) => arg !== TEST_CONFIG),
+    );
+    return start.kind === 'start' ? { kind: 'test-config', start } : start;
+  }
   const isSentinel = programName.includes('sentinel') || args.includes('--sentinel');
   const hasPath = args.length > 0 && !first.startsWith('-');
   const { options, readStandardInput } = readOptions(args, hasPath ? 1 : 0);

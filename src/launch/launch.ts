@@ -33,6 +33,7 @@ import { READY, type Compose, type Service } from './service.js';
 import { shutDownOnSignals } from './signals.js';
 import { startService, type StartListener } from './start-service.js';
 import { Supervision } from './supervision.js';
+import { testConfig } from './test-config.js';
 
 /** The functions that compose the two kinds of servers. Their code is only loaded when it is needed. */
 export interface Composers {
@@ -57,6 +58,14 @@ export function launch(platform: Platform, host: HostProcess, composers: Compose
       platform.logs.standardError().write(`${request.option} is not supported by ${host.programName}\n`);
       platform.processes.exit(1);
       return;
+    case 'test-config': {
+      const { start } = request;
+      const input = start.readStandardInput ? host.readStandardInput().latin1Slice() : null;
+      void composers[start.mode]().then((compose) =>
+        platform.processes.exit(testConfig(platform, start, input, compose)),
+      );
+      return;
+    }
     case 'start':
       new Launch(platform, host, composers, request).start();
   }

@@ -1,0 +1,156 @@
+/**
+ * `--test-config`: checks a configuration and the files that it names, and reports all mistakes with their lines.
+ *
+ * The checks are those of a start: the server is composed, on a disk that drops all writes, and never started. A start ends
+ * at the first mistake, so a refused line is left out and the server is composed again.
+ */
+import { loadConfig, type LoadedLines } from '../config/config-file.js';
+import { ConfigFileError, ConfigFileUnreadable, type ConfigLine } from '../config/errors.js';
+import { ServerConfig } from '../config/server-config.js';
+import { ClusterStartError } from '../cluster/nodes-file/opening.js';
+import { createLogger } from '../log/logger.js';
+import type { Disk, Platform } from '../platform/platform.js';
+import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
+import { bytesFromText, textFromBytes } from '../resp/ascii.js';
+import { AclStartError } from '../server/acl/acl.js';
+import { findFiles, readFilesSync } from '../server/tls/files.js';
+import { configuredFiles, settingsFrom, TlsConfigurationError } from '../server/tls/settings.js';
+import type { StartRequest } from './command-line.js';
+import type { Compose } from './service.js';
+
+/** @returns the exit status */
+export function testConfig(
+  machine: Platform,
+  request: StartRequest,
+  input: string | null,
+  compose: Compose,
+): number {
+  const platform = { ...machine, disk: withoutWrites(machine.disk) };
+  const config = new ServerConfig(platform.processes, request.mode);
+  const path = request.path === null ? null : platform.disk.absolutePath(request.path);
+  const mistakes: ConfigFileError[] = [];
+  let warnings: readonly string[] = [];
+  try {
+    const sources = { path, standardInput: input, options: request.options };
+    const lines = loadConfig(config, platform.disk, sources, (mistake) => mistakes.push(mistake));
+    if (request.mode === 'sentinel' && (path === null || !machine.disk.isWritableSync(path))) {
+      mistakes.push(
+        new ConfigFileError('A sentinel needs a file that it can write, to keep its state', null),
+      );
+    }
+    mistakes.push(
+      ...fileMistakes(platform, config, lines),
+      ...partMistakes(platform, config, lines, compose),
+    );
+    warnings = [...lines.warnings, ...config.ineffectiveDirectives()];
+  } catch (error) {
+    if (error instanceof ConfigFileError) mistakes.push(error);
+    else if (error instanceof ConfigFileUnreadable)
+      mistakes.push(new ConfigFileError(bytesFromText(error.message), null));
+    else throw error;
+  }
+  const name = bytesFromText(request.path ?? 'configuration');
+  const fileOf = ({ line }: ConfigFileError): string =>
+    line?.includedFrom ? bytesFromText(line.includedFrom) : '';
+  mistakes.sort(
+    (a, b) => fileOf(a).localeCompare(fileOf(b)) || (a.line?.lineNumber ?? 0) - (b.line?.lineNumber ?? 0),
+  );
+  const errors = machine.logs.standardError();
+  for (const warning of warnings) errors.write(`${warning}\n`);
+  for (const mistake of mistakes) {
+    const { line, reason } = mistake;
+    const place = line === null ? name : `${fileOf(mistake) || name}:${line.lineNumber}`;
+    errors.write(`${place}: ${reason}\n${line === null ? '' : `    ${line.text}\n`}`);
+  }
+  if (mistakes.length === 0) machine.logs.standardOutput().write(`${name}: OK\n`);
+  else errors.write(`${mistakes.length} ${mistakes.length === 1 ? 'mistake' : 'mistakes'}\n`);
+  return mistakes.length === 0 ? 0 : 1;
+}
+
+/** A write fails if the real one would, and otherwise does nothing. */
+function withoutWrites(disk: Disk): Disk {
+  const tryWrite = (path: string): void => {
+    const folder = disk.absolutePath(`${path}/..`);
+    if (disk.statusSync(folder) === null) throw new Error('No such file or directory');
+    if (!disk.isWritableSync(disk.statusSync(path) === null ? folder : path))
+      throw new Error('Permission denied');
+  };
+  return Object.assign(Object.create(disk) as Disk, { appendFileSync: tryWrite, replaceFileSync: tryWrite });
+}
+
+function* fileMistakes(
+  { disk, tls }: Platform,
+  { values }: ServerConfig,
+  { places }: LoadedLines,
+): Iterable<ConfigFileError> {
+  const naming = (text: string): ConfigLine | null =>
+    [...places].find(
+      ([name, { words }]) => name.startsWith('tls-') && text.includes(`: ${textFromBytes(words[1])}`),
+    )?.[1] ?? null;
+  try {
+    if (values['min-replicas-to-acknowledge'] > 0)
+      new GroupFile(disk, textFromBytes(values['durable-group-file'])).read();
+  } catch (error) {
+    if (!(error instanceof GroupFileError)) throw error;
+    yield new ConfigFileError(bytesFromText(error.message), places.get('durable-group-file') ?? null);
+  }
+  if (values['tls-port'] === 0 && !values['tls-replication'] && !values['tls-cluster']) return;
+  const files = findFiles(values, disk);
+  const contents = readFilesSync(files, disk);
+  const problems = configuredFiles(values)
+    .filter((file) => !Buffer.isBuffer(contents.get(file)))
+    .map((file) => `Can't read the file: ${file}`);
+  try {
+    if (problems.length === 0) settingsFrom(values, contents, files.authorityFiles, tls);
+  } catch (error) {
+    if (!(error instanceof TlsConfigurationError)) throw error;
+    problems.push(error.message);
+  }
+  for (const text of problems)
+    yield new ConfigFileError(bytesFromText(text), naming(text) ?? places.get('tls-port') ?? null);
+}
+
+function* partMistakes(
+  platform: Platform,
+  config: ServerConfig,
+  all: LoadedLines,
+  compose: Compose,
+): Iterable<ConfigFileError> {
+  const log = createLogger({
+    platform,
+    level: 'nothing',
+    file: '',
+    role: 'M',
+    format: config.values['log-format'],
+  });
+  for (let lines = all; ;) {
+    try {
+      compose({ platform, config, log, lines, onRoleChange: () => undefined });
+      return;
+    } catch (error) {
+      if (error instanceof ConfigFileError) {
+        yield error;
+        const others = (list: readonly ConfigLine[]) => list.filter((line) => line !== error.line);
+        const { users, sentinel, renamedCommands } = lines;
+        if (![users, sentinel, renamedCommands].some((list) => others(list).length < list.length)) return;
+        lines = {
+          ...lines,
+          users: others(users),
+          sentinel: others(sentinel),
+          renamedCommands: others(renamedCommands),
+        };
+      } else if (error instanceof AclStartError) {
+        const file = textFromBytes(config.values.aclfile);
+        const text = error.message
+          .replace(/WARNING: ACL errors detected.*/, '')
+          .replaceAll(`${file}:`, `\n  ${file}:`);
+        yield new ConfigFileError(bytesFromText(text), all.places.get('aclfile') ?? null);
+        config.assign('aclfile', '');
+      } else if (error instanceof ClusterStartError) {
+        const line = all.places.get('cluster-config-file') ?? all.places.get('cluster-enabled') ?? null;
+        yield new ConfigFileError(bytesFromText(error.message), line);
+        config.assign('cluster-enabled', false);
+      } else throw error;
+    }
+  }
+}
