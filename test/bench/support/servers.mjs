@@ -2,6 +2,7 @@
  * Starts Vedette and Redis servers for the benchmarks as processes on 127.0.0.1. They save no snapshots on their own.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
@@ -51,6 +52,7 @@ export async function startServerIn(environment, program, directory, ...more) {
     stdio: 'ignore',
     env: { ...process.env, ...environment },
   });
+  await once(child, 'spawn');
   while (!(await answersPing(port))) {
     const hasEnded = child.exitCode !== null || child.signalCode !== null;
     if (hasEnded || performance.now() - startedAtMs > START_LIMIT_MS) {

@@ -1,0 +1,143 @@
+/**
+ * Compares the CPU time of every data command with that in another server. docs/performance.md describes the method.
+ * It needs Linux, because it reads the CPU time and the memory of the servers from /proc.
+ *
+ *   npm run bench:commands -- [--stock valkey-server] [--ours PROGRAM] [--setup plain,production,observed]
+ *     [--group hash,jobs] [--only hget,bullmq] [--size small|large] [--pipeline 16] [--clients 50] [--keys 50000]
+ *     [--rounds 3] [--round-ms 25] [--quick] [--json | --markdown]
+ *   npm run bench:commands -- --memory [--only hash,long-stream] [--values 1000000]
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { dataCommands } from '../../dist/commands/index.js';
+import { CaseRunner } from './commands/harness/case-runner.mjs';
+import { MeasuredServer, SETUPS } from './commands/harness/measured-server.mjs';
+import * as report from './commands/harness/report.mjs';
+import { cpuNsOf, measureInRounds } from './commands/harness/rounds.mjs';
+import { commandCases, commandsWithoutCase } from './commands/index.mjs';
+import { jobCases } from './commands/jobs.mjs';
+import { measureMemory, memoryCases } from './commands/memory.mjs';
+import { OUR_SERVER } from './support/servers.mjs';
+
+/** Enough calls for V8 to record the types that a function sees. */
+const FIRST_USE_REQUESTS = 16;
+
+const text = { type: 'string' };
+const flag = { type: 'boolean', default: false };
+const { values: options } = parseArgs({
+  options: {
+    stock: { ...text, default: 'valkey-server' },
+    ours: { ...text, default: OUR_SERVER },
+    setup: { ...text, default: 'plain' },
+    ...{ group: text, only: text, size: text, pipeline: text, clients: text, keys: text, values: text },
+    ...{ rounds: text, 'round-ms': text, quick: flag, memory: flag, json: flag, markdown: flag },
+  },
+});
+
+function numberOption(name, standard, quick = standard) {
+  const number = Number(options[name] ?? (options.quick ? quick : standard));
+  if (!Number.isInteger(number) || number < 1) throw new Error(`--${name} needs a positive integer`);
+  return number;
+}
+
+/** Keeps the cases that have one of the names in an option. */
+function select(cases, option, namesOf) {
+  const wanted = options[option]?.split(',');
+  if (wanted === undefined) return cases;
+  const unknown = wanted.filter((name) => !cases.some((each) => namesOf(each).includes(name)));
+  if (unknown.length > 0) throw new Error(`--${option}: there is no ${unknown.join(', ')}`);
+  return cases.filter((each) => namesOf(each).some((name) => wanted.includes(name)));
+}
+
+/** Progress goes to the standard error if the standard output is for another program. */
+const show = (line) => (options.json || options.markdown ? console.error(line) : console.log(line));
+
+async function withServers(setup, clientCount, use) {
+  const root = mkdtempSync(join(tmpdir(), 'vedette-bench-'));
+  const servers = [options.ours, options.stock].map((program) => new MeasuredServer(program, setup));
+  const cleanUp = async () => {
+    await Promise.all(servers.map((server) => server.stop()));
+    rmSync(root, { recursive: true, force: true });
+  };
+  const interrupt = () => cleanUp().then(() => process.exit(1));
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  try {
+    for (const server of servers) await server.start(root, clientCount);
+    return await use(servers);
+  } finally {
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    await cleanUp();
+  }
+}
+
+async function measureJobs(servers, { open, roundCount, warmUpCount }, timing) {
+  const clients = [];
+  try {
+    for (const server of servers) {
+      await server.clear();
+      clients.push(await open(server));
+    }
+    const round = async (count) => {
+      const oursNs = await cpuNsOf(servers[0], () => clients[0].run(count));
+      const stockNs = await cpuNsOf(servers[1], () => clients[1].run(count));
+      return { oursNs, stockNs, effortNs: oursNs };
+    };
+    return await measureInRounds({ round, minCount: roundCount, maxCount: roundCount, warmUpCount }, timing);
+  } finally {
+    for (const client of clients) await client.close();
+  }
+}
+
+async function measureSetup(servers, cases) {
+  const pipeline = numberOption('pipeline', 16);
+  const timing = { rounds: numberOption('rounds', 3), roundMs: numberOption('round-ms', 25, 10) };
+  // A server of an application has seen all types. Code that has seen only one would be faster than it is there.
+  const firstUse = new CaseRunner(servers, { keys: 16, pipeline });
+  for (const each of commandCases) await firstUse.use(each, ({ round }) => round(FIRST_USE_REQUESTS));
+
+  const runner = new CaseRunner(servers, { keys: numberOption('keys', 50_000, 10_000), pipeline });
+  const results = [];
+  for (const each of cases) {
+    const figures = await (each.group === 'jobs'
+      ? measureJobs(servers, each, timing)
+      : runner.use(each, (work) => measureInRounds(work, timing)));
+    results.push({ name: each.name, group: each.group, size: each.size?.name, ...figures });
+    show(report.caseLine(results.at(-1)));
+  }
+  return results;
+}
+
+async function compareCpu() {
+  const missing = commandsWithoutCase(dataCommands);
+  if (missing.length > 0) throw new Error(`test/bench/commands/ has no case for ${missing.join(', ')}`);
+  let cases = [...commandCases, ...jobCases.map((each) => ({ ...each, group: 'jobs' }))];
+  cases = select(cases, 'group', ({ group }) => [group]);
+  cases = select(cases, 'only', ({ name, command }) => [name, command]);
+  cases = select(cases, 'size', ({ size }) => [size?.name ?? 'small']);
+  const runs = [];
+  for (const setup of select(SETUPS, 'setup', (name) => [name])) {
+    const clientCount = numberOption('clients', 50);
+    const results = await withServers(setup, clientCount, (servers) => measureSetup(servers, cases));
+    const summary = report.summarize(results);
+    if (summary !== null) report.summaryLines(setup, summary).forEach(show);
+    runs.push({ setup, results, summary });
+  }
+  if (options.json) console.log(JSON.stringify(runs, null, 2));
+  if (options.markdown) console.log(report.markdownOfRuns(runs));
+}
+
+async function compareMemory() {
+  const count = numberOption('values', 1_000_000);
+  const results = [];
+  for (const each of select(memoryCases, 'only', ({ id }) => [id])) {
+    const [oursBytes, stockBytes] = await withServers('plain', 0, (both) => measureMemory(both, each, count));
+    results.push({ name: each.name, oursBytes, stockBytes });
+    show(report.memoryLine(results.at(-1)));
+  }
+  if (options.json) console.log(JSON.stringify(results, null, 2));
+  if (options.markdown) console.log(report.markdownOfMemory(results));
+}
+
+await (options.memory ? compareMemory() : compareCpu());

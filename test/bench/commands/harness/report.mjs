@@ -1,0 +1,78 @@
+/** Summarizes and prints the results. A ratio is the stock server's cost divided by ours, so above 1 is better. */
+
+const DEAREST_COUNT = 5;
+
+/** Jobs are not commands, so they do not count here. Returns null without any command. */
+export function summarize(results) {
+  const sorted = results.filter(({ group }) => group !== 'jobs').sort((a, b) => a.ratio - b.ratio);
+  if (sorted.length === 0) return null;
+  const quantile = (share) => sorted[Math.round((sorted.length - 1) * share)].ratio;
+  return {
+    caseCount: sorted.length,
+    geometricMean: Math.exp(sorted.reduce((sum, { ratio }) => sum + Math.log(ratio), 0) / sorted.length),
+    quartiles: [0.25, 0.5, 0.75].map(quantile),
+    dearest: sorted.slice(0, DEAREST_COUNT),
+  };
+}
+
+const fixed = (number) => number.toFixed(2);
+const labelOf = ({ name, size }) => (size === 'large' ? `${name}, large` : name);
+const dearestOf = ({ dearest }) => dearest.map((each) => `${labelOf(each)} ${fixed(each.ratio)}`).join('; ');
+
+export function caseLine(result) {
+  const [ours, stock] = [result.oursUs, result.stockUs].map((us) => fixed(us).padStart(9));
+  return `${labelOf(result).padEnd(32)} ours ${ours} us   stock ${stock} us   ratio ${fixed(result.ratio)}`;
+}
+
+export function summaryLines(setup, summary) {
+  const { caseCount, geometricMean, quartiles } = summary;
+  return [
+    `${setup}: geometric mean of ${caseCount} cases ${fixed(geometricMean)}, quartiles ${quartiles.map(fixed).join(' ')}`,
+    `dearest: ${dearestOf(summary)}`,
+  ];
+}
+
+function table(head, rows) {
+  const line = (cells) => `| ${cells.join(' | ')} |`;
+  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
+}
+
+/** The tables of docs/performance.md. Each run is `{ setup, results, summary }`. */
+export function markdownOfRuns(runs) {
+  const summaries = runs
+    .filter(({ summary }) => summary !== null)
+    .map(({ setup, summary }) => [
+      setup,
+      summary.caseCount,
+      fixed(summary.geometricMean),
+      summary.quartiles.map(fixed).join(', '),
+      dearestOf(summary),
+    ]);
+  const applications = runs[0].results
+    .map((result, index) => ({ ...result, ratios: runs.map(({ results }) => fixed(results[index].ratio)) }))
+    .filter(({ group }) => group === 'jobs' || group === 'scripting')
+    .map((result) => [labelOf(result), ...result.ratios]);
+  return [
+    table(['setup', 'cases', 'geometric mean', 'quartiles', 'the five dearest'], summaries),
+    table(['case', ...runs.map(({ setup }) => setup)], applications),
+  ].join('\n\n');
+}
+
+const megabytes = (bytes) => (bytes / 2 ** 20).toFixed(0);
+
+export function memoryLine({ name, oursBytes, stockBytes }) {
+  const [ours, stock] = [oursBytes, stockBytes].map((bytes) => megabytes(bytes).padStart(4));
+  return `${name.padEnd(32)} ours ${ours} MB   stock ${stock} MB   ours/stock ${fixed(oursBytes / stockBytes)}`;
+}
+
+export function markdownOfMemory(results) {
+  return table(
+    ['values', 'Vedette, MB', 'Valkey, MB', 'ratio'],
+    results.map(({ name, oursBytes, stockBytes }) => [
+      name,
+      megabytes(oursBytes),
+      megabytes(stockBytes),
+      fixed(oursBytes / stockBytes),
+    ]),
+  );
+}

@@ -1,0 +1,31 @@
+const newKey = (run) => ({ run, after: 'DEL new:<n>' });
+
+export const stringCases = [
+  'GET <string>',
+  { name: 'get-missing', run: 'GET missing:<key>', mayBeEmpty: true },
+  'SET <string> <value>',
+  { name: 'set-new', ...newKey('SET new:<n> <value>') },
+  { name: 'set-ex', run: 'SET <expiring> <value> EX 100000' },
+  { name: 'set-nx-px', ...newKey('SET new:<n> token NX PX 30000') },
+  newKey('SETNX new:<n> <value>'),
+  'SETEX <expiring> 100000 <value>',
+  'PSETEX <expiring> 100000000 <value>',
+  'GETSET <string> <value>',
+  'GETEX <expiring> EX 100000',
+  { before: 'SET new:<n> <value>', run: 'GETDEL new:<n>' },
+  'MGET <string> <string+1> <string+2> <string+3> <string+4>',
+  'MSET <string> <value> <string+1> <value> <string+2> <value> <string+3> <value> <string+4> <value>',
+  { run: 'MSETNX new:<n> <value> other:<n> <value>', after: 'DEL new:<n> other:<n>' },
+  'STRLEN <string>',
+  'GETRANGE <string> 8 -8',
+  'SUBSTR <string> 8 -8',
+  'SETRANGE <string> 16 vvvvvvvv',
+  { run: 'APPEND <string> a-line-of-a-log', after: 'SET <string> <value>' },
+  'INCR <counter>',
+  'DECR <counter>',
+  'INCRBY <counter> 17',
+  'DECRBY <counter> 17',
+  // The time of LCS is the product of the lengths: a large request would take a tenth of a second.
+  { run: 'LCS <string> <string+1>', isSmallOnly: true },
+  { run: 'INCRBYFLOAT <counter> 0.25', spoilsData: true },
+];
