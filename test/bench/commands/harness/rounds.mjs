@@ -1,7 +1,9 @@
 /** Measures one piece of work on two servers in alternating rounds, after V8 has compiled it. */
 import { median } from '../../support/statistics.mjs';
 
-const MAX_WARM_UP_ROUNDS = 12;
+const MAX_WARM_UP_NS = 3e9;
+const DEAR_WARM_UP_NS = 200e6;
+const DEAR_REQUEST_NS = 10_000;
 /** The warm-up ends after this many rounds in a row that were not clearly cheaper than the best one before. */
 const STEADY_ROUNDS = 2;
 const CLEARLY_CHEAPER = 0.93;
@@ -17,22 +19,24 @@ export async function cpuNsOf(server, work) {
 /**
  * @param work `round(count)` returns `{ oursNs, stockNs, effortNs }`, where the effort includes unmeasured steps.
  *   A round has between `minCount` and `maxCount` requests, as many as take about `roundMs`. The warm-up has at least
- *   `warmUpCount` requests, if its rounds allow that.
+ *   `warmUpCount` requests, unless they are dear.
  * @returns the medians of the microseconds per request, and of their ratio
  */
 export async function measureInRounds(work, { rounds, roundMs }) {
   const { round, minCount, maxCount, warmUpCount } = work;
   let count = minCount;
-  let [bestNs, steadyRounds, sent] = [Infinity, 0, 0];
-  for (let index = 0; index < MAX_WARM_UP_ROUNDS; index++) {
-    const { oursNs, effortNs } = await round(count);
+  let [bestNs, bestStockNs, steadyRounds, sent, spentNs] = [Infinity, Infinity, 0, 0, 0];
+  // A dear request spends its time in loops, which V8 compiles after few requests.
+  const isDear = () => minCount < maxCount && spentNs > DEAR_WARM_UP_NS && bestStockNs > DEAR_REQUEST_NS;
+  while ((steadyRounds < STEADY_ROUNDS || (sent < warmUpCount && !isDear())) && spentNs < MAX_WARM_UP_NS) {
+    const { oursNs, stockNs, effortNs } = await round(count);
     sent += count;
+    spentNs += effortNs;
     steadyRounds = oursNs / count < bestNs * CLEARLY_CHEAPER ? 0 : steadyRounds + 1;
     bestNs = Math.min(bestNs, oursNs / count);
-    const isDear = count * MAX_WARM_UP_ROUNDS < warmUpCount && effortNs > roundMs * 0.5e6 && index >= 5;
+    bestStockNs = Math.min(bestStockNs, stockNs / count);
     const batches = Math.round((count * roundMs * 1e6) / effortNs / minCount);
     count = Math.max(minCount, Math.min(maxCount, batches * minCount));
-    if (steadyRounds >= STEADY_ROUNDS && (sent >= warmUpCount || isDear)) break;
   }
   const results = [];
   for (let index = 0; index < rounds; index++) results.push(await round(count));
