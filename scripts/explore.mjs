@@ -14,6 +14,7 @@ const BATCHES = [
     ['--kind', kind, '--durable', 'promised'],
   ]),
   ['--kind', 'cluster', '--fast-moves'],
+  ...['sentinel', 'cluster'].map((kind) => ['--kind', kind, '--operator', 'random,down-when-refused']),
 ];
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');
 

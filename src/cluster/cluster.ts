@@ -56,6 +56,7 @@ const RULES: readonly DirectiveName[] = [
   'cluster-node-timeout',
   'cluster-ping-interval',
   'cluster-forget-timeout',
+  'cluster-down-when-refused',
   'cluster-election-delay',
   'cluster-require-full-coverage',
   'cluster-replica-validity-factor',
@@ -208,12 +209,16 @@ export class Cluster implements BusHandler {
     this.parts.standstill.close();
     this.listeners.close();
     this.bus.close();
+    this.parts.deadMasters.close();
     this.store.close();
     this.lock.release();
   }
 
   onConnected(link: BusLink): void {
-    if (link.node !== null) this.parts.messenger.sendFirstMessage(link, link.node);
+    if (link.node !== null) {
+      this.parts.deadMasters.evidenceOf(link.node).accepted();
+      this.parts.messenger.sendFirstMessage(link, link.node);
+    }
     this.scheduler.wake();
   }
 
@@ -227,9 +232,13 @@ export class Cluster implements BusHandler {
     this.parts.receiver.receiveGarbage(link);
   }
 
-  onLinkBroken(node: KnownNode): void {
-    this.parts.detector.linkBroken(node);
+  onLinkBroken(node: KnownNode, error: Error | null): void {
+    this.parts.detector.linkBroken(node, error);
     this.scheduler.wake();
+  }
+
+  quickRetryMs(node: KnownNode): number | null {
+    return this.parts.deadMasters.quickRetryMs(node);
   }
 
   /** Returns the next deadline. */

@@ -4,6 +4,7 @@
  * Sentinel emits the same events.
  */
 import { EventEmitter } from 'eventemitter3';
+import { describeChain } from '../failover/early-suspicion.js';
 import type { FailoverEvent, FailoverOccurrence, HoldReason } from '../failover/events.js';
 import { toNodeId, type PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
@@ -113,6 +114,18 @@ function render(event: FailoverOccurrence): Rendering {
         'notice',
         `Marking node ${event.master.name} as failing (quorum reached).`,
         `+fail ${nameAndAddress(event.master)} #quorum ${event.agreeing}/${event.quorum}`,
+      );
+    case 'found-dead':
+      return loggedAndPublished(
+        'notice',
+        `Node ${event.master.name} refuses connections, and its replicas have lost it. Suspecting it at once.`,
+        `+down-when-refused ${nameAndAddress(event.master)}`,
+      );
+    case 'chain-stopped':
+      return loggedAndPublished(
+        'warning',
+        `Node ${event.master.name} refuses connections, but ${describeChain(event.failovers)}.`,
+        `-down-when-refused ${nameAndAddress(event.master)} #${describeChain(event.failovers)}`,
       );
     case 'master-refused':
       return publishedOnly(`+empty-master ${nameAndAddress(event.master)}`);

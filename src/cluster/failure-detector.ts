@@ -7,7 +7,9 @@
  */
 import { Agreement, FailureReports } from '../failover/agreement.js';
 import type { Randomness } from '../platform/platform.js';
+import { isConnectionRefused } from '../platform/system-errors.js';
 import type { Bus } from './bus/bus.js';
+import type { DeadMasters } from './dead-masters.js';
 import { describeNode, peerAndMaster, peerReference, type FailoverEventPublisher } from './events.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
@@ -23,11 +25,15 @@ const SAMPLE_SIZE = 5;
  * make nodes suspect each other during a round trip, and send PINGs without a pause.
  */
 const SHORTEST_TIMEOUT_MS = 100;
+/** A master that has failed before its timeout, and answers again, stays failed for this time at most. An election is over by then. */
+const EARLY_FAILURE_MS = 5000;
 
 /** The reports of the masters about one node, and whether a majority has agreed. */
 interface FailureRecord {
   readonly reports: FailureReports;
   readonly agreement: Agreement;
+  /** The failure was agreed upon before this node's timeout, by `cluster-down-when-refused`. */
+  isEarly: boolean;
 }
 
 export interface FailureDetectorParts {
@@ -36,6 +42,7 @@ export interface FailureDetectorParts {
   readonly messenger: Messenger;
   readonly events: FailoverEventPublisher;
   readonly suspicions: NodeSuspicions;
+  readonly deadMasters: DeadMasters;
   readonly random: Randomness;
 }
 
@@ -51,6 +58,7 @@ export class FailureDetector {
     const record: FailureRecord = {
       reports: new FailureReports(() => 2 * this.timeoutMs),
       agreement: new Agreement('sticks'),
+      isEarly: false,
     };
     if (node.health === 'failed') record.agreement.adopt(this.parts.context.nowMs);
     this.records.set(node, record);
@@ -59,6 +67,7 @@ export class FailureDetector {
 
   forget(node: KnownNode): void {
     this.parts.suspicions.forget(node);
+    this.parts.deadMasters.endInquiry(node);
     this.records.delete(node);
     for (const { reports } of this.records.values()) reports.withdraw(node.id);
   }
@@ -73,14 +82,17 @@ export class FailureDetector {
   }
 
   /** The connection to the node broke. The node owes an answer from now on. */
-  linkBroken(node: KnownNode): void {
-    if (node.membership === 'member') this.parts.suspicions.pingPending(node);
+  linkBroken(node: KnownNode, error: Error | null): void {
+    const { context, suspicions, deadMasters } = this.parts;
+    if (node.membership === 'member') suspicions.pingPending(node);
+    deadMasters.evidenceOf(node).lost(context.nowMs, isConnectionRefused(error));
   }
 
   /** The node answered this node's PING. */
   pongReceived(node: KnownNode): void {
     const { context, events, suspicions } = this.parts;
     suspicions.pongReceived(node);
+    this.parts.deadMasters.evidenceOf(node).answered();
     if (node.health === 'suspected') {
       node.health = 'alive';
       context.store.save();
@@ -149,10 +161,12 @@ export class FailureDetector {
     const suspicion = this.parts.suspicions.of(node);
     // Redis suspects a node after the timeout, not exactly at it.
     const toleranceMs = timeoutMs + 1;
-    if (node.health === 'alive' && suspicion.isOverdue(nowMs, toleranceMs)) this.suspect(node);
+    const finding = this.parts.deadMasters.check(node, nowMs);
+    if (finding === 'dead' || (node.health === 'alive' && suspicion.isOverdue(nowMs, toleranceMs)))
+      this.suspect(node);
     const pingMs = node.pingSentMs === 0 ? node.pongReceivedMs + pingIntervalMs + 1 : Infinity;
     const suspectMs = node.health === 'alive' ? (suspicion.deadlineMs(toleranceMs) ?? Infinity) : Infinity;
-    return Math.min(pingMs, suspectMs, this.linkReplacementMs(node));
+    return Math.min(pingMs, suspectMs, this.linkReplacementMs(node), finding === 'dead' ? Infinity : finding);
   }
 
   /** Without a connection the node owes an answer as if a PING had been sent. */
@@ -218,6 +232,9 @@ export class FailureDetector {
     const { nowMs, store } = this.parts.context;
     node.health = 'failed';
     node.failedAtMs = nowMs;
+    const { deadMasters, suspicions } = this.parts;
+    this.recordOf(node).isEarly =
+      deadMasters.isEnabled && !suspicions.of(node).isOverdue(nowMs, this.timeoutMs);
     store.save();
   }
 
@@ -226,7 +243,8 @@ export class FailureDetector {
     const { context, events } = this.parts;
     const { nowMs, log, store } = context;
     const hasSlots = node.isMaster && node.slots.size > 0;
-    if (hasSlots && nowMs - node.failedAtMs <= 2 * this.timeoutMs) return;
+    const failureMs = Math.min(2 * this.timeoutMs, this.recordOf(node).isEarly ? EARLY_FAILURE_MS : Infinity);
+    if (hasSlots && nowMs - node.failedAtMs <= failureMs) return;
     const how = hasSlots
       ? ' is reachable again and nobody is serving its slots after some time.'
       : `${node.isMaster ? 'master without slots' : 'replica'} is reachable again.`;

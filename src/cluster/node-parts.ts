@@ -5,6 +5,7 @@ import type { Server } from '../server/server.js';
 import type { Bus } from './bus/bus.js';
 import { Candidate } from './candidate.js';
 import type { ClusterActions } from './cluster-actions.js';
+import { DeadMasters } from './dead-masters.js';
 import { ElectionAttempt } from './election-attempt.js';
 import { Eligibility } from './eligibility.js';
 import { FailoverEventPublisher, peerAndMaster } from './events.js';
@@ -52,6 +53,7 @@ export interface NodeFoundation {
 export interface NodeParts {
   readonly actions: ClusterActions;
   readonly candidate: Candidate;
+  readonly deadMasters: DeadMasters;
   readonly detector: FailureDetector;
   readonly events: FailoverEventPublisher;
   readonly handOver: HandOver;
@@ -97,7 +99,8 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     scheduler,
     random,
   });
-  const detector = new FailureDetector({ context, bus, messenger, events, suspicions, random });
+  const deadMasters = new DeadMasters({ context, network: server.tls.replicationNetwork, scheduler, events });
+  const detector = new FailureDetector({ context, bus, messenger, events, suspicions, deadMasters, random });
   const manualFailover = new ManualFailover({
     context,
     messenger,
@@ -227,6 +230,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   return {
     actions,
     candidate,
+    deadMasters,
     detector,
     events,
     handOver,

@@ -4,6 +4,7 @@
  *
  * The name of a group is the shard's id, because it stays the same when the master changes.
  */
+import { describeChain } from '../failover/early-suspicion.js';
 import type { FailoverOccurrence } from '../failover/events.js';
 import type { PeerReference } from '../failover/identity.js';
 
@@ -28,6 +29,10 @@ export function sentinelMessages(event: FailoverOccurrence, shard: string): read
     case 'confirmed':
       if (event.master.role !== 'master') return [];
       return [{ channel: '+odown', payload: `${master} #quorum ${event.agreeing}/${event.quorum}` }];
+    case 'found-dead':
+      return [{ channel: '+down-when-refused', payload: master }];
+    case 'chain-stopped':
+      return [{ channel: '-down-when-refused', payload: `${master} #${describeChain(event.failovers)}` }];
     case 'master-refused':
       return [{ channel: '+empty-master', payload: nameOf(event.peer) }];
     case 'node-forgotten':

@@ -36,7 +36,12 @@ export interface ServerOptions extends CommonOptions {
   readonly port?: number;
 }
 
-interface DurableOption {
+interface FailoverOptions {
+  /**
+   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/fast-failover.md).
+   * Default: false, as in Redis.
+   */
+  readonly fast?: boolean;
   /**
    * No failover loses an acknowledged write, and no read returns old data: the master replies only when enough replicas have
    * what the reply tells of (docs/durability.md). Default: false, as in Redis.
@@ -44,7 +49,7 @@ interface DurableOption {
   readonly durable?: boolean;
 }
 
-export interface SentinelTopologyOptions extends CommonOptions, DurableOption {
+export interface SentinelTopologyOptions extends CommonOptions, FailoverOptions {
   /** Number of replicas. Default: 2. */
   readonly replicas?: number;
   /** Number of sentinels. Default: 3. */
@@ -63,7 +68,7 @@ export interface SentinelTopologyOptions extends CommonOptions, DurableOption {
   readonly sentinelDirectives?: readonly string[];
 }
 
-export interface ClusterOptions extends CommonOptions, DurableOption {
+export interface ClusterOptions extends CommonOptions, FailoverOptions {
   /** Number of masters. Default: 3. */
   readonly masters?: number;
   /** Number of replicas of each master. Default: 1; 2 with `durable`, so that writes go on after a failover. */
@@ -111,6 +116,7 @@ export const SENTINEL_TOPOLOGY_OPTIONS: OptionReaders<SentinelTopologyOptions> =
   failoverTimeoutMs: wholeNumber(1),
   parallelSyncs: wholeNumber(0),
   sentinelDirectives: configurationLines,
+  fast: yesOrNo,
   durable: yesOrNo,
   ...COMMON_OPTIONS,
 };
@@ -119,6 +125,7 @@ export const CLUSTER_OPTIONS: OptionReaders<ClusterOptions> = {
   masters: wholeNumber(1),
   replicas: wholeNumber(0),
   nodeTimeoutMs: wholeNumber(1),
+  fast: yesOrNo,
   durable: yesOrNo,
   ...COMMON_OPTIONS,
 };

@@ -83,6 +83,7 @@ export async function startSentinelTopology(
       ...environment.topologyOptions,
       servers: repeatEngine('vedette', replicas + 1),
       isDurable: options.durable ?? false,
+      isFast: options.fast ?? false,
       sentinels: repeatEngine('vedette', sentinels),
       ...(masterName === undefined ? {} : { masterName }),
       ...(quorum === undefined ? {} : { quorum }),
@@ -115,6 +116,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
       masters: repeatEngine('vedette', masters),
       replicas: repeatEngine('vedette', masters * replicas),
       isDurable,
+      isFast: options.fast ?? false,
       ...(nodeTimeoutMs === undefined ? {} : { nodeTimeoutMs }),
     });
     if (options.processes === true) environment.listenTo(new ClusterWatch(environment.platform, topology));

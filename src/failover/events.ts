@@ -91,6 +91,10 @@ export type FailoverOccurrence =
       readonly quorum: number;
     }
   | { readonly kind: 'lapsed'; readonly master: PeerReference }
+  /** The master's port refuses connections and its replicas have lost it, so it is suspected before its timeout. */
+  | { readonly kind: 'found-dead'; readonly master: PeerReference }
+  /** The same, but the timeout applies, because so many early failovers came just before. */
+  | { readonly kind: 'chain-stopped'; readonly master: PeerReference; readonly failovers: number }
   /** The master has come back empty, and this replica keeps the data. */
   | { readonly kind: 'master-refused'; readonly master: PeerReference; readonly peer: PeerReference }
   /** A node of a cluster that has failed for long is no member any more. */

@@ -41,6 +41,11 @@ export function systemErrorText(error: unknown): string {
   return isError(error) ? error.message : String(error);
 }
 
+/** Whether a connection failed because nothing listens at the port, or because a firewall answers as if that were so. */
+export function isConnectionRefused(error: Error | null): boolean {
+  return error !== null && 'code' in error && error.code === 'ECONNREFUSED';
+}
+
 /** Whether the operating system reported this error. Other errors are faults in the code. */
 export function isSystemError(error: unknown): error is Error {
   // Node's own errors have codes with underscores: ERR_OUT_OF_RANGE.

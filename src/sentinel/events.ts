@@ -5,6 +5,7 @@
  * A step of a failover is a {@link FailoverOccurrence}, any other event a {@link SentinelOccurrence}. Texts that Redis
  * Sentinel does not have follow a `#`, like its `#quorum`.
  */
+import { describeChain } from '../failover/early-suspicion.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { AbortReason, FailoverOccurrence, HoldReason, NamedRefusal } from '../failover/events.js';
 import type { PeerReference } from '../failover/identity.js';
@@ -113,6 +114,10 @@ export function renderEvent(event: Occurrence, epoch: bigint, localMs: number): 
       return warning('+odown', `${nameOf(event)} #quorum ${event.agreeing}/${event.quorum}`);
     case 'lapsed':
       return warning('-odown', nameOf(event));
+    case 'found-dead':
+      return warning('+down-when-refused', nameOf(event));
+    case 'chain-stopped':
+      return warning('-down-when-refused', `${nameOf(event)} #${describeChain(event.failovers)}`);
     case 'master-refused':
       return warning('+empty-master', nameOf(event));
     case 'node-forgotten':

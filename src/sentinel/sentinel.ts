@@ -286,6 +286,8 @@ export class Sentinel implements InstanceWatcher {
       else instance.infoAsked = 0;
       if (this.isWatched(instance)) this.failovers.look(groupOf(instance));
     }
+    if (instance.role === 'master' && instance.refusedSinceMs !== null && !instance.suspected)
+      for (const replica of instance.replicas.values()) this.checkSoon(replica);
     this.checkSoon(instance);
   }
 

@@ -124,8 +124,7 @@ function runOne(terminal: Terminal, kind: RunKind, seed: string, flags: Omit<Fla
 function drawingOf(flags: Omit<Flags, 'kind'>): BatchOptions['draw'] {
   const draw = basicDrawingOf(flags);
   if (flags.plain === true) return draw;
-  const chosen = flags.operator.includes('random') ? undefined : flags.operator;
-  return (kind, seed) => withOperator(draw(kind, seed), chosen);
+  return (kind, seed) => withOperator(draw(kind, seed), flags.operator);
 }
 
 function basicDrawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOptions['draw'] {

@@ -76,11 +76,14 @@ export function resumedConfiguration(
   return changed.filter((line) => line !== '');
 }
 
+/** The lines for values by the words before them. */
+export function linesWith(values: Readonly<Record<string, string>>): string[] {
+  return Object.entries(values).map(([words, value]) => `${words} ${value}`);
+}
+
 function commonLines({ address, listening, directory }: CommonConfiguration): string[] {
   return [
-    ...Object.entries(listening ?? { port: String(address.port) }).map(
-      ([words, value]) => `${words} ${value}`,
-    ),
+    ...linesWith(listening ?? { port: String(address.port) }),
     `bind ${address.host}`,
     `dir ${quote(directory)}`,
     `logfile ${LOG_FILE}`,

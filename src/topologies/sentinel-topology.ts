@@ -5,7 +5,12 @@
 import type { HostAndPort } from '../client/address.js';
 import { fieldsOf } from '../client/reply.js';
 import type { Platform } from '../platform/platform.js';
-import { resumedConfiguration, sentinelConfiguration, serverConfiguration } from './configuration.js';
+import {
+  linesWith,
+  resumedConfiguration,
+  sentinelConfiguration,
+  serverConfiguration,
+} from './configuration.js';
 import {
   ACKNOWLEDGEMENTS,
   acknowledgementsFor,
@@ -51,7 +56,7 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly sentinelDirectives?: Directives;
   /**
    * The state that an earlier run left in `directory`. The topology continues with its ports, roles, data and
-   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable` and `hasTls` apply then.
+   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast` and `hasTls` apply then.
    */
   readonly kept?: KeptSentinelTopology;
 }
@@ -218,6 +223,9 @@ export class SentinelTopology extends Topology {
     const { kept, downAfterMs } = options;
     const place = this.placeOf(`sentinel-${index + 1}`, port);
     const downAfter = `sentinel down-after-milliseconds ${this.masterName}`;
+    const engine = enginesOf(options.sentinels)[index]!;
+    const isFast = options.isFast === true && engine === 'vedette';
+    const fast = isFast ? { [`sentinel down-when-refused ${this.masterName}`]: 'yes' } : {};
     const configuration =
       kept === undefined
         ? sentinelConfiguration({
@@ -231,15 +239,16 @@ export class SentinelTopology extends Topology {
             password: options.password,
             directives: [
               ...this.networkDirectives(place.name, `sentinel announce-ip ${HOST}`),
+              ...linesWith(fast),
               ...linesOf(options.sentinelDirectives, index),
             ],
           })
         : resumedConfiguration(kept.sentinels[index]!.lines, place.directory, {
             ...place.listening,
             ...(downAfterMs === undefined ? {} : { [downAfter]: String(downAfterMs) }),
+            ...fast,
             ...this.masterChange(kept.sentinels[index]!, ports.master),
           });
-    const engine = enginesOf(options.sentinels)[index]!;
     return new Member(this.platform, { ...place, role: 'sentinel', engine, configuration });
   }
 

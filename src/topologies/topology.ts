@@ -32,6 +32,11 @@ export interface TopologySettings {
    * Vedette's. A topology that an earlier run left keeps its mode if this is absent.
    */
   readonly isDurable?: boolean;
+  /**
+   * A master whose process has died is replaced without waiting for the timeout, and a cluster has fast elections. Members of
+   * other engines than Vedette have no such settings. A topology that an earlier run left keeps its settings if this is absent.
+   */
+  readonly isFast?: boolean;
   /** All connections are TLS connections, with certificates made for this topology. */
   readonly hasTls?: boolean;
   /** Further lines for every server's configuration, or for each by its number. */

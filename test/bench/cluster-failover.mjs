@@ -11,24 +11,35 @@
  *
  * `--engines vedette,vedette+durable --replicas 2` shows what durable groups cost. `--engines mixed` has Redis masters with
  * Vedette replicas.
+ *
+ * `--fast` sets cluster-down-when-refused and fast elections, and prints the whole times. The defaults are then
+ * `--engines vedette --faults kill --node-timeout 30000`.
  */
 import { parseArgs } from 'node:util';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
 import { createNodePlatform } from '../../dist/platform/node/index.js';
-import { FAILOVER_OPTIONS, inflict, lostWrites, printTrials, runTrials } from './support/failover-trials.mjs';
+import {
+  FAILOVER_OPTIONS,
+  inflict,
+  lostWrites,
+  printTrials,
+  runTrials,
+  withFastDefaults,
+} from './support/failover-trials.mjs';
 import { firstWrite, Writer } from './support/write-probe.mjs';
 
 const { values: options } = parseArgs({
-  options: {
+  options: withFastDefaults('node-timeout', {
     ...FAILOVER_OPTIONS,
     'node-timeout': { type: 'string', default: '1000' },
     'election-delay': { type: 'string', default: 'standard' },
     masters: { type: 'string', default: '3' },
     replicas: { type: 'string', default: '1' },
     failing: { type: 'string', default: '1' },
-  },
+  }),
 });
 const nodeTimeoutMs = Number(options['node-timeout']);
+const electionDelay = options.fast ? 'fast' : options['election-delay'];
 const platform = createNodePlatform();
 
 /** A hash tag for keys in a slot of a master. */
@@ -61,7 +72,7 @@ async function recovery({ replicas, tag, writer }, faultAtMs) {
   const ports = replicas.map((replica) => replica.address.port);
   const { port, atMs } = await firstWrite(ports, { key: `${tag}probe` });
   const promoted = replicas.find((replica) => replica.address.port === port);
-  const firstMs = atMs - faultAtMs - nodeTimeoutMs;
+  const firstMs = atMs - faultAtMs - (options.fast ? 0 : nodeTimeoutMs);
   return {
     firstMs,
     secondMs: firstMs - electionDelayMs(promoted),
@@ -77,11 +88,12 @@ async function trial(engine, fault) {
     masters,
     replicas: Array.from({ length: masters.length * Number(options.replicas) }, () => replicaEngine),
     isDurable: mode === 'durable',
+    isFast: options.fast,
     nodeTimeoutMs,
   });
   try {
     for (const node of topology.nodes.filter((each) => each.engine === 'vedette')) {
-      await node.call('CONFIG', 'SET', 'cluster-election-delay', options['election-delay']);
+      await node.call('CONFIG', 'SET', 'cluster-election-delay', electionDelay);
     }
     const failing = topology.nodes.slice(0, Number(options.failing));
     const shards = await Promise.all(failing.map((master) => observe(topology, master)));
@@ -99,7 +111,7 @@ async function trial(engine, fault) {
 
 const results = await runTrials(options, 'without the election delay', trial);
 console.log(
-  `Time to the first acknowledged write on the new master, in ms minus cluster-node-timeout (${nodeTimeoutMs}), then`,
+  `Time to the first acknowledged write on the new master, in ms ${options.fast ? 'with' : 'minus'} cluster-node-timeout (${nodeTimeoutMs}), then`,
 );
 console.log('also minus the election delay. Last: lost acknowledged writes.');
 printTrials(results);

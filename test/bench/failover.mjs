@@ -7,21 +7,31 @@
  *   npm run bench:failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--down-after 1000]
  *
  * With `+tls` behind an engine all connections use TLS: `--engines vedette,vedette+tls` shows what that costs.
- * With `+durable` the servers form a durable group.
+ * With `+durable` the servers form a durable group. `mixed` has Redis servers under Vedette's sentinels.
+ *
+ * `--fast` sets down-when-refused, and prints the whole times. The defaults are then `--engines vedette --faults kill --down-after 30000`.
  */
 import { parseArgs } from 'node:util';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
 import { createNodePlatform } from '../../dist/platform/node/index.js';
-import { FAILOVER_OPTIONS, inflict, lostWrites, printTrials, runTrials } from './support/failover-trials.mjs';
+import {
+  FAILOVER_OPTIONS,
+  inflict,
+  lostWrites,
+  printTrials,
+  runTrials,
+  withFastDefaults,
+} from './support/failover-trials.mjs';
 import { firstWrite, open, Writer } from './support/write-probe.mjs';
 
 const { values: options } = parseArgs({
-  options: {
+  options: withFastDefaults('down-after', {
     ...FAILOVER_OPTIONS,
     'down-after': { type: 'string', default: '1000' },
-  },
+  }),
 });
 const downAfterMs = Number(options['down-after']);
+const subtractedMs = options.fast ? 0 : downAfterMs;
 const platform = createNodePlatform();
 
 /**
@@ -49,10 +59,11 @@ async function firstDiscoveredWrite(sentinels, certificates) {
 
 async function trial(engine, fault) {
   const [program, ...modes] = engine.split('+');
-  const engines = [program, program, program];
+  const [server, sentinel] = program === 'mixed' ? ['stock', 'vedette'] : [program, program];
   const topology = await startSentinelTopology(platform, {
-    servers: engines,
-    sentinels: engines,
+    servers: [server, server, server],
+    sentinels: [sentinel, sentinel, sentinel],
+    isFast: options.fast,
     downAfterMs,
     hasTls: modes.includes('tls'),
     isDurable: modes.includes('durable'),
@@ -73,8 +84,8 @@ async function trial(engine, fault) {
     ]);
     const promoted = replicas.find((replica) => replica.address.port === port);
     return {
-      firstMs: atMs - faultAtMs - downAfterMs,
-      secondMs: discovered.atMs - faultAtMs - downAfterMs,
+      firstMs: atMs - faultAtMs - subtractedMs,
+      secondMs: discovered.atMs - faultAtMs - subtractedMs,
       lost: await lostWrites(writer, promoted),
     };
   } finally {
@@ -84,7 +95,7 @@ async function trial(engine, fault) {
 
 const results = await runTrials(options, 'after +switch-master', trial);
 console.log(
-  `Time to the first acknowledged write on the new master, in ms minus down-after (${downAfterMs}): first for a client`,
+  `Time to the first acknowledged write on the new master, in ms ${options.fast ? 'with' : 'minus'} down-after (${downAfterMs}): first for a client`,
 );
 console.log(
   'that polls the replicas, then for one that waits for +switch-master. Last: lost acknowledged writes.',

@@ -114,6 +114,7 @@ describe('CONFIG, compared with a stock server', () => {
     ['min-replicas-to-acknowledge', 'our own'],
     ['min-replicas-acknowledge-timeout', 'our own'],
     ['shutdown-hand-over', 'our own'],
+    ['cluster-down-when-refused', 'our own'],
     ['cluster-election-delay', 'our own'],
     ['cluster-forget-timeout', 'our own'],
     ['cluster-preferred-zone', 'our own'],

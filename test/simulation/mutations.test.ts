@@ -11,6 +11,7 @@ import { guardMutations } from './guard-mutations.js';
 import type { Mutation } from './mutation.js';
 import { nameMutations } from './name-mutations.js';
 import { mutations } from './mutations.js';
+import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
@@ -31,6 +32,7 @@ const chosen = [
   ...electionMutations,
   ...guardMutations,
   ...nameMutations,
+  ...refusalMutations,
   ...fileMutations,
   ...reshardingMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);

@@ -56,6 +56,20 @@ describe.each(RUN_KINDS)('%s seeds with an operator break no rule:', (kind) => {
   );
 });
 
+describe.each(['sentinel', 'cluster'] as const)('%s seeds with down-when-refused break no rule:', (kind) => {
+  const flags = (seed: string): string => `--kind ${kind} --seed ${seed} --operator down-when-refused`;
+
+  it.each(['1', '2'])('%s', (seed) =>
+    expectNothingBroken(withOperator(drawPlan(kind, seed), ['down-when-refused']), flags(seed)),
+  );
+
+  it('1, durable', () =>
+    expectNothingBroken(
+      withOperator(drawDurablePlan(kind, '1', 'promised'), ['down-when-refused']),
+      `${flags('1')} --durable promised`,
+    ));
+});
+
 describe('the families', () => {
   const plans = RUN_KINDS.flatMap((kind) =>
     ['1', '2', '3'].flatMap((seed) => [drawPlan(kind, seed), drawDurablePlan(kind, seed, 'promised')]),

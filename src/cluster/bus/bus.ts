@@ -18,7 +18,9 @@ export interface BusHandler {
   /** The peer sent bytes that are not a message. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The link to a node broke, or could not be connected. */
-  onLinkBroken(node: KnownNode): void;
+  onLinkBroken(node: KnownNode, error: Error | null): void;
+  /** The wait before the next attempt after {@link onLinkBroken}; null: the usual one. */
+  quickRetryMs(node: KnownNode): number | null;
 }
 
 export interface BusParts {
@@ -145,7 +147,7 @@ export class Bus implements BusLinkHandler {
   closeLink(link: BusLink): void {
     if (!link.isOpen) return;
     link.close();
-    this.onClosed(link);
+    this.onClosed(link, null);
   }
 
   accept(connection: Connection): void {
@@ -186,7 +188,7 @@ export class Bus implements BusLinkHandler {
     this.parts.handler.onGarbage(link);
   }
 
-  onClosed(link: BusLink): void {
+  onClosed(link: BusLink, error: Error | null): void {
     this.incoming.delete(link);
     const { node } = link;
     if (link.direction === 'from' || node === null || this.outgoing.get(node) !== link) return;
@@ -199,7 +201,7 @@ export class Bus implements BusLinkHandler {
       this.retries.delete(node);
       this.connect(node);
     };
-    this.retries.set(node, timers.after(lived ? 0 : RETRY_MS, retry));
-    handler.onLinkBroken(node);
+    handler.onLinkBroken(node, error);
+    this.retries.set(node, timers.after(handler.quickRetryMs(node) ?? (lived ? 0 : RETRY_MS), retry));
   }
 }

@@ -17,7 +17,7 @@ export interface BusLinkHandler {
   /** The peer sent bytes that are not a message. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The connection is closed. Not called after {@link BusLink.close}. */
-  onClosed(link: BusLink): void;
+  onClosed(link: BusLink, error: Error | null): void;
 }
 
 /** Limit of the messages that wait for a connection. Above it the oldest are dropped. */
@@ -124,14 +124,14 @@ export class BusLink implements ConnectionHandler {
     this.lose();
   }
 
-  onClose(): void {
-    this.lose();
+  onClose(error: Error | null): void {
+    this.lose(error);
   }
 
-  private lose(): void {
+  private lose(error: Error | null = null): void {
     if (this.isClosed) return;
     this.close();
-    this.handler.onClosed(this);
+    this.handler.onClosed(this, error);
   }
 }
 

@@ -30,6 +30,7 @@ export const clusterDirectives = {
   'cluster-port': integer({ default: 0, min: 0, max: 65535, immutable: true }),
   'cluster-node-timeout': integer({ default: 15000, min: 0, max: SAFE_MAX }),
   'cluster-ping-interval': integer({ default: 0, min: 0, max: SAFE_MAX, hidden: true }),
+  'cluster-down-when-refused': yesNo(false, { hidden: true }),
   'cluster-election-delay': choice(['standard', 'fast'], 'standard'),
   'cluster-forget-timeout': integer({ default: 0, min: 0, max: SAFE_MAX, hidden: true }),
   'cluster-preferred-zone': optionalText({ hidden: true }),

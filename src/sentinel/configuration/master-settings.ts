@@ -5,11 +5,13 @@
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { defaultPeriods, type Periods } from '../periods.js';
-import { readInteger, readMilliseconds, Refusal } from './line-values.js';
+import { readInteger, readMilliseconds, readYesOrNo, Refusal } from './line-values.js';
 
 export interface MasterSettings {
   quorum: number;
   downAfterMs: number;
+  /** A master whose process has died is suspected without waiting for `downAfterMs`. */
+  downWhenRefused: boolean;
   failoverTimeoutMs: number;
   parallelSyncs: number;
   /** Paths of scripts; empty without one. */
@@ -167,6 +169,26 @@ export const RENAMED_COMMANDS: MasterSetting = {
   privacy: 'none',
 };
 
+/** Redis Sentinel does not know this setting, so the file has a line only while it is on. */
+const DOWN_WHEN_REFUSED: MasterSetting = {
+  name: 'down-when-refused',
+  valueCount: 1,
+  setDefault: (settings) => {
+    settings.downWhenRefused = false;
+  },
+  readLine: (settings, [text]) => {
+    settings.downWhenRefused = readYesOrNo(text, 'down-when-refused option');
+  },
+  lines: ({ downWhenRefused }) => (downWhenRefused ? [['yes']] : []),
+  set: (settings, [text]) => {
+    if (!isWord(text, 'yes') && !isWord(text, 'no')) return { invalid: text };
+    settings.downWhenRefused = isWord(text, 'yes');
+    return null;
+  },
+  shown: ({ downWhenRefused }) => (downWhenRefused ? 'yes' : null),
+  privacy: 'none',
+};
+
 function readPositiveTime(text: string): number {
   const ms = readMilliseconds(text);
   if (ms <= 0) throw new Refusal('negative or zero time parameter.');
@@ -240,6 +262,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     ...textSetting('preferred-zone', 'preferredZone', 'none'),
     shown: ({ preferredZone }) => (preferredZone === '' ? null : preferredZone),
   },
+  DOWN_WHEN_REFUSED,
   textSetting('auth-pass', 'authPass', 'secret'),
   textSetting('auth-user', 'authUser', 'credential'),
   RENAMED_COMMANDS,

@@ -3,7 +3,7 @@
  * was ordered to follow another server.
  *
  * Corrections wait, because another sentinel may have a newer configuration that has not arrived yet. An early correction
- * would undo its failover.
+ * would undo its failover. A returned master need not wait when a majority has just confirmed the configuration (confirmations.ts).
  *
  * In a durable group the terms of the servers show which configuration is the later one, and a server refuses to follow a
  * master of an earlier term. So nothing is undone by a quick correction. It matters there, because a returned master counts
@@ -36,6 +36,8 @@ export interface CorrectionFacts {
   readonly lastCorrectedMs: number | null;
   /** This sentinel has replaced it because it had lost its data. Until it follows, clients may write to it. */
   readonly cameBackEmpty: boolean;
+  /** From when a majority of the sentinels counts as having confirmed the configuration; null if it has not. */
+  readonly confirmedFromMs: number | null;
   readonly isBeingPromoted: boolean;
   readonly standing: DurableStanding;
   /** How many reachable sentinels correct a returned master of a durable group before this one. */
@@ -79,10 +81,12 @@ export function correctionFor(
       const fromMs = Math.max(facts.reportedRoleSinceMs + facts.turn * TURN_MS, repeatMs);
       return { kind: 'convert-to-slave', fromMs };
     }
-    return {
-      kind: 'convert-to-slave',
-      fromMs: afterPatience(facts, facts.reportedRoleSinceMs, facts.cameBackEmpty ? 0 : propagationMs),
-    };
+    const patientMs = afterPatience(
+      facts,
+      facts.reportedRoleSinceMs,
+      facts.cameBackEmpty ? 0 : propagationMs,
+    );
+    return { kind: 'convert-to-slave', fromMs: Math.min(patientMs, facts.confirmedFromMs ?? Infinity) };
   }
   if (facts.followsMaster) return null;
   const patienceMs = facts.standing === 'behind' ? propagationMs : facts.failoverTimeoutMs;

@@ -23,6 +23,7 @@ export class Detector {
   judge(instance: Instance, master: MonitoredMaster, nowMs: number, readMs: number): boolean {
     const dueMs = instance.suspicionDueMs();
     const suspected = dueMs !== null && readMs >= dueMs;
+    if (instance === master && !master.suspected) this.#publishVerdict(master, readMs);
     if (suspected === instance.suspected) return false;
     const peer = instance.reference;
     if (suspected) {
@@ -59,6 +60,20 @@ export class Detector {
     // A report is valid up to and including its expiry, so check just after it.
     if (master.agreement.holds) return expiryMs === null ? null : expiryMs + 1;
     return master.publishedHold === '' ? master.suspectedSinceMs + this.periods.askMs : null;
+  }
+
+  #publishVerdict(master: MonitoredMaster, readMs: number): void {
+    const { verdict, refusedSinceMs, earlySuspicion } = master;
+    if (refusedSinceMs === null) return;
+    if (verdict.kind === 'dead' && readMs >= verdict.fromMs) {
+      this.events.publishFailover({ kind: 'found-dead', master: master.reference });
+    } else if (verdict.kind === 'chain' && earlySuspicion.shouldReportChain(refusedSinceMs)) {
+      this.events.publishFailover({
+        kind: 'chain-stopped',
+        master: master.reference,
+        failovers: verdict.failovers,
+      });
+    }
   }
 
   /** Publishes once why there is no agreement, when the peers have had one ask period to reply. */

@@ -40,7 +40,9 @@ export class GroupFacts implements ElectionFacts {
   get otherFailures(): number {
     let count = 0;
     for (const other of this.masters.values()) {
-      if (other !== this.master && other.link.suspicion.isOverdue(this.nowMs, other.downAfterMs / 2)) count++;
+      if (other === this.master) continue;
+      if (other.refusedSinceMs !== null || other.link.suspicion.isOverdue(this.nowMs, other.downAfterMs / 2))
+        count++;
     }
     return count;
   }

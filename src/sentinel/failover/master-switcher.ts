@@ -36,8 +36,10 @@ export class MasterSwitcher {
   ): void {
     const { sentinel } = this;
     const from = master.address;
-    const wasUnreachable =
-      master.suspected && master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
+    const isOverdue = master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
+    const wasUnreachable = master.suspected && isOverdue;
+    if (master.isDownWhenRefused && master.link.refusals.hasBegun && !isOverdue)
+      master.earlySuspicion.noteFailover(sentinel.nowMs());
     sentinel.events.publishFailover({
       kind: 'switched',
       master: master.reference,
@@ -49,7 +51,10 @@ export class MasterSwitcher {
     this.#restart(master);
     this.#moveMaster(master, address, promoted);
     this.#addReplicas(master, from);
-    if (wasUnreachable) master.findReplica(from)?.link.expectFailure();
+    const former = master.findReplica(from);
+    if (former !== null) former.isFormerMaster = true;
+    if (wasUnreachable) former?.link.expectFailure();
+    if (master.isDownWhenRefused) former?.link.expectReturn();
     then(from);
     sentinel.store.save();
     sentinel.hellos.sendNow(master);

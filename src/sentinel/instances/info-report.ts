@@ -19,6 +19,8 @@ export interface InfoReport {
   readonly masterHost: string | null;
   readonly masterPort: number | null;
   readonly masterLinkUp: boolean | null;
+  /** The replica is receiving a snapshot, so it has a connection although its link is not up. */
+  readonly isSynchronising: boolean;
   /** How long the link to the master has been down: 0 if INFO does not say so, negative if it never was up. */
   readonly masterLinkDownMs: number;
   readonly priority: number | null;
@@ -63,6 +65,7 @@ export function parseInfo(text: string): InfoReport {
     masterHost: fields.get('master_host') ?? null,
     masterPort: parsePort(fields.get('master_port') ?? ''),
     masterLinkUp: parseWord(fields.get('master_link_status'), 'up'),
+    isSynchronising: fields.get('master_sync_in_progress') === '1',
     masterLinkDownMs: (parseNumber(fields.get('master_link_down_since_seconds')) ?? 0) * 1000,
     priority: parseNumber(fields.get('slave_priority')),
     offset: parseOffset(fields.get(role === 'master' ? 'master_repl_offset' : 'slave_repl_offset')),

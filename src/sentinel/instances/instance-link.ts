@@ -10,10 +10,12 @@
 import { CommandLink, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { PeerRole } from '../../failover/identity.js';
+import { RefusedConnections } from '../../failover/refused-connections.js';
 import { Suspicion } from '../../failover/suspicion.js';
 import type { Logger } from '../../log/logger.js';
 import type { Network, Timers } from '../../platform/platform.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
+import { isConnectionRefused } from '../../platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../hello.js';
@@ -24,6 +26,8 @@ export interface InstanceLinkOwner {
   readonly role: PeerRole;
   /** The silence after which this owner suspects the instance. */
   readonly downAfterMs: number;
+  /** This owner wants to know soon whether the port refuses connections. */
+  readonly isDownWhenRefused: boolean;
   /** The host was resolved. The IP address may differ from the last one. */
   resolved(address: InstanceAddress): void;
   /** The command connection is established, and its first commands are sent. */
@@ -74,6 +78,8 @@ const FIRST_RETRY_MS = 50;
 /** What each monitored master adds to the wait between two attempts to reach a suspected server, and the limit of the sum. */
 const RETRY_GAP_PER_MASTER_MS = 10;
 const LONGEST_RETRY_MS = 5000;
+/** How long a replaced master is expected back, as after a restart by a service manager. */
+const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
 
@@ -98,6 +104,7 @@ function isAttemptDue({ link, nextAttemptMs }: Channel, nowMs: number): boolean 
 export class InstanceLink {
   readonly owners = new Set<InstanceLinkOwner>();
   readonly suspicion: Suspicion;
+  readonly refusals = new RefusedConnections();
   #address: InstanceAddress;
   readonly #parts: LinkParts;
   readonly #command = newChannel();
@@ -116,6 +123,7 @@ export class InstanceLink {
   #lastMessageMs: number;
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
+  #expectedBackUntilMs = -Infinity;
 
   constructor(address: InstanceAddress, parts: LinkParts) {
     const nowMs = parts.clock.monotonicMs();
@@ -241,6 +249,7 @@ export class InstanceLink {
   /** Restarts the measurement of silence, and reconnects after `delayMs`. */
   restart(delayMs: number): void {
     this.suspicion.restart(this.#parts.clock.monotonicMs());
+    this.refusals.restart();
     this.#loggedFailure = '';
     this.reconnect(delayMs);
   }
@@ -251,6 +260,11 @@ export class InstanceLink {
     if (waitMs < this.#parts.periods.pingMs) return;
     this.#command.failures = 1;
     this.#command.nextAttemptMs = this.#parts.clock.monotonicMs() + waitMs;
+  }
+
+  /** For a new link to a replaced master. It takes writes from its restart until its correction, so the waits between attempts do not grow. */
+  expectReturn(): void {
+    this.#expectedBackUntilMs = this.#parts.clock.monotonicMs() + RETURN_WINDOW_MS;
   }
 
   /** Closes the link for good. */
@@ -358,6 +372,7 @@ export class InstanceLink {
     if (resolved !== null && resolved.ip !== this.#address.ip) {
       this.#lookUp = 'fresh';
       this.#address = resolved;
+      this.refusals.restart();
       this.#disconnect(0);
       for (const owner of [...this.owners]) owner.resolved(resolved);
     } else if (this.#address.ip === '') {
@@ -371,6 +386,7 @@ export class InstanceLink {
     const link = this.#open(this.#command, {
       onConnect: () => {
         this.#command.sinceMs = this.#parts.clock.monotonicMs();
+        this.refusals.accepted();
         for (const owner of this.owners) owner.linkUp();
         this.#notifyOwners();
       },
@@ -427,6 +443,8 @@ export class InstanceLink {
     this.#lastReplyMs = nowMs;
     this.#command.failures = 0;
     this.#loggedFailure = '';
+    this.#expectedBackUntilMs = -Infinity;
+    this.refusals.answered();
     const answer = pingAnswer(reply);
     this.#isPingAccepted = answer.kind !== 'unacceptable';
     if (this.#isPingAccepted) this.suspicion.alive(nowMs);
@@ -463,6 +481,7 @@ export class InstanceLink {
     if (channel === this.#command) {
       this.#pingsPending = 0;
       this.suspicion.broken(nowMs);
+      this.refusals.lost(nowMs, isConnectionRefused(error));
     }
     if (error !== null && !worked) this.#logFailure(`connection: ${error.message}`);
     channel.sinceMs = nowMs;
@@ -472,6 +491,13 @@ export class InstanceLink {
 
   /** The waits grow up to the ping period, and further if many suspected instances could take all CPU. */
   #planAttempt(channel: Channel): void {
+    const quickMs = channel === this.#command ? this.#quickRetryMs(channel.sinceMs) : null;
+    if (quickMs !== null) {
+      // These attempts do not make the later waits longer.
+      channel.failures = Math.max(channel.failures, 1);
+      channel.nextAttemptMs = channel.sinceMs + quickMs;
+      return;
+    }
     const secondWaitMs = Math.max(FIRST_RETRY_MS, this.#pingGapMs() / 2);
     const waitMs =
       channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
@@ -482,6 +508,12 @@ export class InstanceLink {
     const isSpared =
       sparingMs > periods.pingMs && this.#parts.subscribes && this.#isLostAt(channel.sinceMs + usualMs);
     channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
+  }
+
+  /** The wait before an attempt that `down-when-refused` needs soon; null if the usual wait applies. */
+  #quickRetryMs(nowMs: number): number | null {
+    if (nowMs < this.#expectedBackUntilMs) return Math.max(FIRST_RETRY_MS, this.#sparingRetryMs());
+    return this.owners.values().next().value?.isDownWhenRefused === true ? this.refusals.quickRetryMs : null;
   }
 
   #sparingRetryMs(): number {

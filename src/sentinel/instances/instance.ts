@@ -63,6 +63,10 @@ export abstract class Instance implements InstanceLinkOwner {
     return this.suspectedSinceMs !== null;
   }
 
+  get isDownWhenRefused(): boolean {
+    return false;
+  }
+
   /** The host for clients and peers. */
   get host(): string {
     return announcedHost(this.address, this.watcher.options.announceHostnames);

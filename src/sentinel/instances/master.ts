@@ -3,6 +3,7 @@
  * that is under way.
  */
 import { Agreement, FailureReports } from '../../failover/agreement.js';
+import { EarlySuspicion, UNPROVEN, type Verdict } from '../../failover/early-suspicion.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { Election } from '../../failover/election.js';
 import type { NodeId } from '../../failover/identity.js';
@@ -52,6 +53,7 @@ export class MonitoredMaster extends ServerInstance {
   readonly reports: FailureReports;
   /** ODOWN. */
   readonly agreement = new Agreement('lapses');
+  readonly earlySuspicion = new EarlySuspicion();
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
   leadership: Leadership | null = null;
@@ -90,6 +92,23 @@ export class MonitoredMaster extends ServerInstance {
 
   get downAfterMs(): number {
     return this.settings.downAfterMs;
+  }
+
+  override get isDownWhenRefused(): boolean {
+    return this.settings.downWhenRefused;
+  }
+
+  /** Since when its port has refused connections; null if it does not, and without `down-when-refused`. */
+  get refusedSinceMs(): number | null {
+    return this.isDownWhenRefused ? this.link.refusals.sinceMs : null;
+  }
+
+  /** Whether its process has died, by the refused connections and the replicas' INFO. */
+  get verdict(): Verdict {
+    const sinceMs = this.refusedSinceMs;
+    if (sinceMs === null) return UNPROVEN;
+    const testimonies = Array.from(this.replicas.values(), (replica) => replica.testimony(sinceMs));
+    return this.earlySuspicion.judge(sinceMs, testimonies, this.suspected);
   }
 
   /** Whether this sentinel asks for votes or leads a failover. */
@@ -229,12 +248,16 @@ export class MonitoredMaster extends ServerInstance {
     this.followed = host === null || port === null ? null : { host, port };
   }
 
-  /** When the master becomes suspected: by silence, by a wrong role, after a restart, or at once if it has lost its data. */
+  /** When the master becomes suspected: by silence, by a wrong role, after a restart, or at once if it has died or lost its data. */
   override suspicionDueMs(): number | null {
     if (this.hasLostData) return 0;
     if (this.isOnlyUnresolved) return null;
     const otherDueMs = earlier(this.wrongRoleDueMs(), earlier(this.rebootDueMs(), this.strangerDueMs()));
-    return earlier(super.suspicionDueMs(), otherDueMs);
+    const { verdict } = this;
+    return earlier(
+      earlier(super.suspicionDueMs(), otherDueMs),
+      verdict.kind === 'dead' ? verdict.fromMs : null,
+    );
   }
 
   /** An empty server in the place of a durable master does not know of the group while the replicas cannot reach it. */

@@ -1,4 +1,5 @@
 /** A replica of a monitored master. */
+import type { Testimony } from '../../failover/early-suspicion.js';
 import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { replicationIdsOf } from './group-lineage.js';
@@ -26,6 +27,9 @@ export class Replica extends ServerInstance {
   masterSinceMs: number;
   masterLinkUp = false;
   masterLinkDownMs = 0;
+  private isSynchronising = false;
+  /** It was the master until a failover, and has not reported the role replica since. */
+  isFormerMaster = false;
   private emptyMaster: InfoReport['emptyMaster'] = null;
   /** It was replaced as master because it had come back empty, and has not followed the new one yet. */
   cameBackEmpty = false;
@@ -67,6 +71,15 @@ export class Replica extends ServerInstance {
     return master.hasLostData && (emptyMaster === null || !master.isKept(replicationIds));
   }
 
+  /** What it has said about its link to the master, in INFO that was asked for at `sinceMs` or later. */
+  testimony(sinceMs: number): Testimony {
+    if (this.suspected) return 'none';
+    if (this.infoAsOfMs === null || this.infoAsOfMs < sinceMs) return this.link.isUp ? 'awaited' : 'none';
+    if (!this.follows(this.master.address)) return 'none';
+    if (this.masterLinkUp || this.isSynchronising) return 'linked';
+    return this.masterLinkDownMs < 0 ? 'none' : 'lost';
+  }
+
   hasHistory(ids: readonly string[]): boolean {
     return this.replicationIds.some((id) => ids.includes(id));
   }
@@ -81,6 +94,8 @@ export class Replica extends ServerInstance {
     if (report.announced !== null) this.announced = report.announced;
     if (report.role !== 'replica') return;
     this.cameBackEmpty = false;
+    this.isFormerMaster = false;
+    this.isSynchronising = report.isSynchronising;
     this.masterLinkUp = report.masterLinkUp ?? false;
     const { masterHost, masterPort } = report;
     if (masterHost === null || masterPort === null) return;

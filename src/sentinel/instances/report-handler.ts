@@ -3,7 +3,9 @@
  * replicas that follow the wrong master.
  */
 import type { Reply } from '../../client/reply.js';
+import { nextQuestionMs } from '../../failover/early-suspicion.js';
 import { isAddress } from './address.js';
+import { Confirmations } from '../failover/confirmations.js';
 import {
   correctionFor,
   durableStanding,
@@ -46,6 +48,9 @@ export type ReportContext = Pick<
 >;
 
 export class ReportHandler {
+  /** A correction needs INFO from after the confirmation, because another sentinel may have made it meanwhile. */
+  readonly #confirmations = new Confirmations((replica) => this.ask(replica));
+
   constructor(private readonly sentinel: ReportContext) {}
 
   /** Asks for INFO if that is due. */
@@ -59,8 +64,15 @@ export class ReportHandler {
     if (!server.link.isUp || server.infoAsked > 0 || server.link.isOverloaded) return null;
     if (server.infoAtMs === null) return -Infinity;
     const dueMs = Math.min(server.infoAtMs + this.#periodMs(server), server.infoWantedMs);
-    const correctionMs = server instanceof Replica ? this.#correctionDueMs(server) : null;
-    return correctionMs === null ? dueMs : Math.min(dueMs, correctionMs);
+    if (!(server instanceof Replica)) return dueMs;
+    return Math.min(dueMs, this.#correctionDueMs(server) ?? Infinity, this.#testimonyDueMs(server));
+  }
+
+  /** When to ask a replica about its link to a master that refuses connections. */
+  #testimonyDueMs({ master, infoAskedMs, infoAtMs }: Replica): number {
+    const sinceMs = master.refusedSinceMs;
+    if (sinceMs === null || master.suspected) return Infinity;
+    return infoAskedMs < sinceMs ? sinceMs : nextQuestionMs(sinceMs, Math.max(infoAskedMs, infoAtMs ?? 0));
   }
 
   /** Asks now, even if a reply is pending: only the reply to this question is certain to be new. */
@@ -129,7 +141,8 @@ export class ReportHandler {
     if (server instanceof Replica) {
       if (server.refusesMaster !== hadRefused) this.#noteRefusal(server);
       // Without a connection of its own, the sentinel judges the master by its replicas.
-      if (server.master.address.ip === '') this.sentinel.checkNow(server.master);
+      if (server.master.address.ip === '' || server.master.refusedSinceMs !== null)
+        this.sentinel.checkNow(server.master);
       this.#takeFromReplica(server, nowMs, roleBefore);
     } else this.#takeFromMaster(server, report, roleBefore);
     this.sentinel.checkNow(server);
@@ -223,6 +236,7 @@ export class ReportHandler {
   }
 
   #correct(replica: Replica, nowMs: number): void {
+    this.#confirmations.request(replica, nowMs);
     const facts = this.#correctionFacts(replica, nowMs);
     const correction = correctionFor(facts);
     if (correction === null || !mayCorrectNow(facts, correction.fromMs)) return;
@@ -271,6 +285,7 @@ export class ReportHandler {
       lastSuspectedMs: replica.lastSuspectedMs,
       lastCorrectedMs: replica.lastCorrectedMs,
       cameBackEmpty: replica.cameBackEmpty,
+      confirmedFromMs: this.#confirmations.confirmedFromMs(replica, nowMs),
       isBeingPromoted: master.leadership?.promoted === replica.name,
       standing,
       turn: standing === 'behind' ? this.#turn(master) : 0,

@@ -8,6 +8,7 @@ import { checkCleanShutdown } from './clean-shutdown.js';
 import { checkConfigEpochs } from './config-epochs.js';
 import { checkDurableVotes } from './durable-votes.js';
 import { checkDurableWrites } from './durable-writes.js';
+import { checkEarlySuspicion } from './early-suspicion.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkLinearizable } from './linearizable.js';
@@ -43,6 +44,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkSeparateElections(scene);
   checkAgreementQuorum(scene);
   checkNameOutage(scene);
+  checkEarlySuspicion(scene);
   checkBestReplica(scene);
   checkLostReplica(scene);
   checkBestPlaced(scene);

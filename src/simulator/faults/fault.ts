@@ -57,6 +57,8 @@ export type FaultDetail =
   | { readonly kind: 'one-way'; readonly from: readonly string[]; readonly to: readonly string[] }
   /** All connections between the two sides break at once. */
   | { readonly kind: 'cut'; readonly left: readonly string[]; readonly right: readonly string[] | null }
+  /** A firewall resets the connections of some members to the target and refuses new ones, as if its process had died. */
+  | { readonly kind: 'firewall'; readonly target: string; readonly rejected: readonly string[] }
   | {
       readonly kind: 'slow-link';
       readonly left: readonly string[];

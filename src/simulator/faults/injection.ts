@@ -204,6 +204,8 @@ export class Injection {
           fault.right === null ? null : this.targets.namesOf(fault.right),
         );
         return nothing;
+      case 'firewall':
+        return network.reject(this.targets.namesOf(fault.rejected), this.targets.nameOf(fault.target));
       case 'slow-link': {
         const [left, right] = [this.targets.namesOf(fault.left), this.targets.namesOf(fault.right)];
         network.setLatency(left, right, { minMs: fault.minMs, maxMs: fault.maxMs });

@@ -86,6 +86,8 @@ interface Conditions {
   readonly durability?: Durability;
   /** Whether the members guard against failovers that go wrong; absent: as in Redis. */
   readonly hasGuards?: true;
+  /** Whether sentinels and cluster nodes have `down-when-refused`. */
+  readonly isDownWhenRefused?: true;
   /** Whether the members know each other by host names; absent: by IP addresses. */
   readonly hasNames?: true;
   readonly workload: Workload;

@@ -87,6 +87,10 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
     if (fault.kind === 'shared-address') count(`shared addresses: ${fault.by}`);
     if (fault.kind === 'disk') count(fault.path === GROUP_FILE ? 'faults of a group file' : 'disk faults');
   });
+  scene.on('failover-event', (_member, { kind }) => {
+    if (kind === 'found-dead') count('masters suspected before their timeout');
+    if (kind === 'chain-stopped') count('chains of failovers stopped');
+  });
   scene.on('setting-changed', (_server, { name }) => count(`settings changed: ${name}`));
   scene.on('mode-switched', (isOn) => count(`durable mode switched ${isOn ? 'on' : 'off'}`));
   scene.on('trial-passed', ({ kind }) => count(`trials passed: ${kind}`));

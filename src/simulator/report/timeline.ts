@@ -63,6 +63,8 @@ function describeEvent(event: FailoverEvent): string {
     case 'cleared':
     case 'lapsed':
     case 'node-forgotten':
+    case 'found-dead':
+    case 'chain-stopped':
     case 'master-refused':
     case 'epoch-advanced':
     case 'delayed':

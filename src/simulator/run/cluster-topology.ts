@@ -57,6 +57,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       'repl-timeout 10',
       `cluster-replica-validity-factor ${topology.validityFactor ?? DEFAULT_VALIDITY_FACTOR}`,
       `cluster-election-delay ${topology.electionDelay ?? 'standard'}`,
+      ...(this.plan.isDownWhenRefused === true ? ['cluster-down-when-refused yes'] : []),
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
       ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),

@@ -52,6 +52,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       `sentinel parallel-syncs ${MASTER_NAME} ${parallelSyncs}`,
       ...this.knownReplicas(),
       ...this.guards(),
+      ...(this.plan.isDownWhenRefused === true ? [`sentinel down-when-refused ${MASTER_NAME} yes`] : []),
       ...this.otherMasters.sentinelLines(topology),
     ];
     const settings = { quorum, downAfterMs, failoverTimeoutMs, lines, logLevel: this.logLevel };

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import { withBuses } from '../../topologies/cluster/cluster-topology.js';
-import { durabilityFrom } from './durable-option.js';
+import { failoverSettingsFrom } from './failover-options.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
 import type { KeptDirectory } from './kept-directory.js';
 import { readKeptCluster } from '../../topologies/kept-members.js';
@@ -40,7 +40,7 @@ export function planCluster(
     replicas: replicaCount / masterCount,
     port: nodes[0]!.port,
   });
-  const durability = durabilityFrom(flags, 1 + Math.floor(replicaCount / masterCount));
+  const failover = failoverSettingsFrom(flags, 1 + Math.floor(replicaCount / masterCount));
   return {
     summary,
     start: async () => {
@@ -55,7 +55,7 @@ export function planCluster(
         kept,
         masters: repeatEngine(flags.engine, masterCount),
         replicas: repeatEngine(flags.engine, replicaCount),
-        ...durability,
+        ...failover,
         hasTls: flags.tls ?? nodes.some(({ hasTls }) => hasTls),
         ...(isGiven(command, 'nodeTimeout') ? { nodeTimeoutMs: flags.nodeTimeout } : {}),
       });
@@ -66,7 +66,7 @@ export function planCluster(
 function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirectory | null): Plan {
   const { engine, masters, port } = flags;
   const replicas = masters * flags.replicas;
-  const durability = durabilityFrom(flags, 1 + flags.replicas);
+  const failover = failoverSettingsFrom(flags, 1 + flags.replicas);
   const portsFrom = (firstPort: number): number[] =>
     withBuses(Array.from({ length: masters + replicas }, (_, index) => firstPort + index));
   const others = portsNear(port, DEFAULT_NODE_PORT).map((other) => ({
@@ -89,7 +89,7 @@ function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirec
           replicas: repeatEngine(engine, replicas),
           nodeTimeoutMs: flags.nodeTimeout,
           hasTls: flags.tls ?? false,
-          ...durability,
+          ...failover,
         });
       }),
   };

@@ -22,6 +22,7 @@ export interface UpFlags {
   readonly exec?: string;
   readonly verbose?: true;
   readonly durable?: true;
+  readonly fast?: true;
   readonly tls?: true;
 }
 
@@ -87,6 +88,7 @@ function commonOptions(command: Command): Command {
     .option('--dir <directory>', 'keep configuration, logs and data there, and continue with them next time')
     .option('--engine <name>', 'vedette, or stock for the installed Redis', engineName, 'vedette')
     .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
+    .option('--fast', 'replace a killed master at once instead of after the timeout')
     .option('--tls', 'encrypt all connections, with certificates made for this topology')
     .option('--exec <command>', 'run a shell command against it and end with its status')
     .option('--json', 'one JSON object per event')

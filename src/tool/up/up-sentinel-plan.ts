@@ -1,7 +1,7 @@
 /** Plans the topology of `vedette up sentinel`: a new one, or the one in its directory. */
 import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
-import { durabilityFrom } from './durable-option.js';
+import { failoverSettingsFrom } from './failover-options.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
 import type { KeptDirectory } from './kept-directory.js';
 import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
@@ -37,7 +37,7 @@ export function planSentinel(
     port: servers[0]!.port,
     sentinelPort: sentinels[0]!.port,
   });
-  const durability = durabilityFrom(flags, servers.length);
+  const failover = failoverSettingsFrom(flags, servers.length);
   return {
     summary,
     start: async () => {
@@ -49,7 +49,7 @@ export function planSentinel(
         kept,
         servers: repeatEngine(flags.engine, servers.length),
         sentinels: repeatEngine(flags.engine, sentinels.length),
-        ...durability,
+        ...failover,
         hasTls: flags.tls ?? servers.some(({ hasTls }) => hasTls),
         ...(isGiven(command, 'downAfter') ? { downAfterMs: flags.downAfter } : {}),
       });
@@ -59,7 +59,7 @@ export function planSentinel(
 
 function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDirectory | null): Plan {
   const { engine, replicas, sentinels, port } = flags;
-  const durability = durabilityFrom(flags, replicas + 1);
+  const failover = failoverSettingsFrom(flags, replicas + 1);
   return {
     summary: summaryOf(flags),
     start: (warn) =>
@@ -76,7 +76,7 @@ function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDire
           sentinels: repeatEngine(engine, sentinels),
           downAfterMs: flags.downAfter,
           hasTls: flags.tls ?? false,
-          ...durability,
+          ...failover,
         });
       }),
   };

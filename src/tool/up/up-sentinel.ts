@@ -111,8 +111,15 @@ class SentinelDemonstration implements Demonstration {
   async explainRestart(member: Member): Promise<string | null> {
     if (member.role !== 'server' || !this.isReplaced(member)) return null;
     const [role] = [await member.call('ROLE')].flat();
-    if (role !== 'master') return null;
+    if (role !== 'master' || this.isFast) return null;
     return `${member.name} is still a master until the sentinels make it a replica, after about 8 s as with Redis. Clients do not use it.`;
+  }
+
+  private get isFast(): boolean {
+    const { sentinels, masterName } = this.topology;
+    return sentinels.some(
+      (sentinel) => sentinel.configured(`sentinel down-when-refused ${masterName}`) === 'yes',
+    );
   }
 
   /** Whether clients find another master. */

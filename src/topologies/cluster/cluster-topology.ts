@@ -6,7 +6,7 @@ import type { Platform } from '../../platform/platform.js';
 import { formCluster } from './cluster-formation.js';
 import { clusterProblem, memberOf, viewOf } from './cluster-readiness.js';
 import { coversSlot } from './cluster-view.js';
-import { resumedConfiguration, serverConfiguration } from '../configuration.js';
+import { linesWith, resumedConfiguration, serverConfiguration } from '../configuration.js';
 import { ACKNOWLEDGEMENTS, acknowledgementsFor, durableDirectives } from '../durability.js';
 import type { KeptCluster } from '../kept-members.js';
 import { Member } from '../member.js';
@@ -35,7 +35,7 @@ export interface ClusterTopologySettings extends TopologySettings {
   readonly nodeTimeoutMs?: number;
   /**
    * The state that an earlier run left in `directory`. The cluster continues with its ports, roles, data and
-   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable` and `hasTls` apply then.
+   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast` and `hasTls` apply then.
    */
   readonly kept?: KeptCluster;
 }
@@ -44,6 +44,7 @@ export interface ClusterTopologySettings extends TopologySettings {
 const BUS_PORT_DISTANCE = 10_000;
 const NODE_TIMEOUT_MS = 1000;
 const NODE_TIMEOUT = 'cluster-node-timeout';
+const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes', 'cluster-election-delay': 'fast' };
 const REDIS_NODE_TIMEOUT_MS = 15_000;
 /**
  * The timeout while a cluster with TLS comes up. All nodes then connect at once. If their handshakes took longer than the
@@ -167,7 +168,8 @@ export class ClusterTopology extends Topology {
   }
 
   private makeNode(index: number, port: number, engine: Engine): Member {
-    const { password, serverDirectives, kept, nodeTimeoutMs, isDurable } = this.options;
+    const { password, serverDirectives, kept, nodeTimeoutMs, isDurable, isFast } = this.options;
+    const fast = isFast === true && engine === 'vedette' ? FAST_SETTINGS : {};
     const place = this.placeOf(`node-${index + 1}`, port);
     const groupSize = smallestGroupOf(this.options);
     const configuration =
@@ -185,12 +187,14 @@ export class ClusterTopology extends Topology {
                 `replica-announce-ip ${HOST}`,
               ),
               ...durableDirectives(isDurable, groupSize),
+              ...linesWith(fast),
               ...linesOf(serverDirectives, index),
             ],
           })
         : resumedConfiguration(kept.nodes[index]!.lines, place.directory, {
             ...place.listening,
             appendonly: 'yes',
+            ...fast,
             ...(nodeTimeoutMs === undefined ? {} : { 'cluster-node-timeout': String(nodeTimeoutMs) }),
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(groupSize)) } : {}),
           });

@@ -8,8 +8,17 @@ export const FAILOVER_OPTIONS = {
   trials: { type: 'string', default: '20' },
   engines: { type: 'string', default: 'vedette,stock' },
   faults: { type: 'string', default: 'kill,pause' },
+  fast: { type: 'boolean', default: false },
   verbose: { type: 'boolean', default: false },
 };
+
+/** The options that `--fast` implies unless they are given: Vedette's killed masters, with a timeout that would be noticed. */
+export function withFastDefaults(timeoutOption, options) {
+  if (!process.argv.includes('--fast')) return options;
+  const defaults = { engines: 'vedette', faults: 'kill', [timeoutOption]: '30000' };
+  const changed = Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]);
+  return { ...options, ...Object.fromEntries(changed) };
+}
 
 /**
  * Kills or pauses one or several masters. Before that it waits for a random time, so that there are some writes and the fault can

@@ -56,7 +56,8 @@ export class Handshake {
     const listener = this.listener(host);
     const receiver = this.receiver(host, listener);
     if (network.links.isBlocked(this.initiator.party, receiver)) network.heldHandshakes.add(this);
-    else if (listener === null) this.refuse(receiver);
+    else if (listener === null || network.links.isRejected(this.initiator.party, receiver))
+      this.refuse(receiver);
     else if (listener.hasRoom) this.accept(listener, receiver);
     else this.travel(host, RETRY_MS);
   }

@@ -21,6 +21,8 @@ interface LatencyRule {
 
 export class LinkFaults {
   private readonly partitions = new Set<Partition>();
+  /** Firewalls that refuse connections from the left side to the right one. */
+  readonly rejections = new Set<Partition>();
   /** The last matching rule applies. */
   private latencyRules: LatencyRule[] = [];
 
@@ -59,6 +61,11 @@ export class LinkFaults {
       if (separates(partition, from, to) || (!partition.oneWay && separates(partition, to, from)))
         return true;
     }
+    return false;
+  }
+
+  isRejected(from: Party, to: Party): boolean {
+    for (const rejection of this.rejections) if (separates(rejection, from, to)) return true;
     return false;
   }
 

@@ -78,6 +78,17 @@ export class VirtualNetwork {
     return this.separate(from, to, true);
   }
 
+  /**
+   * A firewall resets the connections between two sides, and refuses new ones from `from` to `to`.
+   * @returns a function that removes the firewall
+   */
+  reject(from: Names, to: Names): () => void {
+    const rejection = { left: toSet(from), right: toSet(to), oneWay: true };
+    this.links.rejections.add(rejection);
+    this.cut(from, to);
+    return () => void this.links.rejections.delete(rejection);
+  }
+
   /** Heals all partitions. */
   heal(): void {
     this.links.removeAllPartitions();

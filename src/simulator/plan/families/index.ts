@@ -2,6 +2,7 @@
 import { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Plan } from '../plan.js';
 import { relocations, sharedAddresses } from './addresses.js';
+import { downWhenRefused } from './down-when-refused.js';
 import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
 import { emptyStarts } from './empty-starts.js';
@@ -28,15 +29,17 @@ const FAMILIES: readonly Family[] = [
   emptyStarts,
   manyMasters,
   nameOutages,
+  downWhenRefused,
 ];
 
 export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);
 
-/** @param chosen the names of the families to add; absent: the plan's seed chooses them */
-export function withOperator(plan: Plan, chosen?: readonly string[]): Plan {
+/** @param chosen the names of the families to add; `random` stands for those that the plan's seed chooses */
+export function withOperator(plan: Plan, chosen: readonly string[] = ['random']): Plan {
   return FAMILIES.reduce((result, family) => {
     const random = new SeededRandom(`${plan.kind}/${plan.seed}/operator/${family.name}`);
     const isDrawn = random.chance(family.share);
-    return (chosen?.includes(family.name) ?? isDrawn) ? family.add(result, random) : result;
+    const isChosen = chosen.includes(family.name) || (isDrawn && chosen.includes('random'));
+    return isChosen ? family.add(result, random) : result;
   }, plan);
 }

@@ -178,6 +178,7 @@ describe('the table of settings', () => {
       authUser: '',
       authPass: '',
       rebootDownAfterMs: 0,
+      downWhenRefused: false,
       forgetAfterMs: 0,
       preferredZone: '',
       renamedCommands: new Map(),

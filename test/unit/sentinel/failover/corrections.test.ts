@@ -17,6 +17,7 @@ const RETURNED_MASTER: CorrectionFacts = {
   lastSuspectedMs: null,
   lastCorrectedMs: null,
   cameBackEmpty: false,
+  confirmedFromMs: null,
   isBeingPromoted: false,
   standing: 'unknown',
   turn: 0,

@@ -19,6 +19,7 @@ const ownerWith = (downAfterMs: number) => ({
   role: 'master' as const,
   downAfterMs,
   resolved: ignore,
+  isDownWhenRefused: false,
   linkUp: ignore,
   linkChanged: ignore,
   pinged: ignore,

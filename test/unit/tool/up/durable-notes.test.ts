@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { acknowledgementsFor } from '../../../../src/topologies/durability.js';
 import type { Member, MemberState } from '../../../../src/topologies/member.js';
 import { effectOf, meaningOf } from '../../../../src/tool/up/durable-notes.js';
-import { durabilityFrom } from '../../../../src/tool/up/durable-option.js';
+import { failoverSettingsFrom } from '../../../../src/tool/up/failover-options.js';
 
 /** A group with members in these states, the master first. */
 function groupOf(acknowledgements: number | null, ...states: MemberState[]): Member[] {
@@ -17,10 +17,18 @@ test('any minority of a group may be lost', () => {
 });
 
 test('--durable is refused for stock servers and for a master without replicas', () => {
-  expect(durabilityFrom({ engine: 'vedette', durable: true }, 3)).toEqual({ isDurable: true });
-  expect(durabilityFrom({ engine: 'stock' }, 1)).toEqual({});
-  expect(() => durabilityFrom({ engine: 'stock', durable: true }, 3)).toThrow(/stock Redis has no such mode/);
-  expect(() => durabilityFrom({ engine: 'vedette', durable: true }, 1)).toThrow(/needs replicas/);
+  expect(failoverSettingsFrom({ engine: 'vedette', durable: true }, 3)).toEqual({
+    isDurable: true,
+    isFast: false,
+  });
+  expect(failoverSettingsFrom({ engine: 'stock' }, 1)).toEqual({ isFast: false });
+  expect(() => failoverSettingsFrom({ engine: 'stock', fast: true }, 3)).toThrow(
+    /stock Redis has no such setting/,
+  );
+  expect(() => failoverSettingsFrom({ engine: 'stock', durable: true }, 3)).toThrow(
+    /stock Redis has no such mode/,
+  );
+  expect(() => failoverSettingsFrom({ engine: 'vedette', durable: true }, 1)).toThrow(/needs replicas/);
 });
 
 test('the start says in one line what the mode means', () => {

@@ -1,0 +1,86 @@
+/**
+ * Asks the other sentinels whether this sentinel's configuration is the latest one, when a replaced master is back and
+ * reports the role master. Its correction then need not wait for hellos (corrections.ts), and it takes no writes meanwhile.
+ *
+ * The question is SENTINEL MASTER, which stock sentinels answer too. Unlike a hello, the reply also shows a failover that is
+ * under way. Every elected leader has the votes of a majority, so a majority without a newer configuration excludes one.
+ */
+import type { Reply } from '../../client/reply.js';
+import { parseEpoch, type Epoch } from '../../failover/epoch.js';
+import { NOTHING } from '../configuration/persistent-state.js';
+import { isAddress } from '../instances/address.js';
+import type { MonitoredMaster } from '../instances/master.js';
+import type { Replica } from '../instances/replica.js';
+
+/** How long a majority's confirmation waits for the other replies. One sentinel alone can force a failover. */
+const REPLY_TIMEOUT_MS = 100;
+/** How long the replies count. */
+const VALID_MS = 500;
+
+type Opinion = 'same' | 'newer' | 'unknown';
+
+interface Round {
+  readonly askedMs: number;
+  readonly epoch: Epoch;
+  readonly asked: number;
+  readonly opinions: Opinion[];
+}
+
+export class Confirmations {
+  readonly #rounds = new WeakMap<Replica, Round>();
+
+  /** @param onConfirmed called when a reply has made {@link confirmedFromMs} earlier */
+  constructor(private readonly onConfirmed: (replica: Replica) => void) {}
+
+  /** Asks the peers if a confirmation would let this server be corrected at once, unless they have just been asked. */
+  request(replica: Replica, nowMs: number): void {
+    if (!isReturnedMaster(replica) || this.#validRound(replica, nowMs) !== null) return;
+    const { master } = replica;
+    const peers = [...master.peers.values()].filter(({ elector }) => elector.reachable);
+    const round: Round = { askedMs: nowMs, epoch: master.configEpoch, asked: peers.length, opinions: [] };
+    this.#rounds.set(replica, round);
+    for (const peer of peers) {
+      peer.send('SENTINEL', ['MASTER', master.name], NOTHING, (reply) => {
+        round.opinions.push(opinionOf(reply, master));
+        if (isConfirmed(round, master)) this.onConfirmed(replica);
+      });
+    }
+  }
+
+  /** From when the configuration counts as confirmed for the correction of this server; null if it does not. */
+  confirmedFromMs(replica: Replica, nowMs: number): number | null {
+    const round = isReturnedMaster(replica) ? this.#validRound(replica, nowMs) : null;
+    if (round === null || !isConfirmed(round, replica.master)) return null;
+    return round.askedMs + (round.opinions.length < round.asked ? REPLY_TIMEOUT_MS : 0);
+  }
+
+  #validRound(replica: Replica, nowMs: number): Round | null {
+    const round = this.#rounds.get(replica);
+    return round?.epoch === replica.master.configEpoch && nowMs < round.askedMs + VALID_MS ? round : null;
+  }
+}
+
+/** In a durable group the terms of the servers decide, and no confirmation is needed. */
+function isReturnedMaster({ master, isFormerMaster, reportedRole, lastCorrectedMs }: Replica): boolean {
+  if (!master.settings.downWhenRefused || !isFormerMaster || reportedRole !== 'master') return false;
+  return lastCorrectedMs === null && !master.failoverInProgress && !master.isDurable;
+}
+
+function isConfirmed({ opinions }: Round, { peers }: MonitoredMaster): boolean {
+  const agreeing = 1 + opinions.filter((opinion) => opinion === 'same').length;
+  return 2 * agreeing > 1 + peers.size && !opinions.includes('newer');
+}
+
+function opinionOf(reply: Reply, master: MonitoredMaster): Opinion {
+  if (!Array.isArray(reply)) return 'unknown';
+  const field = (name: string): string => {
+    const value = reply[reply.findIndex((each, at) => at % 2 === 0 && each === name) + 1];
+    return typeof value === 'string' ? value : '';
+  };
+  const epoch = parseEpoch(field('config-epoch'));
+  if (epoch === null || epoch < master.configEpoch) return 'unknown';
+  if (epoch > master.configEpoch) return 'newer';
+  const isSameMaster = isAddress(master.address, field('ip'), Number(field('port')));
+  // The leader of the last failover shows the old address until it has reconfigured the replicas.
+  return isSameMaster === field('flags').includes('failover_in_progress') ? 'newer' : 'same';
+}

@@ -1,0 +1,24 @@
+/** The options `--durable` and `--fast` of `vedette up`. */
+import { acknowledgementsFor } from '../../topologies/durability.js';
+import type { TopologySettings } from '../../topologies/topology.js';
+import type { UpFlags } from './up-command.js';
+
+/**
+ * The settings of the topology. Without an option a kept topology keeps its own setting.
+ * @param groupSize the servers of a master: itself and its replicas
+ * @throws RangeError if such servers cannot have the settings
+ */
+export function failoverSettingsFrom(
+  { durable, fast, engine }: Pick<UpFlags, 'durable' | 'fast' | 'engine'>,
+  groupSize: number,
+): Pick<TopologySettings, 'isDurable' | 'isFast'> {
+  if (fast === true && engine !== 'vedette')
+    throw new RangeError('--fast needs the programs of Vedette: stock Redis has no such setting');
+  const isFast = fast ?? false;
+  if (durable !== true) return { isFast };
+  if (engine !== 'vedette')
+    throw new RangeError('--durable needs the servers of Vedette: stock Redis has no such mode');
+  // Checks the number of replicas before anything starts.
+  acknowledgementsFor(groupSize);
+  return { isDurable: true, isFast };
+}

@@ -1,0 +1,54 @@
+/** Deliberate faults in `down-when-refused`. */
+import { EarlySuspicion } from '../../src/failover/early-suspicion.js';
+import { RefusedConnections } from '../../src/failover/refused-connections.js';
+import { DECIDERS } from '../../src/simulator/faults/fault.js';
+import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
+import { patch, type Mutation } from './mutation.js';
+
+function skipWitness(): () => void {
+  return patch(EarlySuspicion, 'judge', () => (fromMs) => ({ kind: 'dead', fromMs }));
+}
+
+export const refusalMutations: readonly Mutation[] = [
+  {
+    name: 'a time-out is taken for the evidence of a dead process',
+    apply: () =>
+      patch(
+        RefusedConnections,
+        'lost',
+        (original) =>
+          function (this: RefusedConnections, nowMs) {
+            original.call(this, nowMs, true);
+          },
+      ),
+    plan: (seed) => {
+      const sides = { left: ['server-1'], right: null };
+      const faults = [at(500, 5000, { kind: 'partition', ...sides }), at(510, 0, { kind: 'cut', ...sides })];
+      return { ...sentinelScenario(seed, faults, { downAfterMs: 10_000 }), isDownWhenRefused: true };
+    },
+    seeds: 1,
+    rules: ['early-suspicion'],
+  },
+  {
+    name: 'a sentinel skips the second witness',
+    apply: skipWitness,
+    plan: (seed) => ({
+      ...sentinelScenario(seed, [
+        at(500, 500, { kind: 'firewall', target: 'server-1', rejected: [DECIDERS] }),
+      ]),
+      isDownWhenRefused: true,
+    }),
+    seeds: 1,
+    rules: ['early-suspicion'],
+  },
+  {
+    name: 'a cluster node skips the second witness',
+    apply: skipWitness,
+    plan: (seed) => ({
+      ...clusterScenario(seed, [at(500, 500, { kind: 'firewall', target: 'm1', rejected: ['m2', 'm3'] })]),
+      isDownWhenRefused: true,
+    }),
+    seeds: 1,
+    rules: ['early-suspicion'],
+  },
+];
