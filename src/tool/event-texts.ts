@@ -15,6 +15,8 @@ const TEXTS: ReadonlyMap<string, Wording> = new Map<string, Wording>([
 
   // Events of Sentinel.
   ['+sdown', (detail) => (isMaster(detail) ? `${addressIn(detail)} does not answer` : null)],
+  ['+down-when-refused', (detail) => `${addressIn(detail)} is dead`],
+  ['-down-when-refused', () => 'masters die in turn: the timeout applies'],
   ['-sdown', (detail) => `${addressIn(detail)} answers again`],
   ['+odown', (detail) => `enough sentinels agree (${/\d+\/\d+$/.exec(detail)?.[0] ?? 'quorum'})`],
   ['+elected-leader', () => 'leads the failover'],

@@ -26,6 +26,7 @@ const WATCHED_EVENTS = [
   ...['+failover-state-wait-promotion', '+promoted-slave', '+failover-state-reconf-slaves'],
   ...['+slave-reconf-sent', '+slave-reconf-inprog', '+slave-reconf-done', '-slave-reconf-sent-timeout'],
   ...['+slave-reconf-sent-be', '+failover-end', '+failover-end-for-timeout', '+switch-master'],
+  ...['+down-when-refused', '-down-when-refused'],
   ...['+config-update-from', '-failover-abort-not-elected', '-failover-abort-no-good-slave'],
   ...['-failover-abort-slave-timeout', '+convert-to-slave', '+fix-slave-config', '+reboot', '+tilt', '-tilt'],
 ];

@@ -184,6 +184,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     [['--election-delay', 'fast,slow'], /standard, fast or/],
     [['--election-delay', 'fast', '--engine', 'stock'], /no fast election/],
     [['--election-delay', 'standard,fast', '--durable'], /Choose standard or fast/],
+    [['--fast', '--engine', 'stock'], /no down-when-refused/],
     [['--clients', '1'], /from 2 on/],
     [['--from', '/nonexistent.json'], /no file/],
     [['--out', '/nonexistent/report.html'], /cannot be written/],

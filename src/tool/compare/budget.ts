@@ -3,10 +3,18 @@
  * the programs' own intervals, not from measurements. Pure.
  */
 import type { BudgetStep } from './results.js';
-import type { Column, Durability, Fault } from './settings.js';
+import type { Column, Fault } from './settings.js';
+
+/** The parts of a column that decide how it meets a fault. */
+export type Reaction = Pick<Column, 'durability' | 'variant'>;
+
+/** Whether the column suspects the master without waiting for the timeout. */
+export function skipsTimeout(fault: Fault, { variant }: Reaction): boolean {
+  return variant !== undefined && (fault === 'kill' || fault === 'sentinel-kill' || fault === 'restart');
+}
 
 /** Faults after which a new master is expected. */
-export function expectsNewMaster(fault: Fault, durability: Durability | null): boolean {
+export function expectsNewMaster(fault: Fault, column: Reaction): boolean {
   switch (fault) {
     case 'kill':
     case 'pause':
@@ -16,7 +24,7 @@ export function expectsNewMaster(fault: Fault, durability: Durability | null): b
       return true;
     // A durable master that lost its data does not lead any more. A plain one goes on, and its replicas become empty too.
     case 'restart':
-      return durability === 'durable';
+      return column.durability === 'durable' || skipsTimeout(fault, column);
     case 'partition-client':
     case 'jitter':
     case 'flap':
@@ -27,15 +35,22 @@ export function expectsNewMaster(fault: Fault, durability: Durability | null): b
 
 type Span = readonly [fromMs: number, toMs: number, why: string];
 
+const EARLY_DETECTION: Span = [
+  0,
+  20,
+  'down-when-refused: two refused connections, and the replicas are asked',
+];
+
 export function budgetOf(column: Column, fault: Fault, downAfterMs: number): BudgetStep[] {
-  const { mode, engine, durability } = column;
-  if (!expectsNewMaster(fault, durability)) return [];
+  const { mode, engine } = column;
+  if (!expectsNewMaster(fault, column)) return [];
   const steps =
     mode === 'sentinel' ? sentinelSteps(engine.name, downAfterMs) : clusterSteps(column, downAfterMs);
   const names = ['detection', 'agreement', 'election', 'promotion', 'discovery'] as const;
   return names
     .map((step, index): BudgetStep => {
-      const [fromMs, toMs, why] = steps[index]!;
+      const [fromMs, toMs, why] =
+        step === 'detection' && skipsTimeout(fault, column) ? EARLY_DETECTION : steps[index]!;
       return { step, fromMs, toMs, why };
     })
     .filter(({ step }) => fault !== 'manual' || step === 'promotion' || step === 'discovery');

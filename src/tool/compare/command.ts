@@ -23,6 +23,7 @@ export interface CompareFlags {
   readonly json?: string;
   readonly from?: string;
   readonly durable?: true;
+  readonly fast?: true;
   readonly tls?: true;
 }
 
@@ -56,6 +57,7 @@ export function compareOptions(
       electionDelayNames,
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
+    .option('--fast', 'also try Vedette with down-when-refused, as in `vedette up --fast`')
     .option('--tls', 'use TLS for all connections')
     .option('--stock-bin <directory>', 'directory of redis-server and redis-sentinel, if not on the path')
     .option('--out <file>', 'write a report, one HTML file')
@@ -78,6 +80,8 @@ export function settingsOf(flags: CompareFlags): CompareSettings {
       '--durable compares two modes of Vedette: stock Redis has only one. Leave out --engine',
     );
   }
+  if (flags.fast === true && !flags.engine.includes('vedette'))
+    throw new RangeError('Stock Redis has no down-when-refused. Add vedette to --engine');
   const stock: Engine =
     stockBin === undefined
       ? 'stock'
@@ -90,6 +94,7 @@ export function settingsOf(flags: CompareFlags): CompareSettings {
     clients: flags.clients,
     electionDelays: electionDelaysOf(flags),
     comparesDurability,
+    variants: flags.fast === true ? ['early'] : [],
     hasTls: flags.tls ?? false,
     engines: flags.engine.map((name) => ({ name, engine: name === 'stock' ? stock : name })),
   };

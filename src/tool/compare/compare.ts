@@ -14,7 +14,7 @@ import { Interrupted } from './interruption.js';
 import { Progress } from './progress.js';
 import { renderReport } from './report.js';
 import { parseResults, resultsFileOf } from './results-file.js';
-import type { CompareResults } from './results.js';
+import type { ColumnResults, CompareResults } from './results.js';
 import { runComparison } from './run.js';
 import { columnsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
 import { sum } from './statistics.js';
@@ -126,12 +126,16 @@ function nameOf(column: Column): string {
   return nameOfColumn({ ...column, engine: column.engine.name });
 }
 
-/** All results in one table, or a table for each engine if their columns do not fit into a line. */
+/** All results in one table, or a table for each engine and variant if their columns do not fit into a line. */
 function partsForTerminal(results: CompareResults): CompareResults[] {
   const tried = triedOf(results);
   if (tried.length <= COLUMNS_IN_A_LINE) return [results];
-  const engines = new Set(tried.map(({ engine }) => engine));
-  return [...engines].map((name) => ({ ...results, columns: tried.filter(({ engine }) => engine === name) }));
+  const partOf = ({ engine, variant }: ColumnResults): string => variant ?? engine;
+  const parts = new Set(tried.map(partOf));
+  return [...parts].map((part) => ({
+    ...results,
+    columns: tried.filter((column) => partOf(column) === part),
+  }));
 }
 
 function conclude(

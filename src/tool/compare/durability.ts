@@ -11,7 +11,7 @@ import {
 } from './figures.js';
 import { counted } from '../wrap.js';
 import type { ColumnResults, CompareResults } from './results.js';
-import { MODES, type Durability } from './settings.js';
+import type { Durability } from './settings.js';
 import { formatMs } from './table.js';
 
 /** `No acknowledged write was lost ... in durable mode; ... in plain mode.` Null if the comparison is not about that. */
@@ -35,11 +35,11 @@ function damageOf(columns: readonly ColumnResults[]): string {
   );
 }
 
-/** One sentence for Sentinel and one for the cluster, if both modes were tried. */
+/** One sentence for each kind of topology, if both modes were tried. */
 export function costsOf(results: CompareResults): string[] {
-  return MODES.flatMap((mode) => {
+  return [...new Set(triedOf(results).map(kindOf))].flatMap((kind) => {
     const of = (durability: Durability): ColumnResults | undefined =>
-      triedOf(results).find((column) => column.mode === mode && column.durability === durability);
+      triedOf(results).find((column) => kindOf(column) === kind && column.durability === durability);
     const [plain, durable] = [of('plain'), of('durable')];
     if (plain === undefined || durable === undefined) return [];
     const [before, after] = [speedOf(plain), speedOf(durable)];

@@ -21,10 +21,9 @@ export function expectedTrialsMs(settings: CompareSettings): number[] {
 function expectedTrialMs(column: Column, { fault, downAfterMs }: CompareSettings): number {
   const fullSpeedMs = column.durability === null ? 0 : FULL_SPEED_MS;
   const beforeMs = START_AND_END_MS + fullSpeedMs + WARM_UP_MS + FAULT_TIME_RANGE_MS / 2;
-  if (!expectsNewMaster(fault, column.durability))
-    return beforeMs + lastingMs(fault, downAfterMs) + AFTER_RECOVERY_MS;
+  if (!expectsNewMaster(fault, column)) return beforeMs + lastingMs(fault, downAfterMs) + AFTER_RECOVERY_MS;
   const { fromMs, toMs } = totalOf(budgetOf(column, fault, downAfterMs));
-  const rejoinMs = REJOIN_MS[column.mode][column.engine.name];
+  const rejoinMs = column.variant === undefined ? REJOIN_MS[column.mode][column.engine.name] : 0;
   return beforeMs + (fromMs + toMs) / 2 + AFTER_FAILOVER_MS + Math.max(rejoinMs, AFTER_RECOVERY_MS);
 }
 

@@ -2,9 +2,9 @@
 import type { Platform } from '../../platform/platform.js';
 import type { FaultNetwork, LinkRule, Party } from '../../topologies/fault-network.js';
 import { sleep } from '../../topologies/wait.js';
-import { expectsNewMaster } from './budget.js';
+import { expectsNewMaster, type Reaction } from './budget.js';
 import type { Interruption } from './interruption.js';
-import type { Durability, Fault } from './settings.js';
+import type { Fault } from './settings.js';
 import type { Subject } from './subject.js';
 
 /** The places of clients in the network: with the majority of the members, or on the side that a fault cuts off. */
@@ -41,7 +41,7 @@ export interface FaultContext {
   /** Present if {@link needsNetwork} is true for the fault. */
   readonly network: FaultNetwork | undefined;
   readonly timeoutMs: number;
-  readonly durability: Durability | null;
+  readonly column: Reaction;
   readonly interruption: Interruption;
   /** Resolves when another server has acknowledged a write, or after a time limit. */
   readonly failedOver: () => Promise<void>;
@@ -86,7 +86,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
     case 'flap':
       return flap(context);
   }
-  if (expectsNewMaster(fault, context.durability)) await context.failedOver();
+  if (expectsNewMaster(fault, context.column)) await context.failedOver();
   else await sleep(platform, lastMs);
 }
 

@@ -7,14 +7,19 @@ export interface Spread {
   readonly worst: number;
 }
 
-/** `sentinel`, `cluster`, or `fast cluster` for a cluster with the fast election. */
-export function kindOf({ mode, electionDelay }: Pick<ColumnResults, 'mode' | 'electionDelay'>): string {
+/** `sentinel`, `cluster`, `fast cluster` for a cluster with the fast election, or a variant such as `early sentinel`. */
+export function kindOf({
+  mode,
+  electionDelay,
+  variant,
+}: Pick<ColumnResults, 'mode' | 'electionDelay' | 'variant'>): string {
+  if (variant !== undefined) return `${variant} ${mode}`;
   return electionDelay === 'fast' ? `fast ${mode}` : mode;
 }
 
 /** `sentinel vedette`; `sentinel durable` if the comparison is about the two modes. */
 export function nameOfColumn(
-  column: Pick<ColumnResults, 'mode' | 'engine' | 'durability' | 'electionDelay'>,
+  column: Pick<ColumnResults, 'mode' | 'engine' | 'durability' | 'electionDelay' | 'variant'>,
 ): string {
   return `${kindOf(column)} ${column.durability ?? column.engine}`;
 }

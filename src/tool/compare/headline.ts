@@ -101,7 +101,7 @@ function mediansOf(contenders: readonly Contender[]): string {
 /** The disadvantages of the winner other than time. */
 function drawbackOf(column: ColumnResults, { settings }: CompareResults): string {
   const lost = totalOf(column, ({ writes }) => writes.lost);
-  const needless = expectsNewMaster(settings.fault, column.durability) ? 0 : needlessFailoverTrials(column);
+  const needless = expectsNewMaster(settings.fault, column) ? 0 : needlessFailoverTrials(column);
   const drawbacks = [
     ...(lost === 0 ? [] : [`lost ${lost} acknowledged writes`]),
     ...(needless === 0 ? [] : [`failed over without need in ${trialsOf(needless, column)}`]),
@@ -117,8 +117,7 @@ export function cardsOf(results: CompareResults): Card[] {
     if (unrecovered > 0)
       remarks.push({ text: `no recovery in ${trialsOf(unrecovered, column)}`, isBad: true });
     if (column.durability !== null) remarks.push(...staleReadsAndSpeedOf(column));
-    if (!expectsNewMaster(results.settings.fault, column.durability))
-      remarks.push(needlessFailoversOf(column));
+    if (!expectsNewMaster(results.settings.fault, column)) remarks.push(needlessFailoversOf(column));
     return {
       title: nameOfColumn(column),
       program: programOf(results, column).join(' '),

@@ -3,18 +3,21 @@ import { LabError } from '../../topologies/errors.js';
 import { SCHEMA, type ColumnResults, type CompareResults } from './results.js';
 
 /**
- * Clusters with the fast election are not among `columns`, because programs that read this schema find a column there by its
+ * Clusters with the fast election, and variants, are not among `columns`, because programs that read this schema find a column there by its
  * mode and engine, or by its position.
  */
 interface ResultsFile extends CompareResults {
   readonly fastColumns?: readonly ColumnResults[];
+  readonly variantColumns?: readonly ColumnResults[];
 }
 
 export function resultsFileOf(results: CompareResults): ResultsFile {
+  const usual = results.columns.filter(({ variant }) => variant === undefined);
   return {
     ...results,
-    columns: results.columns.filter(({ electionDelay }) => electionDelay !== 'fast'),
-    fastColumns: results.columns.filter(({ electionDelay }) => electionDelay === 'fast'),
+    columns: usual.filter(({ electionDelay }) => electionDelay !== 'fast'),
+    fastColumns: usual.filter(({ electionDelay }) => electionDelay === 'fast'),
+    variantColumns: results.columns.filter(({ variant }) => variant !== undefined),
   };
 }
 
@@ -34,10 +37,10 @@ export function parseResults(text: string): CompareResults {
   );
 }
 
-/** The fast clusters follow the other columns of Vedette, as in the trials. */
-function withAllColumns({ fastColumns = [], ...results }: ResultsFile): CompareResults {
+/** The fast clusters and the variants follow the other columns of Vedette, as in the trials. */
+function withAllColumns({ fastColumns = [], variantColumns = [], ...results }: ResultsFile): CompareResults {
   const position = results.columns.findLastIndex(({ engine }) => engine === 'vedette') + 1;
-  return { ...results, columns: results.columns.toSpliced(position, 0, ...fastColumns) };
+  return { ...results, columns: results.columns.toSpliced(position, 0, ...fastColumns, ...variantColumns) };
 }
 
 /** Version 0.1.0 wrote none of `tls`, `durability`, `electionDelay` and `beforeFault`. */

@@ -4,7 +4,7 @@
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.
  */
-import type { Durability, ElectionDelay, Fault, Mode } from './settings.js';
+import type { Durability, ElectionDelay, Fault, Mode, Variant } from './settings.js';
 
 export const SCHEMA = 'vedette-compare/1';
 
@@ -35,6 +35,7 @@ export interface ColumnResults {
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;
+  readonly variant?: Variant;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
   /** The reason why there are no trials; null otherwise. */

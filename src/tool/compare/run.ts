@@ -63,6 +63,7 @@ export async function runComparison(
       engine: column.engine.name,
       durability: column.durability,
       electionDelay: column.electionDelay,
+      ...(column.variant === undefined ? {} : { variant: column.variant }),
       version: versions[index]!,
       skipped: whySkipped(fault, column.mode),
       budget: budgetOf(column, fault, downAfterMs),

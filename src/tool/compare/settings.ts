@@ -25,6 +25,9 @@ export type Durability = 'plain' | 'durable';
 export const ELECTION_DELAYS = ['standard', 'fast'] as const;
 export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
 
+/** `early`: a dead master is suspected before its timeout, and a cluster has fast elections. */
+export type Variant = 'early';
+
 export interface CompareSettings {
   readonly fault: Fault;
   /** Number of trials for each column. */
@@ -39,6 +42,8 @@ export interface CompareSettings {
   readonly electionDelays: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
+  /** Further columns beside those with the settings of Redis. */
+  readonly variants: readonly Variant[];
   /** All connections of all columns use TLS. */
   readonly hasTls: boolean;
 }
@@ -56,15 +61,29 @@ export interface Column {
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;
+  readonly variant?: Variant;
 }
 
-export function columnsOf({ engines, electionDelays, comparesDurability }: CompareSettings): Column[] {
+type Kind = Pick<Column, 'mode' | 'electionDelay' | 'variant'>;
+
+const EARLY_KINDS: readonly Kind[] = [
+  { mode: 'sentinel', electionDelay: null, variant: 'early' },
+  { mode: 'cluster', electionDelay: 'fast', variant: 'early' },
+];
+
+export function columnsOf({
+  engines,
+  electionDelays,
+  comparesDurability,
+  variants,
+}: CompareSettings): Column[] {
   const durabilities = comparesDurability ? (['plain', 'durable'] as const) : [null];
   return engines.flatMap((engine) => {
     const delays = engine.name === 'vedette' ? electionDelays : (['standard'] as const);
-    const kinds: Pick<Column, 'mode' | 'electionDelay'>[] = [
+    const kinds: Kind[] = [
       { mode: 'sentinel', electionDelay: null },
       ...delays.map((electionDelay) => ({ mode: 'cluster' as const, electionDelay })),
+      ...(engine.name === 'vedette' && variants.includes('early') ? EARLY_KINDS : []),
     ];
     return kinds.flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
   });

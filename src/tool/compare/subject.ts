@@ -50,7 +50,7 @@ const RETRY_DELAY_MS = 20;
 
 export async function startSubject(
   platform: Platform,
-  { mode, engine, durability, electionDelay }: Column,
+  { mode, engine, durability, electionDelay, variant }: Column,
   { downAfterMs, hasTls }: Pick<CompareSettings, 'downAfterMs' | 'hasTls'>,
   network: FaultNetwork | undefined,
 ): Promise<Subject> {
@@ -59,6 +59,7 @@ export async function startSubject(
   const common = {
     ownSessions: true,
     isDurable: durability === 'durable',
+    isFast: variant !== undefined,
     hasTls,
     ...(network === undefined ? {} : { network }),
   };

@@ -1,5 +1,5 @@
 /** Explains the differences between the columns in sentences, from their figures. Pure. */
-import { expectsNewMaster, totalOf as totalOfBudget } from './budget.js';
+import { expectsNewMaster, skipsTimeout, totalOf as totalOfBudget } from './budget.js';
 import { costsOf } from './durability.js';
 import { capitalised, nameOfColumn, spreadOf, totalOf, triedOf, unrecoveredIn } from './figures.js';
 import { counted } from '../wrap.js';
@@ -43,14 +43,12 @@ export function summarise(results: CompareResults): string[] {
   const { fault, downAfterMs } = results.settings;
   const tried = triedOf(results);
   const sentences = tried.flatMap((column) =>
-    expectsNewMaster(fault, column.durability)
-      ? failoverOf(column, fault, downAfterMs)
-      : needlessFailoversOf(column),
+    expectsNewMaster(fault, column) ? failoverOf(column, fault, downAfterMs) : needlessFailoversOf(column),
   );
-  sentences.push(...fastElectionOf(tried));
+  sentences.push(...fastElectionOf(tried), ...variantsOf(tried));
   for (const column of tried) sentences.push(...lossOf(column));
   sentences.push(...costsOf(results));
-  if (expectsNewMaster(fault, null)) sentences.push(...otherKeysOf(tried));
+  if (expectsNewMaster(fault, { durability: null })) sentences.push(...otherKeysOf(tried));
   for (const column of results.columns) {
     if (column.skipped !== null)
       sentences.push(`${capitalised(nameOfColumn(column))} was skipped: ${column.skipped}.`);
@@ -66,7 +64,10 @@ function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): s
     failed === 0 ? [] : [`${name} did not fail over, or did not recover, in ${failed} trials.`];
   const window = spreadOf(column, ({ windowMs }) => windowMs);
   if (window === null) return sentences;
-  const beyond = fault === 'manual' ? '' : `, ${formatMs(window.median - downAfterMs)} ms beyond the timeout`;
+  const beyond =
+    fault === 'manual' || skipsTimeout(fault, column)
+      ? ''
+      : `, ${formatMs(window.median - downAfterMs)} ms beyond the timeout`;
   sentences.push(
     `${name}: writes were unavailable for ${formatMs(window.median)} ms (worst ${formatMs(window.worst)})${beyond}.`,
   );
@@ -83,10 +84,19 @@ function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): s
 
 /** Names the setting of the fast cluster, so that the reader can use it. */
 function fastElectionOf(columns: readonly ColumnResults[]): string[] {
-  if (!columns.some(({ electionDelay }) => electionDelay === 'fast')) return [];
+  if (!columns.some(({ electionDelay, variant }) => electionDelay === 'fast' && variant === undefined))
+    return [];
   return [
     'The fast cluster has cluster-election-delay fast. With standard, the default, a replica waits for 500 to 1000 ms ' +
       'before it asks for votes, as in Redis.',
+  ];
+}
+
+function variantsOf(columns: readonly ColumnResults[]): string[] {
+  if (!columns.some(({ variant }) => variant === 'early')) return [];
+  return [
+    'The early columns have down-when-refused, and the early cluster has fast elections too. They replace a master whose ' +
+      'process has died without waiting for the timeout.',
   ];
 }
 

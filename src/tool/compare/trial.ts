@@ -75,13 +75,14 @@ export async function runTrial(
 
 async function observe(
   platform: Platform,
-  { mode, durability }: Column,
+  column: Column,
   { fault, downAfterMs, rate, clients: clientCount }: CompareSettings,
   subject: Subject,
   network: FaultNetwork | undefined,
   groups: ClientGroup[],
   interruption: Interruption,
 ): Promise<Observation> {
+  const { mode, durability } = column;
   const nowMs = (): number => platform.clock.monotonicMs();
   const sides = dividesClients(fault) ? [MAJORITY_SIDE, CUT_OFF_SIDE] : [MAJORITY_SIDE];
   const counts = sides.map((_, index) => Math.ceil((clientCount - index) / sides.length));
@@ -125,7 +126,7 @@ async function observe(
     subject,
     network,
     timeoutMs: downAfterMs,
-    durability,
+    column,
     interruption,
     failedOver: async () => {
       // If no replica takes over, the trial continues, and the results show that.

@@ -35,8 +35,8 @@ describe('vedette compare --durable', () => {
   });
 
   test('expects another master after a restart with an empty disk only in durable mode', () => {
-    expect(expectsNewMaster('restart', 'plain')).toBe(false);
-    expect(expectsNewMaster('restart', 'durable')).toBe(true);
+    expect(expectsNewMaster('restart', { durability: 'plain' })).toBe(false);
+    expect(expectsNewMaster('restart', { durability: 'durable' })).toBe(true);
   });
 
   test('begins with what each mode lost', () => {

@@ -12,6 +12,7 @@ function settings(fault: Fault, trials: number, ...names: NamedEngine['name'][])
     ...load,
     engines,
     electionDelays: ['standard'],
+    variants: [],
     comparesDurability: false,
     hasTls: false,
   };

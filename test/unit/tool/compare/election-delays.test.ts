@@ -27,6 +27,10 @@ const results = resultsOf([...standard, fast, ...stock]);
 
 test.each<[Partial<CompareFlags>, string]>([
   [{}, 'sentinel vedette, cluster vedette, fast cluster vedette'],
+  [
+    { fast: true, electionDelay: ['standard'] },
+    'sentinel vedette, cluster vedette, early sentinel vedette, early cluster vedette',
+  ],
   [{ electionDelay: ['standard'] }, 'sentinel vedette, cluster vedette'],
   [{ engine: ['stock'] }, 'sentinel stock, cluster stock'],
   [
