@@ -255,7 +255,10 @@ export class Candidate {
     if (isFast) messenger.requestVotes(false);
     store.saveBinding();
     if (!isFast) messenger.requestVotes(this.isForced(master));
-    events.publish({ kind: 'attempt-started', master: peerReference(master) });
+    const others = [...master.replicas].filter((replica) => replica !== view.myself);
+    const offsets = others.map(({ id, replicationOffset }) => `; ${id} has ${replicationOffset}`);
+    const reasons = `its offset is ${this.parts.lineage.offset}${offsets.join('')}`;
+    events.publish({ kind: 'attempt-started', master: peerReference(master), reasons });
     return true;
   }
 

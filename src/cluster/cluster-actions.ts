@@ -3,6 +3,7 @@
  * each change before it tells another node or the client.
  */
 import type { Epoch } from '../failover/epoch.js';
+import type { FailoverHistory } from '../failover/history.js';
 import type { GroupConfirmation } from './group-confirmation.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
@@ -30,6 +31,7 @@ export interface MessageCounts {
 
 export interface ClusterActions {
   readonly view: ClusterView;
+  readonly history: FailoverHistory;
   /** This node's replication offset, as the other nodes know it; 0: a replica without data of its shard. */
   readonly offset: number;
 

@@ -6,6 +6,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { describeChain } from '../failover/early-suspicion.js';
 import type { FailoverEvent, FailoverOccurrence, HoldReason } from '../failover/events.js';
+import { FailoverHistory } from '../failover/history.js';
 import { toNodeId, type PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
 import type { LineLevel } from '../log/levels.js';
@@ -36,6 +37,8 @@ export function describeNode(node: KnownNode): string {
 }
 
 export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
+  readonly history = new FailoverHistory({ hold: describeHold, abort: ({ cause }) => cause });
+
   constructor(
     private readonly view: ClusterView,
     private readonly log: Logger,
@@ -43,6 +46,13 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
     private readonly clock: Clock,
   ) {
     super();
+    this.on('failover', (event) => {
+      // A master without slots is not replaced.
+      const isIdle =
+        (event.kind === 'suspected' || event.kind === 'confirmed') &&
+        view.find(toNodeId(event.master.name))?.slots.size === 0;
+      if (!isIdle) this.history.record(event);
+    });
   }
 
   publish(occurrence: FailoverOccurrence): void {

@@ -206,6 +206,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   ownership.hasGranted = () => slotMigrations.hasGranted;
   manualFailover.isBlocked = () => slotMigrations.hasGranted;
   const actions = new OperatorActions({
+    history: events.history,
     server,
     context,
     bus,

@@ -1,6 +1,7 @@
 /** Carries out the actions that the CLUSTER commands request: changes to slots, roles and members, and queries. */
 import { toNodeId } from '../failover/identity.js';
 import type { Epoch } from '../failover/epoch.js';
+import type { FailoverHistory } from '../failover/history.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Server } from '../server/server.js';
@@ -30,6 +31,7 @@ import type { WorkScheduler } from './work-scheduler.js';
 
 export interface OperatorActionsParts {
   readonly server: Server;
+  readonly history: FailoverHistory;
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly messenger: Messenger;
@@ -56,6 +58,10 @@ export class OperatorActions implements ClusterActions {
 
   constructor(private readonly parts: OperatorActionsParts) {
     this.view = parts.context.view;
+  }
+
+  get history(): FailoverHistory {
+    return this.parts.history;
   }
 
   get offset(): number {

@@ -107,6 +107,8 @@ export type FailoverOccurrence =
       readonly master: PeerReference;
       /** An operator permits the loss of acknowledged writes (durable groups). */
       readonly acceptsLoss?: true;
+      /** Why this replica is the right one, in words. */
+      readonly reasons?: string;
     }
   | {
       readonly kind: 'vote-cast';
@@ -134,7 +136,13 @@ export type FailoverOccurrence =
       /** The replica being promoted; null before the choice. */
       readonly peer: PeerReference | null;
     }
-  | { readonly kind: 'replica-chosen'; readonly master: PeerReference; readonly peer: PeerReference }
+  | {
+      readonly kind: 'replica-chosen';
+      readonly master: PeerReference;
+      readonly peer: PeerReference;
+      /** Why this replica is the right one, in words. */
+      readonly reasons?: string;
+    }
   /** The chosen replica lacks acknowledged writes, so the leader chooses again. */
   | {
       readonly kind: 'choice-refused';

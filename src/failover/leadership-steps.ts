@@ -56,7 +56,7 @@ export type LeadershipInput =
 
 export type LeadershipReport =
   | { readonly kind: 'stage-entered'; readonly stage: LeaderStage; readonly replica: string | null }
-  | { readonly kind: 'replica-chosen'; readonly replica: string }
+  | { readonly kind: 'replica-chosen'; readonly replica: string; readonly reasons?: string }
   | { readonly kind: 'choice-refused'; readonly replica: string; readonly text: string }
   | { readonly kind: 'promoted'; readonly replica: string }
   | { readonly kind: 'reconfiguration'; readonly replica: string; readonly stage: ReconfigurationStage }

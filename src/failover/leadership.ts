@@ -16,6 +16,7 @@
  * Pure: facts and the time go in, actions come out.
  */
 import type { Epoch } from './epoch.js';
+import { describeChoice } from './history.js';
 import type { AbortReason, LeaderStage } from './events.js';
 import type {
   LeadershipAction,
@@ -282,7 +283,14 @@ export class Leadership {
     this.#choices++;
     this.#stage = { name: 'sending-promotion', sinceMs: nowMs, replica: best.name };
     actions.push(
-      { do: 'report', occurrence: { kind: 'replica-chosen', replica: best.name } },
+      {
+        do: 'report',
+        occurrence: {
+          kind: 'replica-chosen',
+          replica: best.name,
+          reasons: describeChoice({ ranked, refused }),
+        },
+      },
       entered('sending-promotion', best.name),
     );
   }

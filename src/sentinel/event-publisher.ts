@@ -7,6 +7,7 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import type { FailoverEvent, FailoverOccurrence } from '../failover/events.js';
+import { FailoverHistory } from '../failover/history.js';
 import type { NodeId } from '../failover/identity.js';
 import type { VoteLedger } from '../failover/vote-ledger.js';
 import type { Logger } from '../log/logger.js';
@@ -14,6 +15,8 @@ import type { Clock } from '../platform/platform.js';
 import type { PubSub } from '../server/pubsub.js';
 import type { Disclosure } from './configuration/persistent-state.js';
 import {
+  describeAbort,
+  describeHold,
   disclosureOf,
   masterOf,
   renderEvent,
@@ -48,11 +51,13 @@ interface Message {
 }
 
 export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
+  readonly history = new FailoverHistory({ hold: describeHold, abort: describeAbort });
   /** Messages in order. The first one waits until its content is on disk. */
   readonly #waiting: Message[] = [];
 
   constructor(private readonly parts: PublisherParts) {
     super();
+    this.on('failover', (event) => this.history.record(event));
   }
 
   /** Publishes a step of a failover. */

@@ -29,4 +29,11 @@ export function addMonitoringCommands(
       const { status } = await import('./status/status.js');
       onStatus(await status(accessFrom(platform, flags, command), screenFor(flags), flags.all ?? false));
     });
+
+  addTargetOptions(program.command('history').description('print the last failovers as one timeline'))
+    .option('--json', 'print one JSON object')
+    .action(async (flags: PrintFlags, command: Command) => {
+      const { history } = await import('./status/history.js');
+      onStatus(await history(accessFrom(platform, flags, command), screenFor(flags)));
+    });
 }

@@ -162,7 +162,13 @@ describe('a Vedette sentinel and a stock sentinel', () => {
   test('both have the same commands', async () => {
     const [ours, stock] = await both('COMMAND', 'LIST');
     // CLIENT SETINFO is new in Redis 7.2. The others are extensions of Vedette.
-    const added = ['client|setinfo', 'sentinel|ranking', 'sentinel|standing', 'sentinel|stand-down'];
+    const added = [
+      'client|setinfo',
+      'sentinel|history',
+      'sentinel|ranking',
+      'sentinel|standing',
+      'sentinel|stand-down',
+    ];
     // Vedette's sentinels do not have these commands, because a sentinel has no keys.
     const left = ['client|caching', 'client|tracking'];
     const sorted = (reply: Reply, without: readonly string[]): string[] =>

@@ -2,6 +2,7 @@
  * A cluster node for tests of commands: a server without a network and without a bus. The test sets the view of the
  * cluster, and the node records the actions that the commands request.
  */
+import { FailoverHistory } from '../../src/failover/history.js';
 import type { ClusterActions, LinkReport } from '../../src/cluster/cluster-actions.js';
 import { registerClusterCommands } from '../../src/cluster/register-commands.js';
 import { ClusterView } from '../../src/cluster/view/cluster-view.js';
@@ -18,6 +19,7 @@ export function idOf(name: string): string {
 
 /** Records each action, and changes the view as far as the commands depend on it. */
 class RecordedActions implements ClusterActions {
+  readonly history = new FailoverHistory({ hold: String, abort: String });
   readonly asked: string[] = [];
   readonly forgotten = new Set<string>();
   readonly links: LinkReport[] = [];

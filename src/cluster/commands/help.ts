@@ -6,6 +6,7 @@ export function clusterHelp(client: Client): void {
   writeHelp(client, 'cluster', [
     ['COUNTKEYSINSLOT <slot>', 'Count the keys in a slot.'],
     ['GETKEYSINSLOT <slot> <count>', 'List keys of this node in a slot, the newest first.'],
+    ['HISTORY', 'Show the steps of the last failovers that this node has seen.'],
     ['INFO', 'Show the state of the cluster as this node sees it.'],
     ['KEYSLOT <key>', 'Tell the slot of a key.'],
     ['MYID', 'Tell the id of this node.'],

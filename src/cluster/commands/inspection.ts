@@ -1,4 +1,5 @@
 /** Subcommands that only show this node's view of the cluster: INFO, NODES, REPLICAS, LINKS, ids. */
+import { writeHistory } from '../../commands/failover-history.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import { clusterInfo } from './info-text.js';
@@ -27,6 +28,16 @@ const REPLICAS = {
 };
 
 export const inspectionSubcommands: readonly ClusterSubcommand[] = [
+  subcommand(
+    {
+      name: 'history',
+      arity: 2,
+      summary: 'Shows the steps of the last failovers.',
+      flags: ADMIN_WHILE_LOADING_FLAGS,
+      tips: NONDETERMINISTIC,
+    },
+    ({ reply }, _request, { actions }) => writeHistory(reply, actions.history),
+  ),
   subcommand(
     {
       name: 'info',

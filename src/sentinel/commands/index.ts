@@ -86,6 +86,7 @@ function writeSentinelHelp(client: Client): void {
       'Fail over now, without asking other sentinels; or with the help of the living master; or in a durable group even if acknowledged writes are lost.',
     ],
     ['FLUSHCONFIG', 'Write the configuration file anew, with the present state.'],
+    ['HISTORY', 'Show the steps of the last failovers that this sentinel has seen.'],
     ['INFO-CACHE <master-name> [<master-name> ...]', 'Show the last INFO of masters and their replicas.'],
     [
       'IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>',

@@ -1,4 +1,5 @@
 /** Subcommands that only show state. */
+import { writeHistory } from '../../commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal } from '../../failover/replica-ranking.js';
 import type { Client } from '../../server/clients/client.js';
@@ -42,6 +43,9 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
       3,
       'Shows the address of a master.',
       (client, args) => writeMasterAddress(client, sentinel, args[2]),
+    ),
+    subcommand('history', '', 2, 'Shows the steps of the last failovers.', ({ reply }) =>
+      writeHistory(reply, sentinel.events.history),
     ),
     subcommand('myid', '', 2, 'Tells the id of this sentinel.', ({ reply }) => reply.bulk(sentinel.myId)),
     subcommand(

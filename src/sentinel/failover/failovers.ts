@@ -286,10 +286,12 @@ export class Failovers {
         events.publishFailover({ ...report, master: group, peer: referenceOf(report.replica) });
         return;
       case 'replica-chosen':
-      case 'promoted':
-        events.publishFailover({ kind: report.kind, master: group, peer: referenceOf(report.replica) });
+      case 'promoted': {
+        const { replica, ...step } = report;
+        events.publishFailover({ ...step, master: group, peer: referenceOf(replica) });
         if (report.kind === 'promoted') this.#crashes('promotion');
         return;
+      }
       case 'reconfiguration':
         events.publishFailover({
           kind: report.kind,

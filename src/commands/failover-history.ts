@@ -1,0 +1,12 @@
+/** The reply to SENTINEL HISTORY and CLUSTER HISTORY: one map for each step. */
+import type { FailoverHistory } from '../failover/history.js';
+import type { ReplySink } from '../resp/reply-sink.js';
+
+export function writeHistory(reply: ReplySink, { steps }: FailoverHistory): void {
+  reply.arrayHeader(steps.length);
+  for (const { timeMs, ...texts } of steps) {
+    const fields = Object.entries({ time: String(timeMs), ...texts });
+    reply.mapHeader(fields.length);
+    for (const word of fields.flat()) reply.bulk(word);
+  }
+}

@@ -1,0 +1,98 @@
+/** Joins the steps that the members have seen into failovers. Pure. Each time is that of the member's own clock. */
+import type { HistoryStep } from '../../failover/history.js';
+
+export interface Step extends HistoryStep {
+  /** The address of the member that has seen it. */
+  readonly observer: string;
+}
+
+export interface Failover {
+  /** The address of the master that was to be replaced. */
+  readonly master: string;
+  readonly successor: string | null;
+  readonly outcome: 'replaced' | 'recovered' | 'open';
+  readonly startMs: number;
+  /** The phases that have ended, in their order. */
+  readonly phases: readonly { readonly phase: string; readonly ms: number }[];
+  readonly steps: readonly Step[];
+}
+
+/** Each phase with the step that ends it. */
+const PHASES = {
+  detection: 'confirmed',
+  election: 'elected',
+  promotion: 'promoted',
+  announcement: 'switched',
+};
+const OPENING = [
+  'fault',
+  'suspected',
+  'found-dead',
+  'master-refused',
+  'confirmed',
+  'attempt-started',
+  'switched',
+];
+/** A member that hears of a failover within this time adds its steps to that failover. */
+const LATE_STEPS_MS = 60_000;
+
+interface Draft {
+  readonly steps: Step[];
+  readonly suspecting: Set<string>;
+  switched: Step | null;
+}
+
+/** The oldest first. */
+export function failoversOf(steps: readonly Step[]): Failover[] {
+  const drafts: Draft[] = [];
+  const current = new Map<string, Draft>();
+  for (const step of steps.toSorted((a, b) => a.timeMs - b.timeMs)) {
+    let draft = current.get(step.master);
+    const isLate = step.timeMs - (draft?.switched?.timeMs ?? Infinity) > LATE_STEPS_MS;
+    if (draft === undefined || (isLate && step.event === 'attempt-started')) {
+      if (!OPENING.includes(step.event)) continue;
+      drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
+      current.set(step.master, draft);
+    }
+    if (draft.switched !== null && step.event === 'cleared') continue;
+    draft.steps.push(step);
+    if (step.event === 'suspected' || step.event === 'fault') draft.suspecting.add(step.observer);
+    if (step.event === 'cleared' && draft.suspecting.delete(step.observer) && draft.suspecting.size === 0)
+      current.delete(step.master);
+    if (step.event === 'switched' && draft.switched === null) {
+      draft.switched = step;
+      // The new master's next failure is another failover.
+      current.delete(step.replica);
+    }
+  }
+  return drafts.map(({ steps: own, switched }) => {
+    const [{ master, timeMs: startMs }] = own;
+    let lastMs = startMs;
+    const phases = Object.entries(PHASES).flatMap(([phase, event]) => {
+      const end = own.find((step) => step.event === event);
+      if (end === undefined) return [];
+      const ms = Math.max(0, end.timeMs - lastMs);
+      lastMs += ms;
+      return [{ phase, ms }];
+    });
+    const outcome =
+      switched !== null ? 'replaced' : current.get(master)?.steps === own ? 'open' : 'recovered';
+    return { master, successor: switched?.replica ?? null, outcome, startMs, phases, steps: own };
+  });
+}
+
+/** Joins equal steps of several members into one, at the time of the first. */
+export function joinedSteps({ steps }: Failover): (Step & { readonly others: number })[] {
+  const joined = new Map<string, Step & { others: number }>();
+  for (const step of steps) {
+    const first = joined.get(step.text);
+    if (first === undefined) joined.set(step.text, { ...step, others: 0 });
+    else if (first.observer !== step.observer) first.others++;
+  }
+  return [...joined.values()];
+}
+
+export function titleOf({ master, successor, outcome }: Failover): string {
+  if (outcome === 'replaced') return `${master} was replaced by ${successor}`;
+  return outcome === 'open' ? `${master} is not replaced yet` : `${master} came back`;
+}
