@@ -10,6 +10,10 @@ const UPPER_A = 65;
 const UPPER_Z = 90;
 const LOWER_A = 97;
 const LOWER_Z = 122;
+const CASE_BIT = 32;
+const NOT_ASCII = /[^\0-\x7f]/;
+/** Text from a file or from the embedding API may have such characters. */
+const WIDE_CHARACTER = /[^\0-\xff]/;
 
 /** Strings longer than this are quoted in a buffer. */
 const LONGEST_JOINED = 1024;
@@ -20,28 +24,27 @@ const LONGEST_QUOTED_BYTE = 4;
 export function toLowerAscii(text: string): string {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    if (code >= UPPER_A && code <= UPPER_Z) return lowerFrom(text, i);
+    if (code >= UPPER_A && code <= UPPER_Z) return withOtherCase(text, UPPER_A, UPPER_Z);
   }
   return text;
 }
 
-function lowerFrom(text: string, start: number): string {
-  let out = text.slice(0, start);
-  for (let i = start; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    out += code >= UPPER_A && code <= UPPER_Z ? String.fromCharCode(code + 32) : text[i];
-  }
-  return out;
-}
-
 /** Converts a-z to upper case. */
 export function toUpperAscii(text: string): string {
-  let out = '';
+  return withOtherCase(text, LOWER_A, LOWER_Z);
+}
+
+/** Changes the case of the letters in a range of codes. */
+function withOtherCase(text: string, first: number, last: number): string {
+  // JavaScript's own conversion is exact for ASCII.
+  if (!NOT_ASCII.test(text)) return first === LOWER_A ? text.toUpperCase() : text.toLowerCase();
+  const bytes = Buffer.from(text, WIDE_CHARACTER.test(text) ? 'utf16le' : 'latin1');
+  const step = bytes.length / text.length;
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    out += code >= LOWER_A && code <= LOWER_Z ? String.fromCharCode(code - 32) : text[i];
+    if (code >= first && code <= last) bytes[i * step] = code ^ CASE_BIT;
   }
-  return out;
+  return bytes.toString(step === 1 ? 'latin1' : 'utf16le');
 }
 
 /** Compares with a lower-case ASCII word, ignoring the case of A-Z in `text`. Allocates nothing. */

@@ -184,11 +184,11 @@ export class ReplyCollector extends OutputBuffer {
   /** Adds a complete element to the innermost container. Without a container the element is the reply. */
   private put(element: LuaValue): void {
     const { containers } = this;
-    const container = containers.at(-1);
-    if (container === undefined) {
+    if (containers.length === 0) {
       this.value = element;
       return;
     }
+    const container = containers[containers.length - 1];
     const { table, kind } = container;
     container.missing--;
     if (kind === 'array') this.appendTo(table, container, element);

@@ -44,6 +44,10 @@ function writeTable(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolV
     reply.error('ERR reached lua stack limit');
     return;
   }
+  if (table.isList) {
+    writeArray(reply, table, scriptProtocol, depth);
+    return;
+  }
   const error = table.getString('err');
   if (typeof error === 'string') {
     reply.error(withoutDash(error));
@@ -96,14 +100,10 @@ function writeVerbatim(reply: ReplySink, verbatim: LuaValue): boolean {
 
 /** Writes the elements up to the first nil. */
 function writeArray(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolVersion, depth: number): void {
-  const elements: LuaValue[] = [];
-  for (let i = 1; ; i++) {
-    const element = table.get(i);
-    if (element === undefined) break;
-    elements.push(element);
-  }
-  reply.arrayHeader(elements.length);
-  for (const element of elements) writeResult(reply, element, scriptProtocol, depth + 1);
+  let count = 0;
+  while (table.get(count + 1) !== undefined) count++;
+  reply.arrayHeader(count);
+  for (let i = 1; i <= count; i++) writeResult(reply, table.get(i), scriptProtocol, depth + 1);
 }
 
 /** An error text of a script may begin with a dash, as errors do in RESP. */

@@ -6,20 +6,7 @@ import { LuaTable } from '../lua/table.js';
 import { Userdata, typeName, type LuaValue } from '../lua/value.js';
 import { JsonDecoder } from './json-decoder.js';
 import { JsonEncoder } from './json-encoder.js';
-
-export interface JsonSettings {
-  /** Whether a sparse array is encoded as an object instead of causing an error. */
-  convertsSparse: boolean;
-  /** An array is sparse if its highest index is above {@link sparseSafe} and above this ratio times its element count. */
-  sparseRatio: number;
-  sparseSafe: number;
-  encodeMaxDepth: number;
-  decodeMaxDepth: number;
-  numberPrecision: number;
-  keepsBuffer: boolean;
-  encodesInvalidNumbers: boolean | 'null';
-  decodesInvalidNumbers: boolean;
-}
+import type { JsonSettings } from './json-settings.js';
 
 export function openJson(machine: Machine): void {
   const nullValue = new Userdata('userdata', 'userdata: (nil)');

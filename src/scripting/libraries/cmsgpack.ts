@@ -2,12 +2,16 @@
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import { addFunctions, checkString, optionalInteger } from '../lua/library/arguments.js';
 import type { Machine } from '../lua/machine.js';
+import { checkStringLength } from '../lua/operations.js';
+import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
 /** Tables that are nested deeper are packed as nil. */
 const MAX_NESTING = 16;
 const UNPACK_ALL = 0;
+/** Converts between a number and its bytes. */
+const view = new DataView(new ArrayBuffer(8));
 
 export function openMessagePack(machine: Machine): void {
   const library = new LuaTable(machine.heap);
@@ -18,9 +22,10 @@ export function openMessagePack(machine: Machine): void {
   addFunctions(library, {
     pack: (args, owner) => {
       if (args.length === 0) throw new BadArgument(0, 'MessagePack pack needs input.');
-      const packed = args.map((value) => new Packer().pack(value)).join('');
-      owner.account(packed.length);
-      return [packed];
+      const packer = new Packer(owner);
+      for (const value of args) packer.pack(value, 0);
+      owner.account(packer.output.length);
+      return [packer.output.finish()];
     },
     unpack: (args, owner) => unpack(owner, checkString(args, 0), UNPACK_ALL, 0, false),
     unpack_one: (args, owner) => unpack(owner, checkString(args, 0), 1, optionalInteger(args, 1, 0), true),
@@ -54,37 +59,34 @@ function unpack(
 }
 
 class Packer {
-  private readonly view = new DataView(new ArrayBuffer(8));
+  readonly output = new StringBuilder();
 
-  pack(value: LuaValue, level = 0): string {
-    switch (typeof value) {
-      case 'string':
-        return this.header(value.length, 0xa0, 31, [0xd9, 0xda, 0xdb]) + value;
-      case 'boolean':
-        return value ? '\xc3' : '\xc2';
-      case 'number':
-        return this.number(value);
-      case 'object':
-        if (value instanceof LuaTable && level < MAX_NESTING) return this.table(value, level);
-        return '\xc0';
-      default:
-        return '\xc0';
-    }
+  constructor(private readonly machine: Machine) {}
+
+  pack(value: LuaValue, level: number): void {
+    const { output } = this;
+    if (typeof value === 'string') {
+      output.add(this.header(value.length, 0xa0, 31, [0xd9, 0xda, 0xdb]));
+      output.add(value);
+    } else if (typeof value === 'boolean') output.add(value ? '\xc3' : '\xc2');
+    else if (typeof value === 'number') output.add(this.number(value));
+    else if (value instanceof LuaTable && level < MAX_NESTING) this.table(value, level);
+    else output.add('\xc0');
+    checkStringLength(this.machine, output.length);
   }
 
-  private table(table: LuaTable, level: number): string {
-    let packed = '';
+  private table(table: LuaTable, level: number): void {
     if (isArray(table)) {
       const count = table.length;
-      for (let i = 1; i <= count; i++) packed += this.pack(table.get(i), level + 1);
-      return this.header(count, 0x90, 15, [null, 0xdc, 0xdd]) + packed;
+      this.output.add(this.header(count, 0x90, 15, [null, 0xdc, 0xdd]));
+      for (let i = 1; i <= count; i++) this.pack(table.get(i), level + 1);
+      return;
     }
-    let count = 0;
+    this.output.add(this.header(table.entryCount, 0x80, 15, [null, 0xde, 0xdf]));
     table.forEach((key, value) => {
-      count++;
-      packed += this.pack(key, level + 1) + this.pack(value, level + 1);
+      this.pack(key, level + 1);
+      this.pack(value, level + 1);
     });
-    return this.header(count, 0x80, 15, [null, 0xde, 0xdf]) + packed;
   }
 
   /**
@@ -100,22 +102,21 @@ class Packer {
     if (length <= fixedMax) return String.fromCharCode(fixed | length);
     if (one !== null && length <= 0xff) return String.fromCharCode(one, length);
     if (length <= 0xffff) return String.fromCharCode(two, length >> 8, length & 0xff);
-    this.view.setUint32(0, length);
+    view.setUint32(0, length);
     return String.fromCharCode(four) + this.bytes(4);
   }
 
   private number(value: number): string {
     if (Number.isInteger(value) && Math.abs(value) < 2 ** 63) return this.integer(value);
     if (Math.fround(value) === value) {
-      this.view.setFloat32(0, value);
+      view.setFloat32(0, value);
       return `\xca${this.bytes(4)}`;
     }
-    this.view.setFloat64(0, value);
+    view.setFloat64(0, value);
     return `\xcb${this.bytes(8)}`;
   }
 
   private integer(value: number): string {
-    const { view } = this;
     if (value >= 0) {
       if (value <= 127) return String.fromCharCode(value);
       if (value <= 0xff) return String.fromCharCode(0xcc, value);
@@ -139,7 +140,9 @@ class Packer {
   }
 
   private bytes(count: number): string {
-    return String.fromCharCode(...new Uint8Array(this.view.buffer, 0, count));
+    let bytes = '';
+    for (let i = 0; i < count; i++) bytes += String.fromCharCode(view.getUint8(i));
+    return bytes;
   }
 }
 
@@ -157,31 +160,24 @@ function isArray(table: LuaTable): boolean {
 }
 
 class Unpacker {
-  private readonly view: DataView;
-  private readonly buffer: Buffer;
-
   constructor(
     private readonly machine: Machine,
-    data: string,
+    private readonly data: string,
     public offset: number,
-  ) {
-    this.buffer = Buffer.from(data, 'latin1');
-    this.view = new DataView(this.buffer.buffer, this.buffer.byteOffset, this.buffer.length);
-  }
+  ) {}
 
   get isAtEnd(): boolean {
-    return this.offset >= this.buffer.length;
+    return this.offset >= this.data.length;
   }
 
   next(level = 0): LuaValue {
     if (level > 1000) throw new LuaRuntimeError('Bad data format in input.');
-    const code = this.buffer[this.take(1)];
+    const code = this.data.charCodeAt(this.take(1));
     if (code <= 0x7f) return code;
     if (code >= 0xe0) return code - 0x100;
     if (code <= 0x8f) return this.map(code & 15, level);
     if (code <= 0x9f) return this.array(code & 15, level);
     if (code <= 0xbf) return this.string(code & 31);
-    const { view } = this;
     switch (code) {
       case 0xc0:
         return undefined;
@@ -190,42 +186,42 @@ class Unpacker {
       case 0xc3:
         return true;
       case 0xca:
-        return view.getFloat32(this.take(4));
+        return this.load(4).getFloat32(0);
       case 0xcb:
-        return view.getFloat64(this.take(8));
+        return this.load(8).getFloat64(0);
       case 0xcc:
-        return view.getUint8(this.take(1));
+        return this.load(1).getUint8(0);
       case 0xcd:
-        return view.getUint16(this.take(2));
+        return this.load(2).getUint16(0);
       case 0xce:
-        return view.getUint32(this.take(4));
+        return this.load(4).getUint32(0);
       case 0xcf:
-        return Number(view.getBigUint64(this.take(8)));
+        return Number(this.load(8).getBigUint64(0));
       case 0xd0:
-        return view.getInt8(this.take(1));
+        return this.load(1).getInt8(0);
       case 0xd1:
-        return view.getInt16(this.take(2));
+        return this.load(2).getInt16(0);
       case 0xd2:
-        return view.getInt32(this.take(4));
+        return this.load(4).getInt32(0);
       case 0xd3:
-        return Number(view.getBigInt64(this.take(8)));
+        return Number(this.load(8).getBigInt64(0));
       case 0xc4:
       case 0xd9:
-        return this.string(view.getUint8(this.take(1)));
+        return this.string(this.load(1).getUint8(0));
       case 0xc5:
       case 0xda:
-        return this.string(view.getUint16(this.take(2)));
+        return this.string(this.load(2).getUint16(0));
       case 0xc6:
       case 0xdb:
-        return this.string(view.getUint32(this.take(4)));
+        return this.string(this.load(4).getUint32(0));
       case 0xdc:
-        return this.array(view.getUint16(this.take(2)), level);
+        return this.array(this.load(2).getUint16(0), level);
       case 0xdd:
-        return this.array(view.getUint32(this.take(4)), level);
+        return this.array(this.load(4).getUint32(0), level);
       case 0xde:
-        return this.map(view.getUint16(this.take(2)), level);
+        return this.map(this.load(2).getUint16(0), level);
       case 0xdf:
-        return this.map(view.getUint32(this.take(4)), level);
+        return this.map(this.load(4).getUint32(0), level);
       default:
         throw new LuaRuntimeError('Bad data format in input.');
     }
@@ -234,7 +230,7 @@ class Unpacker {
   private string(length: number): string {
     const from = this.take(length);
     this.machine.account(length);
-    return this.buffer.latin1Slice(from, from + length);
+    return this.data.slice(from, from + length);
   }
 
   private array(count: number, level: number): LuaTable {
@@ -254,9 +250,16 @@ class Unpacker {
     return table;
   }
 
+  /** Copies the next bytes to the start of the view. */
+  private load(bytes: number): DataView {
+    const from = this.take(bytes);
+    for (let i = 0; i < bytes; i++) view.setUint8(i, this.data.charCodeAt(from + i));
+    return view;
+  }
+
   private take(bytes: number): number {
     const from = this.offset;
-    if (from + bytes > this.buffer.length) throw new LuaRuntimeError('Missing bytes in input.');
+    if (from + bytes > this.data.length) throw new LuaRuntimeError('Missing bytes in input.');
     this.offset += bytes;
     return from;
   }

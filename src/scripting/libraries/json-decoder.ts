@@ -2,15 +2,17 @@
 import { bytesFromText } from '../../resp/ascii.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
-import { hexNumber } from '../lua/numbers.js';
+import { digitsValue, hexNumber } from '../lua/numbers.js';
+import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue, Userdata } from '../lua/value.js';
-import type { JsonSettings } from './cjson.js';
+import { DEEPEST_JSON, type JsonSettings } from './json-settings.js';
 
 const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
   /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
-const PLAIN_RUN = /[^"\\\0]*/y;
+const QUOTE = 34;
+const BACKSLASH = 92;
 const ESCAPES: Readonly<Record<string, string | undefined>> = {
   '"': '"',
   '\\': '\\',
@@ -35,15 +37,6 @@ type Token =
   | 'T_COMMA'
   | 'T_END'
   | 'T_ERROR';
-
-const PUNCTUATION: Readonly<Record<string, Token | undefined>> = {
-  '{': 'T_OBJ_BEGIN',
-  '}': 'T_OBJ_END',
-  '[': 'T_ARR_BEGIN',
-  ']': 'T_ARR_END',
-  ':': 'T_COLON',
-  ',': 'T_COMMA',
-};
 
 export class JsonDecoder {
   private position = 0;
@@ -133,7 +126,7 @@ export class JsonDecoder {
   }
 
   private descend(): void {
-    if (++this.depth > this.settings.decodeMaxDepth) {
+    if (++this.depth > Math.min(this.settings.decodeMaxDepth, DEEPEST_JSON)) {
       throw new LuaRuntimeError(
         `Found too many nested data structures (${this.depth}) at character ${this.position}`,
       );
@@ -147,14 +140,14 @@ export class JsonDecoder {
 
   private next(): void {
     const { text } = this;
-    while (isBlank(text.charCodeAt(this.position))) this.position++;
+    while (this.position < text.length && isBlank(text.charCodeAt(this.position))) this.position++;
     this.tokenStart = this.position;
     if (this.position >= text.length) {
       this.token = 'T_END';
       return;
     }
     const first = text[this.position];
-    const punctuation = PUNCTUATION[first];
+    const punctuation = punctuationOf(first);
     if (punctuation !== undefined) {
       this.position++;
       this.token = punctuation;
@@ -189,6 +182,7 @@ export class JsonDecoder {
   }
 
   private readNumber(): void {
+    if (this.acceptPlainInteger()) return;
     const pattern = this.settings.decodesInvalidNumbers ? LAX_NUMBER : STRICT_NUMBER;
     pattern.lastIndex = this.position;
     const match = pattern.exec(this.text);
@@ -200,33 +194,52 @@ export class JsonDecoder {
     this.setValue('T_NUMBER', numberFrom(match[0], match[1]));
   }
 
+  /** Reads digits that begin with 1 to 9 and that punctuation follows. Other numbers need a pattern. */
+  private acceptPlainInteger(): boolean {
+    const { text, position } = this;
+    let end = position;
+    while (end < text.length && digitsValue(text, end, end + 1) >= 0) end++;
+    if (text[position] === '0' || end === text.length || punctuationOf(text[end]) === undefined) return false;
+    const value = digitsValue(text, position, end);
+    if (value < 0) return false;
+    this.position = end;
+    this.setValue('T_NUMBER', value);
+    return true;
+  }
+
   private readString(): void {
-    const { text } = this;
-    let bytes = '';
     this.position++;
-    for (;;) {
-      PLAIN_RUN.lastIndex = this.position;
-      const run = PLAIN_RUN.exec(text)?.[0] ?? '';
-      bytes += run;
-      this.position += run.length;
-      const stop = text[this.position];
-      if (stop === undefined) {
-        this.setProblem('unexpected end of string');
-        return;
+    let bytes = this.readPlainRun();
+    if (this.text[this.position] === '\\') {
+      const builder = new StringBuilder();
+      builder.add(bytes);
+      while (this.text[this.position] === '\\') {
+        const escaped = this.readEscape();
+        if (escaped === null) return;
+        builder.add(escaped);
+        builder.add(this.readPlainRun());
       }
-      if (stop === '\0') {
-        bytes += stop;
-        this.position++;
-        continue;
-      }
-      if (stop === '"') break;
-      const escaped = this.readEscape();
-      if (escaped === null) return;
-      bytes += escaped;
+      bytes = builder.finish();
+    }
+    if (this.position === this.text.length) {
+      this.setProblem('unexpected end of string');
+      return;
     }
     this.position++;
     this.machine.account(bytes.length);
     this.setValue('T_STRING', bytes);
+  }
+
+  /** Reads up to a quote, a backslash or the end. */
+  private readPlainRun(): string {
+    const { text, position } = this;
+    let end = position;
+    for (; end < text.length; end++) {
+      const code = text.charCodeAt(end);
+      if (code === QUOTE || code === BACKSLASH) break;
+    }
+    this.position = end;
+    return text.slice(position, end);
   }
 
   /** Reads an escape sequence. Returns its bytes, or null when it is invalid. */
@@ -264,6 +277,25 @@ export class JsonDecoder {
   private codeUnit(position: number): number | null {
     const match = /^\\u([0-9a-fA-F]{4})/.exec(this.text.slice(position, position + 6));
     return match === null ? null : parseInt(match[1], 16);
+  }
+}
+
+function punctuationOf(character: string): Token | undefined {
+  switch (character) {
+    case '{':
+      return 'T_OBJ_BEGIN';
+    case '}':
+      return 'T_OBJ_END';
+    case '[':
+      return 'T_ARR_BEGIN';
+    case ']':
+      return 'T_ARR_END';
+    case ':':
+      return 'T_COLON';
+    case ',':
+      return 'T_COMMA';
+    default:
+      return undefined;
   }
 }
 

@@ -2,9 +2,11 @@
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { formatGeneral } from '../lua/numbers.js';
+import { checkStringLength } from '../lua/operations.js';
+import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
 import { Userdata, typeName, type LuaValue } from '../lua/value.js';
-import type { JsonSettings } from './cjson.js';
+import { DEEPEST_JSON, type JsonSettings } from './json-settings.js';
 
 const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
 const ESCAPED = /[\0-\x1f"\\/\x7f]/g;
@@ -21,6 +23,7 @@ const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
 
 export class JsonEncoder {
   private depth = 0;
+  private readonly output = new StringBuilder();
 
   constructor(
     private readonly machine: Machine,
@@ -28,6 +31,19 @@ export class JsonEncoder {
   ) {}
 
   encode(value: LuaValue): string {
+    this.write('', value);
+    this.machine.account(this.output.length);
+    return this.output.finish();
+  }
+
+  /** Writes a value after its comma or its key. */
+  private write(prefix: string, value: LuaValue): void {
+    if (value instanceof LuaTable) this.table(prefix, value);
+    else this.output.add(prefix + this.scalar(value));
+    checkStringLength(this.machine, this.output.length);
+  }
+
+  private scalar(value: LuaValue): string {
     switch (typeof value) {
       case 'undefined':
         return 'null';
@@ -38,7 +54,6 @@ export class JsonEncoder {
       case 'string':
         return encodeString(value);
       default:
-        if (value instanceof LuaTable) return this.table(value);
         if (value instanceof Userdata) return 'null';
         throw new LuaRuntimeError(`Cannot serialise ${typeName(value)}: type not supported`);
     }
@@ -58,15 +73,14 @@ export class JsonEncoder {
       : formatGeneral(value, this.settings.numberPrecision);
   }
 
-  private table(table: LuaTable): string {
-    if (++this.depth > this.settings.encodeMaxDepth) {
+  private table(prefix: string, table: LuaTable): void {
+    if (++this.depth > Math.min(this.settings.encodeMaxDepth, DEEPEST_JSON)) {
       throw new LuaRuntimeError(`Cannot serialise, excessive depth (${this.depth})`);
     }
     const length = this.arrayLength(table);
-    const encoded = length > 0 ? this.array(table, length) : this.object(table);
+    if (length > 0) this.array(prefix, table, length);
+    else this.object(prefix, table);
     this.depth--;
-    this.machine.account(encoded.length);
-    return encoded;
   }
 
   /** The length of a table that is encoded as an array; -1 for an object. */
@@ -89,23 +103,25 @@ export class JsonEncoder {
     return max;
   }
 
-  private array(table: LuaTable, length: number): string {
-    let text = '[';
-    for (let i = 1; i <= length; i++) text += (i > 1 ? ',' : '') + this.encode(table.get(i));
-    return `${text}]`;
+  private array(prefix: string, table: LuaTable, length: number): void {
+    this.output.add(`${prefix}[`);
+    for (let i = 1; i <= length; i++) this.write(i > 1 ? ',' : '', table.get(i));
+    this.output.add(']');
   }
 
-  private object(table: LuaTable): string {
-    let text = '{';
-    table.forEach((key, value) => {
-      if (text.length > 1) text += ',';
-      if (typeof key === 'number') text += `"${this.number(key)}":`;
-      else if (typeof key === 'string') text += `${encodeString(key)}:`;
-      else
-        throw new LuaRuntimeError(`Cannot serialise ${typeName(key)}: table key must be a number or string`);
-      text += this.encode(value);
-    });
-    return `${text}}`;
+  private object(prefix: string, table: LuaTable): void {
+    this.output.add(`${prefix}{`);
+    const first = table.nextOccupied(0);
+    for (let at = first; at !== -1; at = table.nextOccupied(at + 1)) {
+      this.write(`${at === first ? '' : ','}${this.key(table.keyAt(at))}:`, table.valueAt(at));
+    }
+    this.output.add('}');
+  }
+
+  private key(key: LuaValue): string {
+    if (typeof key === 'number') return `"${this.number(key)}"`;
+    if (typeof key === 'string') return encodeString(key);
+    throw new LuaRuntimeError(`Cannot serialise ${typeName(key)}: table key must be a number or string`);
   }
 }
 

@@ -3,6 +3,7 @@ import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { addFunctions, checkNumber, checkString, optionalInteger } from '../lua/library/arguments.js';
 import { toInt64 } from '../lua/library/format.js';
+import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
@@ -128,38 +129,38 @@ function sizeOf(item: Item): number {
 
 function pack(args: LuaValue[], machine: Machine): LuaValue[] {
   const reader = new FormatReader(checkString(args, 0));
-  let packed = '';
+  const packed = new StringBuilder();
   let argument = 1;
   while (!reader.isAtEnd) {
     const item = reader.next();
     if (item === null) continue;
-    packed += '\0'.repeat(reader.paddingBefore(item, packed.length));
+    packed.add('\0'.repeat(reader.paddingBefore(item, packed.length)));
     switch (item.kind) {
       case 'integer':
-        packed += integerBytes(checkNumber(args, argument++), item.bytes, reader.isLittle);
+        packed.add(integerBytes(checkNumber(args, argument++), item.bytes, reader.isLittle));
         break;
       case 'float':
       case 'double':
-        packed += floatBytes(checkNumber(args, argument++), item.kind, reader.isLittle);
+        packed.add(floatBytes(checkNumber(args, argument++), item.kind, reader.isLittle));
         break;
       case 'padding':
-        packed += '\0';
+        packed.add('\0');
         break;
       case 'string':
-        packed += `${checkString(args, argument++)}\0`;
+        packed.add(`${checkString(args, argument++)}\0`);
         break;
       case 'characters': {
         const text = checkString(args, argument);
         const bytes = item.bytes === 0 ? text.length : item.bytes;
         if (text.length < bytes) throw new BadArgument(argument + 1, 'string too short');
-        packed += text.slice(0, bytes);
+        packed.add(text.slice(0, bytes));
         argument++;
       }
     }
     machine.account(8);
   }
   machine.account(packed.length);
-  return [packed];
+  return [packed.finish()];
 }
 
 function unpack(args: LuaValue[]): LuaValue[] {

@@ -46,7 +46,7 @@ export class CodeBuffer {
     const key = Object.is(value, -0) ? '\0negative zero' : typeof value === 'string' ? `s${value}` : value;
     let index = this.constantIndexes.get(key);
     if (index === undefined) {
-      index = this.constants.push(value) - 1;
+      index = this.constants.push(typeof value === 'string' ? interned(value) : value) - 1;
       this.constantIndexes.set(key, index);
     }
     return ~index;
@@ -66,8 +66,12 @@ export class CodeBuffer {
     },
   ): Prototype {
     return {
-      ...description,
+      chunkName: description.chunkName,
+      parameterCount: description.parameterCount,
+      isVararg: description.isVararg,
+      upvalues: description.upvalues,
       code: Int32Array.from(this.code),
+      slotHints: new Int32Array(this.lines.length),
       lines: Int32Array.from(this.lines),
       constants: this.constants,
       prototypes: this.prototypes,
@@ -75,4 +79,9 @@ export class CodeBuffer {
       operandNames: this.names,
     };
   }
+}
+
+/** V8 keeps one copy of each property name, and compares two such strings by their addresses. */
+function interned(text: string): string {
+  return Object.keys({ [text]: true })[0];
 }

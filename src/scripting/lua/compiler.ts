@@ -1,6 +1,6 @@
 /** Compiles statements to instructions. expression-compiler.ts compiles expressions. */
 import { CodeBuffer } from './code-buffer.js';
-import { ExpressionCompiler, nameOf } from './expression-compiler.js';
+import { ExpressionCompiler, nameOf, type Chunk } from './expression-compiler.js';
 import type { Prototype } from './function.js';
 import { Op } from './interpreter.js';
 import { parse } from './parser.js';
@@ -8,11 +8,11 @@ import type { Assignable, Block, Expression, FunctionBody, LocalVariable, Statem
 
 /** Compiles a chunk of source. @throws LuaSyntaxError */
 export function compile(source: string, chunkName: string): Prototype {
-  return compileFunction(parse(source, chunkName), chunkName);
+  return compileFunction(parse(source, chunkName), { name: chunkName, depth: 0 });
 }
 
-function compileFunction(body: FunctionBody, chunkName: string): Prototype {
-  return new StatementCompiler(body, chunkName).compile();
+function compileFunction(body: FunctionBody, chunk: Chunk): Prototype {
+  return new StatementCompiler(body, chunk).compile();
 }
 
 /** The target of an assignment after its object and key have been evaluated to registers. */
@@ -35,9 +35,9 @@ class StatementCompiler {
 
   constructor(
     private readonly body: FunctionBody,
-    private readonly chunkName: string,
+    private readonly chunk: Chunk,
   ) {
-    this.expressions = new ExpressionCompiler(this.code, (inner) => compileFunction(inner, chunkName));
+    this.expressions = new ExpressionCompiler(this.code, chunk, (inner) => compileFunction(inner, chunk));
   }
 
   compile(): Prototype {
@@ -50,7 +50,7 @@ class StatementCompiler {
     this.block(body.body);
     code.emit(Op.Return, 0, 0, 0, body.endLine);
     return code.finish({
-      chunkName: this.chunkName,
+      chunkName: this.chunk.name,
       parameterCount: body.parameters.length,
       isVararg: body.isVararg,
       upvalues: body.upvalues.map(({ source }) =>

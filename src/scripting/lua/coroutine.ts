@@ -46,6 +46,8 @@ export interface ResultTarget {
 
 export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
+const LARGEST_KEPT_STACK = 256;
+
 export class Coroutine {
   readonly typeName = 'thread';
   readonly stack: LuaValue[] = [];
@@ -58,4 +60,12 @@ export class Coroutine {
     /** The function that the coroutine runs; null after the start. */
     public body: LuaFunction | null,
   ) {}
+
+  /** Drops all frames and values, so that the next script can use the stack. */
+  clear(): void {
+    const { stack, frames } = this;
+    if (frames.length > 0) frames.length = 0;
+    if (stack.length > LARGEST_KEPT_STACK) stack.length = 0;
+    for (let i = 0; i < stack.length; i++) stack[i] = undefined;
+  }
 }

@@ -3,8 +3,10 @@
  * number is known only at run time.
  */
 import type { CodeBuffer } from './code-buffer.js';
+import { LuaSyntaxError } from './error.js';
 import type { OperandName, Prototype } from './function.js';
 import { Op } from './interpreter.js';
+import { shownChunk } from './lexer.js';
 import type { BinaryOperator, CallExpression, Expression, FunctionBody, TableItem } from './syntax.js';
 
 /** The number of elements of a table constructor that one instruction stores. */
@@ -20,14 +22,34 @@ const BINARY_OPERATION: Readonly<Record<BinaryOperator, Op>> = {
   '..': Op.Concat,
 };
 
+/** The parser limits brackets, but not chains such as `a.b.c` and `f()()`. This many levels fit on the stack. */
+const MAX_DEPTH = 1000;
+
+/** The state that the compilers of all functions in a chunk share. */
+export interface Chunk {
+  readonly name: string;
+  /** The number of expressions around the current one. */
+  depth: number;
+}
+
 export class ExpressionCompiler {
   constructor(
     private readonly code: CodeBuffer,
+    private readonly chunk: Chunk,
     private readonly compileFunction: (body: FunctionBody) => Prototype,
   ) {}
 
   /** Evaluates an expression into a register. It may use the free registers for intermediate results. */
   into(expression: Expression, at: number): void {
+    if (++this.chunk.depth > MAX_DEPTH) {
+      const line = 'line' in expression ? expression.line : 1;
+      throw new LuaSyntaxError(`${shownChunk(this.chunk.name)}:${line}: chunk has too many syntax levels`);
+    }
+    this.evaluate(expression, at);
+    this.chunk.depth--;
+  }
+
+  private evaluate(expression: Expression, at: number): void {
     const { code } = this;
     switch (expression.kind) {
       case 'constant':
@@ -177,12 +199,12 @@ export class ExpressionCompiler {
       case 'or': {
         // `and` is decided by one false operand, `or` by one true operand.
         const deciding = expression.kind === 'or';
-        if (wanted === deciding) {
-          return [...this.jumpIf(expression.left, wanted), ...this.jumpIf(expression.right, wanted)];
-        }
-        const skips = this.jumpIf(expression.left, deciding);
+        const chain = chainOf(expression);
+        const operands = [chain[0].left].concat(chain.slice(0, -1).map(({ right }) => right));
+        const decided = operands.flatMap((operand) => this.jumpIf(operand, deciding));
         const jumps = this.jumpIf(expression.right, wanted);
-        code.patch(skips);
+        if (wanted === deciding) return decided.concat(jumps);
+        code.patch(decided);
         return jumps;
       }
       case 'comparison':
@@ -223,11 +245,16 @@ export class ExpressionCompiler {
   private binary(expression: Extract<Expression, { kind: 'binary' }>, at: number): void {
     const { code } = this;
     const { free } = code;
-    const left = this.operand(expression.left);
-    const right = this.operand(expression.right);
-    const names = [null, nameOf(expression.left), nameOf(expression.right)];
-    code.emit(BINARY_OPERATION[expression.operator], at, left, right, expression.line, names);
-    code.free = free;
+    const chain = chainOf(expression);
+    let left = this.operand(chain[0].left);
+    for (const link of chain) {
+      const right = this.operand(link.right);
+      code.free = free;
+      const result = link === expression ? at : code.reserve();
+      const names = [null, nameOf(link.left), nameOf(link.right)];
+      code.emit(BINARY_OPERATION[link.operator], result, left, right, link.line, names);
+      left = result;
+    }
   }
 
   private unary(expression: Extract<Expression, { kind: 'not' | 'negate' | 'length' }>, at: number): void {
@@ -242,11 +269,15 @@ export class ExpressionCompiler {
   /** Compiles `and` and `or` as values. The right operand is evaluated only if the left one does not decide. */
   private choice(expression: Extract<Expression, { kind: 'and' | 'or' }>, at: number): void {
     const { code } = this;
-    this.into(expression.left, at);
+    const chain = chainOf(expression);
     const op = expression.kind === 'or' ? Op.JumpIfTrue : Op.JumpIfFalse;
-    const end = code.emit(op, at, 0, 0, expression.line);
-    this.into(expression.right, at);
-    code.patch([end]);
+    const ends: number[] = [];
+    this.into(chain[0].left, at);
+    for (const { right, line } of chain) {
+      ends.push(code.emit(op, at, 0, 0, line));
+      this.into(right, at);
+    }
+    code.patch(ends);
   }
 
   private callInto(expression: CallExpression, at: number): void {
@@ -322,6 +353,13 @@ export class ExpressionCompiler {
     if (table !== at) code.emit(Op.Move, at, table, 0, line);
     code.free = free;
   }
+}
+
+/** The operations of `a + b - c` or `a or b or c`, the innermost first. A loop over them needs no recursion. */
+function chainOf<Link extends Extract<Expression, { left: Expression }>>(outermost: Link): Link[] {
+  const chain = [outermost];
+  for (let link = outermost; link.left.kind === outermost.kind; chain.push(link)) link = link.left as Link;
+  return chain.reverse();
 }
 
 function isOpenEnded(expression: Expression): boolean {

@@ -21,6 +21,8 @@ export interface Prototype {
   readonly chunkName: string;
   /** Four numbers for each instruction: operation, a, b, c (see `Op` in interpreter.ts). */
   readonly code: Int32Array;
+  /** For each instruction that reads a field: the slot in which its last table had the key. */
+  readonly slotHints: Int32Array;
   readonly constants: readonly LuaValue[];
   readonly prototypes: readonly Prototype[];
   readonly upvalues: readonly UpvalueSource[];
@@ -76,13 +78,27 @@ export class NativeFunction {
   constructor(readonly run: (args: LuaValue[], machine: Machine) => LuaValue[]) {}
 }
 
-/** A function written in TypeScript that calls functions of the script, such as sort, gsub and pcall. */
-export class CallbackFunction {
+/**
+ * A native function with exactly one result that scripts call very often. It reads its `count` arguments from
+ * `values[from]` on, so a call needs no array.
+ */
+export class InPlaceFunction {
   readonly typeName = 'function';
-  constructor(readonly start: (args: LuaValue[], machine: Machine) => Callback) {}
+  constructor(
+    readonly run: (values: readonly LuaValue[], from: number, count: number, machine: Machine) => LuaValue,
+  ) {}
 }
 
-export type LuaFunction = Closure | NativeFunction | CallbackFunction;
+/**
+ * A function written in TypeScript that calls functions of the script, such as sort, gsub and pcall. If it needs no such
+ * call, it may return its results at once.
+ */
+export class CallbackFunction {
+  readonly typeName = 'function';
+  constructor(readonly start: (args: LuaValue[], machine: Machine) => Callback | LuaValue[]) {}
+}
+
+export type LuaFunction = Closure | NativeFunction | InPlaceFunction | CallbackFunction;
 
 /** Calls a function from a {@link Callback} and returns its results. */
 export function* call(target: LuaValue, args: readonly LuaValue[]): Callback {

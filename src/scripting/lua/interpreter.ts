@@ -5,7 +5,7 @@
  * The instruction set is declared in this file because the switch is only fast if the cases are literals.
  */
 import { LuaFrame, type Coroutine, type ResultTarget } from './coroutine.js';
-import { Cell, Closure, NativeFunction } from './function.js';
+import { Cell, Closure, InPlaceFunction, type Prototype } from './function.js';
 import type { Machine } from './machine.js';
 import {
   arithmetic,
@@ -115,7 +115,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
   try {
     for (;;) {
       const { prototype, cells } = frame.closure;
-      const { code, constants } = prototype;
+      const { code, constants, slotHints } = prototype;
       const { base } = frame;
       // This loop runs until the frame changes.
       within: for (;;) {
@@ -148,7 +148,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
             break;
           case Op.GetGlobal: {
             const key = constants[~b] as string;
-            const value = machine.globals.getString(key);
+            const value = machine.globals.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1);
             if (value !== undefined) {
               stack[base + a] = value;
               break;
@@ -173,7 +173,10 @@ export function execute(machine: Machine, thread: Coroutine): void {
             const object = b >= 0 ? stack[base + b] : constants[~b];
             const key = c >= 0 ? stack[base + c] : constants[~c];
             if (object instanceof LuaTable) {
-              const value = typeof key === 'string' ? object.getString(key) : object.get(key);
+              const value =
+                typeof key === 'string'
+                  ? object.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1)
+                  : object.get(key);
               if (value !== undefined || object.metatable === null) {
                 stack[base + a] = value;
                 break;
@@ -216,7 +219,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           case Op.SetList: {
             const from = base + a + 1;
             const to = b >= 0 ? from + b : frame.top;
-            (stack[base + a] as LuaTable).setList(c, stack.slice(from, to));
+            (stack[base + a] as LuaTable).setList(c, stack, from, to);
             break;
           }
           case Op.Add: {
@@ -306,8 +309,13 @@ export function execute(machine: Machine, thread: Coroutine): void {
             break;
           }
           case Op.Length: {
+            const value = b >= 0 ? stack[base + b] : constants[~b];
+            if (value instanceof LuaTable) {
+              stack[base + a] = value.length;
+              break;
+            }
             frame.pc = pc;
-            lengthOf(machine, b >= 0 ? stack[base + b] : constants[~b], base + a);
+            lengthOf(machine, value, base + a);
             if (machine.hasSwitchedFrom(frame)) return;
             break;
           }
@@ -395,22 +403,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
               if (machine.spend()) return;
               break within;
             }
-            if (target instanceof NativeFunction) {
-              const results = target.run(stack.slice(at + 1, at + 1 + argumentCount), machine);
-              if (c >= 0) {
-                for (let i = 0; i < c; i++) stack[at + i] = results[i];
-              } else {
-                for (let i = 0; i < results.length; i++) stack[at + i] = results[i];
-                frame.top = at + results.length;
-              }
-              if (machine.spend()) return;
-              break;
-            }
-            machine.invoke(target, stack.slice(at + 1, at + 1 + argumentCount), {
-              kind: 'registers',
-              at,
-              count: c,
-            });
+            callOther(machine, frame, at, argumentCount, c);
             if (machine.hasSwitchedFrom(frame)) return;
             if (machine.spend()) return;
             break;
@@ -419,16 +412,15 @@ export function execute(machine: Machine, thread: Coroutine): void {
             const at = base + a;
             const argumentCount = b >= 0 ? b : frame.top - at - 1;
             const target = stack[at];
-            const args = stack.slice(at + 1, at + 1 + argumentCount);
             frame.pc = pc;
             if (!(target instanceof Closure)) {
               // The frame stays until the results arrive, because errors show its position. A Return follows.
-              machine.invoke(target, args, { kind: 'registers', at, count: -1 });
+              callOther(machine, frame, at, argumentCount, -1);
               if (machine.hasSwitchedFrom(frame)) return;
               break;
             }
             frames.pop();
-            for (let i = 0; i < argumentCount; i++) stack[base + i] = args[i];
+            for (let i = 0; i < argumentCount; i++) stack[base + i] = stack[at + 1 + i];
             frame = enter(thread, target, base, argumentCount, frame.results);
             pc = 0;
             if (machine.spend()) return;
@@ -465,12 +457,8 @@ export function execute(machine: Machine, thread: Coroutine): void {
             break;
           }
           case Op.Closure: {
-            const inner = prototype.prototypes[b];
-            const captured = inner.upvalues.map((source) =>
-              source.fromRegister ? (stack[base + source.index] as unknown as Cell) : cells[source.index],
-            );
             machine.account(64);
-            stack[base + a] = new Closure(inner, captured);
+            stack[base + a] = closureOf(prototype.prototypes[b], stack, base, cells);
             break;
           }
           case Op.ForPrepare: {
@@ -508,7 +496,15 @@ export function execute(machine: Machine, thread: Coroutine): void {
               if (occupied >= 0 && b > 1) stack[at + 4] = state.valueAt(occupied);
               break;
             }
-            machine.invoke(target, [state, stack[at + 2]], { kind: 'registers', at: at + 3, count: b });
+            const control = stack[at + 2];
+            if (target === machine.ipairsStep && state instanceof LuaTable && typeof control === 'number') {
+              const value = state.get(control + 1);
+              for (let i = 2; i < b; i++) stack[at + 3 + i] = undefined;
+              stack[at + 3] = value === undefined ? undefined : control + 1;
+              if (b > 1) stack[at + 4] = value;
+              break;
+            }
+            machine.invoke(target, [state, control], { kind: 'registers', at: at + 3, count: b });
             if (machine.hasSwitchedFrom(frame)) return;
             break;
           }
@@ -529,6 +525,42 @@ export function execute(machine: Machine, thread: Coroutine): void {
   } finally {
     frame.pc = pc;
   }
+}
+
+/**
+ * Creates a closure. It is not written inside {@link execute}, because a callback there would move the variables of that
+ * loop from registers to the heap.
+ */
+function closureOf(prototype: Prototype, stack: LuaValue[], base: number, cells: readonly Cell[]): Closure {
+  const { upvalues } = prototype;
+  if (upvalues.length === 0) return new Closure(prototype, NO_CELLS);
+  const captured = new Array<Cell>(upvalues.length);
+  for (let i = 0; i < upvalues.length; i++) {
+    const { fromRegister, index: position } = upvalues[i];
+    captured[i] = fromRegister ? (stack[base + position] as unknown as Cell) : cells[position];
+  }
+  return new Closure(prototype, captured);
+}
+
+/** Calls a function that is not written in Lua. `wanted` is the number of results, or -1 for all. */
+function callOther(
+  machine: Machine,
+  frame: LuaFrame,
+  at: number,
+  argumentCount: number,
+  wanted: number,
+): void {
+  const { stack } = machine.current;
+  const target = stack[at];
+  if (target instanceof InPlaceFunction) {
+    stack[at] = target.run(stack, at + 1, argumentCount, machine);
+    for (let i = 1; i < wanted; i++) stack[at + i] = undefined;
+    if (wanted < 0) frame.top = at + 1;
+    return;
+  }
+  const args = new Array<LuaValue>(argumentCount);
+  for (let i = 0; i < argumentCount; i++) args[i] = stack[at + 1 + i];
+  machine.invoke(target, args, { kind: 'registers', at, count: wanted });
 }
 
 /** Adds a frame for a Lua function whose arguments are on the stack from `base` on. */
@@ -554,6 +586,7 @@ export function enter(
 }
 
 const NO_VALUES: readonly LuaValue[] = [];
+const NO_CELLS: readonly Cell[] = [];
 
 /** The calls of a script are nested too deeply. */
 export class StackOverflow extends Error {}

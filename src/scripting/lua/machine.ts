@@ -11,6 +11,7 @@ import { BadArgument, LuaRuntimeError, LuaError, type SourcePosition } from './e
 import {
   CallbackFunction,
   Closure,
+  InPlaceFunction,
   NativeFunction,
   type LuaFunction,
   type MachineRequest,
@@ -24,6 +25,7 @@ import { LuaTable } from './table.js';
 import { isTruthy, typeName, type LuaValue } from './value.js';
 
 const OUT_OF_MEMORY = 'not enough memory';
+const LOOP_VALUE_NAMES = ['initial value', 'limit', 'step'];
 
 export class Machine {
   readonly globals: LuaTable;
@@ -31,6 +33,8 @@ export class Machine {
   stringMetatable: LuaTable | null = null;
   /** The function `next`. Loops with it skip the function call. */
   nextFunction: LuaFunction | null = null;
+  /** The function that `ipairs` returns. Loops with it skip the function call, too. */
+  ipairsStep: LuaFunction | null = null;
   /** The running coroutine. */
   current = new Coroutine(null);
   /** The results of the script. Valid after {@link run} has returned true. */
@@ -38,7 +42,7 @@ export class Machine {
   /** Values that the server holds besides the globals. They count as memory of the scripts. */
   readonly roots: LuaValue[] = [];
 
-  private main = this.current;
+  private readonly main = this.current;
   private finished = true;
   /** The work that is left in this slice. A call or a step of a loop takes one unit. */
   private budget = 0;
@@ -52,12 +56,12 @@ export class Machine {
 
   /** Starts a function. {@link run} does the work. */
   start(target: LuaFunction, args: readonly LuaValue[]): void {
-    this.main = new Coroutine(null);
+    // An exception that is not an error of Lua leaves frames behind.
+    if (!this.finished) this.main.clear();
     this.main.status = 'running';
     this.current = this.main;
     this.finished = false;
     this.killError = null;
-    this.results = [];
     try {
       this.invoke(target, args, TO_CALLBACK);
     } catch (error) {
@@ -125,6 +129,10 @@ export class Machine {
       this.deliver(results, target.run(args as LuaValue[], this));
       return;
     }
+    if (target instanceof InPlaceFunction) {
+      this.deliver(results, [target.run(args, 0, args.length, this)]);
+      return;
+    }
     const thread = this.current;
     const stackFrom = this.stackEnd();
     if (target instanceof Closure) {
@@ -133,6 +141,10 @@ export class Machine {
       enter(thread, target, stackFrom, args.length, results);
     } else if (target instanceof CallbackFunction) {
       const callback = target.start(args as LuaValue[], this);
+      if (Array.isArray(callback)) {
+        this.deliver(results, callback);
+        return;
+      }
       if (thread.frames.length > 20_000) throw new StackOverflow();
       thread.frames.push(new CallbackFrame(callback, results, stackFrom));
       this.callbackInput = [];
@@ -164,12 +176,11 @@ export class Machine {
 
   /** Converts the start, limit and step of a numeric loop to numbers. */
   prepareLoop(stack: LuaValue[], at: number): void {
-    const names = ['initial value', 'limit', 'step'];
-    names.forEach((name, i) => {
+    for (let i = 0; i < LOOP_VALUE_NAMES.length; i++) {
       const number = toNumber(stack[at + i]);
-      if (number === undefined) this.fail(`'for' ${name} must be a number`);
+      if (number === undefined) this.fail(`'for' ${LOOP_VALUE_NAMES[i]} must be a number`);
       stack[at + i] = number;
-    });
+    }
   }
 
   /** Raises an error whose text begins with the position of the running Lua function. */
@@ -277,11 +288,16 @@ export class Machine {
     const { resumer } = this.current;
     if (resumer === null) {
       this.results = values;
-      this.finished = true;
+      this.finish();
       return;
     }
     this.leaveCoroutine('dead', resumer);
     this.callbackInput = values;
+  }
+
+  private finish(): void {
+    this.finished = true;
+    this.main.clear();
   }
 
   private leaveCoroutine(status: 'dead' | 'suspended', resumer: Coroutine): void {
@@ -301,7 +317,7 @@ export class Machine {
         return;
       }
       if (resumer === null) {
-        this.finished = true;
+        this.finish();
         throw error;
       }
       this.leaveCoroutine('dead', resumer);

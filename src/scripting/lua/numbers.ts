@@ -63,8 +63,25 @@ const NUMERAL =
   /^[ \t-\r]*(?:([-+]?)(?:(0[xX])([0-9a-fA-F]+)|((?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)|(inf(?:inity)?|nan)))[ \t-\r]*$/;
 const SPECIAL_WORD = /^[ \t-\r]*[-+]?(?:inf|nan)/i;
 
+/** A double holds every integer of this many digits exactly. */
+const EXACT_DIGITS = 15;
+
+/** The value of a range of 1 to 15 decimal digits; -1 for any other range. Most numbers in scripts have this form. */
+export function digitsValue(text: string, start: number, end: number): number {
+  if (end === start || end - start > EXACT_DIGITS) return -1;
+  let value = 0;
+  for (let at = start; at < end; at++) {
+    const digit = text.charCodeAt(at) - 48;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  return value;
+}
+
 /** The number that a string represents, or undefined. */
 export function stringToNumber(text: string): number | undefined {
+  const plain = digitsValue(text, 0, text.length);
+  if (plain >= 0) return plain;
   const match = NUMERAL.exec(SPECIAL_WORD.test(text) ? text.toLowerCase() : text);
   if (match === null) return undefined;
   const [, sign, hexPrefix, hexDigits, decimal, word] = match;

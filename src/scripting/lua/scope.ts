@@ -34,8 +34,8 @@ export class FunctionScope {
   }
 
   activate(variables: readonly LocalVariable[]): void {
-    this.active.push(...variables);
-    if (this.active.length > MAX_LOCALS) this.failAtLimit(MAX_LOCALS, 'local variables');
+    if (this.active.length + variables.length > MAX_LOCALS) this.failAtLimit(MAX_LOCALS, 'local variables');
+    for (const variable of variables) this.active.push(variable);
   }
 
   resolve(name: string, line: number): Expression & { kind: 'local' | 'upvalue' | 'global' } {

@@ -11,7 +11,7 @@ const HASH_ENTRY_BYTES = 64;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
 /** Up to this number of keys are searched one by one, which costs less than making a Map. */
-const MOST_UNINDEXED_KEYS = 4;
+const MOST_UNINDEXED_KEYS = 8;
 /** The keys and values of all tables that have none. It is never changed. */
 const NOTHING: LuaValue[] = [];
 
@@ -38,12 +38,27 @@ export class LuaTable {
   }
 
   get(key: LuaValue): LuaValue {
-    if (typeof key === 'number') {
+    if (typeof key === 'number' && key >= 1 && key <= this.array.length && (key | 0) === key) {
       const element = this.array[key - 1];
       if (element !== undefined) return element;
     }
     const slot = this.slotOf(key);
     return slot === undefined ? undefined : this.values[slot];
+  }
+
+  /** Like {@link getString}. It tries the slot `hints[index]` first, and stores there the slot that it has found. */
+  getWithHint(key: string, hints: Int32Array, index: number): LuaValue {
+    const hint = hints[index];
+    if (hint < this.keys.length && this.keys[hint] === key) return this.values[hint];
+    const slot = this.slotOf(key);
+    if (slot === undefined) return undefined;
+    hints[index] = slot;
+    return this.values[slot];
+  }
+
+  /** Whether all entries are in {@link array}. */
+  get isList(): boolean {
+    return this.keys.length === this.emptySlots;
   }
 
   getString(key: string): LuaValue {
@@ -89,14 +104,14 @@ export class LuaTable {
     }
   }
 
-  /** Sets the elements of a constructor from index `from` on. Some may be nil. */
-  setList(from: number, list: readonly LuaValue[]): void {
+  /** Sets the elements of a constructor from index `from` on to `values[start]` up to `values[end - 1]`. Some may be nil. */
+  setList(from: number, values: readonly LuaValue[], start: number, end: number): void {
     if (from !== this.array.length + 1) {
-      for (let i = 0; i < list.length; i++) this.set(from + i, list[i]);
+      for (let i = start; i < end; i++) this.set(from + i - start, values[i]);
       return;
     }
-    for (const value of list) this.array.push(value);
-    this.heap.allocatedBytes += list.length * ARRAY_ELEMENT_BYTES;
+    for (let i = start; i < end; i++) this.array.push(values[i]);
+    this.heap.allocatedBytes += (end - start) * ARRAY_ELEMENT_BYTES;
     this.dropTail();
   }
 
@@ -183,7 +198,8 @@ export class LuaTable {
     this.keys.push(key);
     this.values.push(value);
     if (this.slots === null && this.keys.length > MOST_UNINDEXED_KEYS) {
-      this.slots = new Map(this.keys.map((each, position) => [each, position]));
+      this.slots = new Map();
+      for (let each = 0; each < this.keys.length; each++) this.slots.set(this.keys[each], each);
     }
   }
 

@@ -1,7 +1,14 @@
 /** The basic functions of Lua: types, metatables, errors, iteration and loading of source. */
 import { compile } from '../compiler.js';
 import { BadArgument, LuaRuntimeError, LuaError, LuaSyntaxError } from '../error.js';
-import { call, CallbackFunction, Closure, NativeFunction, type Callback } from '../function.js';
+import {
+  call,
+  CallbackFunction,
+  Closure,
+  InPlaceFunction,
+  NativeFunction,
+  type Callback,
+} from '../function.js';
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
 import { metamethod, toNumber } from '../operations.js';
@@ -33,15 +40,17 @@ export function openBase(machine: Machine): void {
     return value === undefined ? [undefined] : [position, value];
   });
   machine.nextFunction = next;
+  machine.ipairsStep = ipairsStep;
   globals.set('_G', globals);
   globals.set('_VERSION', 'Lua 5.1');
   globals.set('next', next);
   globals.set('pcall', new CallbackFunction(protectedCall));
   globals.set('xpcall', new CallbackFunction(protectedCallWithHandler));
-  globals.set('tostring', new CallbackFunction((args, owner) => toStringCallback(owner, checkAny(args, 0))));
+  globals.set('tostring', new CallbackFunction((args, owner) => toText(owner, checkAny(args, 0))));
+  globals.set('type', new InPlaceFunction((values, from, count) => typeName(firstOf(values, from, count))));
+  globals.set('tonumber', new InPlaceFunction(convertToNumber));
   globals.set('load', new CallbackFunction(loadFromFunction));
   addFunctions(globals, {
-    type: (args) => [typeName(checkAny(args, 0))],
     rawget: (args) => [checkTable(args, 0).get(checkAny(args, 1))],
     rawequal: (args) => [checkAny(args, 0) === checkAny(args, 1)],
     rawset: (args, owner) => rawSet(args, owner),
@@ -58,7 +67,6 @@ export function openBase(machine: Machine): void {
     },
     error: raise,
     select,
-    tonumber: convertToNumber,
     unpack,
     loadstring: (args, owner) => {
       const source = checkString(args, 0);
@@ -144,22 +152,28 @@ function select(args: LuaValue[]): LuaValue[] {
   return args.slice(from);
 }
 
-function convertToNumber(args: LuaValue[]): LuaValue[] {
+function firstOf(values: Args, from: number, count: number): LuaValue {
+  return count > 0 ? values[from] : checkAny([], 0);
+}
+
+function convertToNumber(values: Args, from: number, count: number): LuaValue {
+  if (count < 2) return toNumber(firstOf(values, from, count));
+  const args = values.slice(from, from + count);
   const base = optionalInteger(args, 1, 10);
-  if (base === 10) return [toNumber(checkAny(args, 0))];
+  if (base === 10) return toNumber(args[0]);
   const text = checkString(args, 0);
   if (base < 2 || base > 36) throw new BadArgument(2, 'base out of range');
   const match = /^[ \t-\r]*(-?)(?:0[xX](?=[0-9a-fA-F]))?([0-9a-zA-Z]+)[ \t-\r]*$/.exec(
     base === 16 ? text : text.replace(/^([ \t-\r]*-?)0[xX]/, '$1@'),
   );
-  if (match === null) return [undefined];
+  if (match === null) return undefined;
   let value = 0;
   for (const digit of match[2]) {
     const worth = parseInt(digit, 36);
-    if (worth >= base) return [undefined];
+    if (worth >= base) return undefined;
     value = value * base + worth;
   }
-  return [match[1] === '-' ? -value : value];
+  return match[1] === '-' ? -value : value;
 }
 
 function unpack(args: LuaValue[], machine: Machine): LuaValue[] {
@@ -217,9 +231,12 @@ function collectGarbage(args: LuaValue[], machine: Machine): LuaValue[] {
 }
 
 /** The text of a value. Its metamethod `__tostring` is used if there is one. */
-function* toStringCallback(machine: Machine, value: LuaValue): Callback {
+function toText(machine: Machine, value: LuaValue): Callback | LuaValue[] {
   const handler = metamethod(machine, value, '__tostring');
-  if (handler === undefined) return [plainText(machine, value)];
+  return handler === undefined ? [plainText(machine, value)] : callForText(handler, value);
+}
+
+function* callForText(handler: LuaValue, value: LuaValue): Callback {
   const [text] = yield* call(handler, [value]);
   return [text];
 }
@@ -237,8 +254,6 @@ export function plainText(machine: Machine, value: LuaValue): string {
       return value;
     default:
       if (value.typeName === 'userdata') return value.label;
-      return value instanceof NativeFunction || value instanceof CallbackFunction
-        ? `function: ${machine.heap.addressOf(value)}`
-        : `${value.typeName}: ${machine.heap.addressOf(value)}`;
+      return `${value.typeName}: ${machine.heap.addressOf(value)}`;
   }
 }

@@ -2,6 +2,7 @@
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
 import { exponential, exponentSuffix, fixed, formatGeneral } from '../numbers.js';
+import { StringBuilder } from '../string-builder.js';
 import type { LuaValue } from '../value.js';
 import { checkNumber, checkString, type Args } from './arguments.js';
 
@@ -18,26 +19,26 @@ interface Directive {
 
 export function format(args: LuaValue[], machine: Machine): LuaValue[] {
   const template = checkString(args, 0);
-  let result = '';
+  const result = new StringBuilder();
   let argument = 0;
   let at = 0;
   for (;;) {
     const percent = template.indexOf('%', at);
     if (percent === -1) break;
-    result += template.slice(at, percent);
+    result.add(template.slice(at, percent));
     if (template[percent + 1] === '%') {
-      result += '%';
+      result.add('%');
       at = percent + 2;
       continue;
     }
     const directive = parseDirective(template, percent + 1);
     at = DIRECTIVE.lastIndex + 1;
     argument++;
-    result += formatOne(directive, args, argument);
+    result.add(formatOne(directive, args, argument));
   }
-  result += template.slice(at);
+  result.add(template.slice(at));
   machine.account(result.length);
-  return [result];
+  return [result.finish()];
 }
 
 function parseDirective(template: string, from: number): Directive {

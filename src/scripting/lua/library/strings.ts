@@ -12,6 +12,7 @@ import {
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
 import { checkStringLength } from '../operations.js';
+import { StringBuilder } from '../string-builder.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';
 import { addFunctions, checkFunction, checkInteger, checkString, optionalInteger } from './arguments.js';
@@ -27,14 +28,9 @@ export function openStrings(machine: Machine): void {
   addFunctions(library, {
     format,
     len: (args) => [checkString(args, 0).length],
-    lower: (args) => [toLowerAscii(checkString(args, 0))],
-    upper: (args) => [toUpperAscii(checkString(args, 0))],
-    reverse: (args) => {
-      const text = checkString(args, 0);
-      let reversed = '';
-      for (let i = text.length - 1; i >= 0; i--) reversed += text[i];
-      return [reversed];
-    },
+    lower: (args, owner) => [toLowerAscii(copiedText(args, owner))],
+    upper: (args, owner) => [toUpperAscii(copiedText(args, owner))],
+    reverse: (args, owner) => [Buffer.from(copiedText(args, owner), 'latin1').reverse().latin1Slice()],
     sub: (args) => {
       const text = checkString(args, 0);
       const [from, to] = range(text.length, checkInteger(args, 1), optionalInteger(args, 2, -1));
@@ -49,14 +45,15 @@ export function openStrings(machine: Machine): void {
       for (let i = from; i <= to; i++) codes.push(text.charCodeAt(i - 1));
       return codes;
     },
-    char: (args) => {
-      let text = '';
+    char: (args, owner) => {
+      const text = new StringBuilder();
       for (let i = 0; i < args.length; i++) {
         const code = checkInteger(args, i);
         if (code < 0 || code > 255) throw new BadArgument(i + 1, 'invalid value');
-        text += String.fromCharCode(code);
+        text.add(String.fromCharCode(code));
       }
-      return [text];
+      owner.account(text.length);
+      return [text.finish()];
     },
     rep: (args, owner) => {
       const text = checkString(args, 0);
@@ -78,6 +75,13 @@ export function openStrings(machine: Machine): void {
   const metatable = new LuaTable(machine.heap);
   metatable.set('__index', library);
   machine.stringMetatable = metatable;
+}
+
+/** The argument of a function whose result is a new string of the same length. */
+function copiedText(args: LuaValue[], machine: Machine): string {
+  const text = checkString(args, 0);
+  machine.account(text.length);
+  return text;
 }
 
 /** Converts two positions, of which negative ones count from the end, to a range within the string. */
@@ -139,7 +143,8 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
   const limit = optionalInteger(args, 3, subject.length + 1);
   const isAnchored = pattern.startsWith('^');
   const match = new PatternMatch(subject, pattern);
-  let result = '';
+  const result = new StringBuilder();
+  let copiedTo = 0;
   let position = 0;
   let count = 0;
   while (count < limit) {
@@ -149,17 +154,20 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
       const whole = subject.slice(position, end);
       const value = yield* replacementFor(match, replacement, position, end);
       const text = replaced(whole, value);
-      machine.account(text.length);
-      result += text;
+      machine.account(position - copiedTo + text.length);
+      result.add(subject.slice(copiedTo, position));
+      result.add(text);
+      checkStringLength(machine, result.length);
+      copiedTo = end;
     }
     if (end !== -1 && end > position) position = end;
-    else if (position < subject.length) result += subject[position++];
+    else if (position < subject.length) position++;
     else break;
     if (isAnchored) break;
   }
-  result += subject.slice(position);
+  result.add(subject.slice(copiedTo));
   checkStringLength(machine, result.length);
-  return [result, count];
+  return [result.finish(), count];
 }
 
 function* replacementFor(
@@ -182,22 +190,23 @@ function* replacementFor(
 
 /** Replaces `%0` to `%9` in a replacement text with the match and its captures. */
 function expand(template: string, match: PatternMatch, start: number, end: number): string {
-  let text = '';
+  if (!template.includes('%')) return template;
+  const text = new StringBuilder();
   for (let i = 0; i < template.length; i++) {
     const character = template[i];
     if (character !== '%') {
-      text += character;
+      text.add(character);
       continue;
     }
     const next = template[++i] ?? '\0';
-    if (next < '0' || next > '9') text += next;
-    else if (next === '0') text += match.whole(start, end);
+    if (next < '0' || next > '9') text.add(next);
+    else if (next === '0') text.add(match.whole(start, end));
     else {
       const capture = match.capture(Number(next) - 1, start, end);
-      text += typeof capture === 'number' ? numberToString(capture) : String(capture);
+      text.add(typeof capture === 'number' ? numberToString(capture) : String(capture));
     }
   }
-  return text;
+  return text.finish();
 }
 
 function replaced(whole: string, value: LuaValue): string {

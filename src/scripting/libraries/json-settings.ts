@@ -1,0 +1,18 @@
+/** The settings of `cjson` that scripts can change, and the limit that they cannot. */
+
+/** Encoding and decoding are recursive. This many levels fit on the stack, whatever depth a script allows. */
+export const DEEPEST_JSON = 2000;
+
+export interface JsonSettings {
+  /** Whether a sparse array is encoded as an object instead of causing an error. */
+  convertsSparse: boolean;
+  /** An array is sparse if its highest index is above {@link sparseSafe} and above this ratio times its element count. */
+  sparseRatio: number;
+  sparseSafe: number;
+  encodeMaxDepth: number;
+  decodeMaxDepth: number;
+  numberPrecision: number;
+  keepsBuffer: boolean;
+  encodesInvalidNumbers: boolean | 'null';
+  decodesInvalidNumbers: boolean;
+}
