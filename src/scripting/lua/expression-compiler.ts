@@ -23,7 +23,7 @@ const BINARY_OPERATION: Readonly<Record<BinaryOperator, Op>> = {
 };
 
 /** The parser limits brackets, but not chains such as `a.b.c` and `f()()`. This many levels fit on the stack. */
-const MAX_DEPTH = 1000;
+const MAX_DEPTH = 500;
 
 /** The state that the compilers of all functions in a chunk share. */
 export interface Chunk {
