@@ -20,7 +20,9 @@ export const RELAY_HOST = '127.0.0.1';
 export class FaultNetwork {
   private rule = OPEN_LINKS;
   private readonly parties = new Map<string, Party>();
-  private readonly listeners: Listener[] = [];
+  /** By port. */
+  private readonly listeners = new Map<number, Listener>();
+  private isClosed = false;
   private readonly pipes = new Set<Pipe>();
 
   constructor(readonly platform: Pick<Platform, 'network' | 'timers' | 'clock'>) {}
@@ -40,8 +42,9 @@ export class FaultNetwork {
     return [`bind-source-addr ${this.hostOfMember(member)}`, 'protected-mode no'];
   }
 
-  /** Relays connections to this port of 127.0.0.1 to the member. */
+  /** Relays connections to this port of 127.0.0.1 to the member, unless that is done already. */
   async relay(member: Party, port: number): Promise<void> {
+    if (this.listeners.has(port)) return;
     const target = { host: this.hostOfMember(member), port };
     const listener = await new Promise<Listener>((resolve, reject) => {
       this.platform.network.listen(
@@ -54,7 +57,14 @@ export class FaultNetwork {
         },
       );
     });
-    this.listeners.push(listener);
+    if (this.isClosed) listener.close();
+    else this.listeners.set(port, listener);
+  }
+
+  /** Refuses new connections to this port until the next {@link relay}. */
+  refuse(port: number): void {
+    this.listeners.get(port)?.close();
+    this.listeners.delete(port);
   }
 
   /** Applies a rule to all links, also to data that is already on its way. */
@@ -68,7 +78,8 @@ export class FaultNetwork {
   }
 
   close(): void {
-    for (const listener of this.listeners) listener.close();
+    this.isClosed = true;
+    for (const listener of this.listeners.values()) listener.close();
     for (const pipe of [...this.pipes]) pipe.destroy();
   }
 

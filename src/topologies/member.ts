@@ -62,6 +62,8 @@ export class Member extends EventEmitter<MemberEvents> {
   readonly directory: string;
   readonly configurationFile: string;
   readonly logFile: string;
+  /** Work that belongs to each start, right after the process has been created. */
+  readonly startTasks: (() => Promise<void>)[] = [];
   private child: ChildProcess | null = null;
   private isPaused = false;
   private output = '';
@@ -119,6 +121,7 @@ export class Member extends EventEmitter<MemberEvents> {
       },
       (error, exit) => this.exited(error, exit),
     );
+    for (const task of this.startTasks) await task();
     await waitUntil(this.platform, limitMs, () => this.answerProblem());
   }
 

@@ -171,8 +171,15 @@ export abstract class Topology {
 
   /** Opens the relays of the network for these members, if there is a network. */
   protected async relay(members: readonly Member[], portDistance = 0): Promise<void> {
-    for (const { name, address } of members) {
-      await this.common.network?.relay(name, address.port + portDistance);
+    const { network, isFast } = this.common;
+    if (network === undefined) return;
+    for (const member of members) {
+      const port = member.address.port + portDistance;
+      await network.relay(member.name, port);
+      if (isFast !== true) continue;
+      // A relay that accepts connections for a dead member would hide its death.
+      member.on('exit', () => network.refuse(port));
+      member.startTasks.push(() => network.relay(member.name, port));
     }
   }
 

@@ -114,12 +114,14 @@ test('a cluster replaces only a dead master, also by a stock replica', OPTIONS, 
 });
 
 describe('`fast: true` replaces a killed master before the timeout', () => {
-  test('with sentinels', OPTIONS, async () => {
-    const topology = await startEmbedded({ fast: true, downAfterMs: TIMEOUT_MS });
+  test.each([false, true])('with sentinels; processes: %s', OPTIONS, async (processes) => {
+    const topology = await startEmbedded({ fast: true, processes, downAfterMs: TIMEOUT_MS });
     onTestFinished(() => topology.stop());
     const master = await topology.master();
     await master.kill();
     expect(await topology.waitForFailover()).not.toBe(master);
+    await master.restart();
+    await topology.settled();
   });
 
   test('in a cluster', OPTIONS, async () => {
