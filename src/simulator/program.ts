@@ -153,7 +153,7 @@ function readMinutes(text: string): number {
 
 function readFamilies(text: string): readonly string[] {
   const names = text.split(',');
-  if (text === 'random' || text === 'none' || names.every((name) => FAMILY_NAMES.includes(name)))
+  if (text === 'none' || names.every((name) => name === 'random' || FAMILY_NAMES.includes(name)))
     return names;
   throw new InvalidArgumentError(`It must be random, none, or some of ${FAMILY_NAMES.join(',')}.`);
 }
