@@ -16,6 +16,8 @@ export function shutdownHandOver(server: Server, actions: HandOverActions): Shut
   let hasBegun = false;
   return {
     isReady() {
+      // An earlier shutdown may have been aborted, or may have failed.
+      if (!server.shutdown.isInProgress) hasBegun = false;
       if (hasBegun) return !actions.isUnderWay();
       return !server.config.values['shutdown-hand-over'] || !actions.isPossible();
     },
@@ -23,12 +25,7 @@ export function shutdownHandOver(server: Server, actions: HandOverActions): Shut
       if (hasBegun || this.isReady?.() === true) return;
       server.log.notice('Handing over to a replica before the shutdown.');
       hasBegun = true;
-      actions.begin();
-    },
-    finish(_options, done) {
-      // The shutdown can still fail, and be asked for again.
-      hasBegun = false;
-      done(true);
+      if (!actions.isUnderWay()) actions.begin();
     },
   };
 }

@@ -20,7 +20,10 @@ export function replicationShutdownWait(
       return true;
     },
     // Acknowledgements that are requested at the end of a turn are not sent while writes are paused, as in a shutdown.
-    waitingStarted: () => history.stream.appendAckRequest(),
+    // A replica must add nothing to the stream of its master.
+    waitingStarted() {
+      if (isMaster()) history.stream.appendAckRequest();
+    },
     report() {
       if (isMaster() && replicas.count > 0) describeReplicas(server, history, replicas);
     },
