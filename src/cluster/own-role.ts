@@ -43,7 +43,10 @@ export class OwnRole {
     const { context, manualFailover, election, lineage } = this.parts;
     const { view, store } = context;
     const { myself } = view;
-    if (lineage.beforeFollowing(master)) this.forgetShard();
+    if (lineage.beforeFollowing(master)) {
+      this.forgetShard();
+      this.parts.replication.guard.noteOtherShard();
+    }
     if (myself.isMaster) {
       myself.role = 'replica';
       myself.acceptsMigration = false;

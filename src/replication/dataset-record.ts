@@ -18,6 +18,8 @@ export interface DatasetFacts {
   readonly beganAtMs: number;
   /** The configured master, as `host:port`, if this server refuses it. */
   readonly refusedMaster: string | null;
+  /** This cluster node has moved to another shard, and still has the dataset of its former one. */
+  readonly isOfOtherShard: boolean;
 }
 
 export class DatasetRecord {
@@ -64,7 +66,8 @@ export class DatasetRecord {
   noteCopied(id: string | null): void {
     const copied = this.newFacts('copied');
     const next = { ...copied, id: id ?? copied.id };
-    if (this.facts.began === 'copied' && this.facts.id === next.id) this.setRefusedMaster(null);
+    if (this.facts.began === 'copied' && this.facts.id === next.id && !this.facts.isOfOtherShard)
+      this.setRefusedMaster(null);
     else this.change(next);
   }
 
@@ -74,6 +77,10 @@ export class DatasetRecord {
     else this.save();
   }
 
+  setOfOtherShard(isOfOtherShard: boolean): void {
+    if (isOfOtherShard !== this.facts.isOfOtherShard) this.change({ ...this.facts, isOfOtherShard });
+  }
+
   private get path(): string {
     return `${textFromBytes(this.server.config.values.dbfilename)}.origin`;
   }
@@ -81,7 +88,13 @@ export class DatasetRecord {
   /** A dataset takes the run id of the process in which it began. */
   private newFacts(began: DatasetFacts['began']): DatasetFacts {
     const { clock } = this.server.platform;
-    return { id: this.server.runId, began, beganAtMs: Math.floor(clock.nowMs()), refusedMaster: null };
+    return {
+      id: this.server.runId,
+      began,
+      beganAtMs: Math.floor(clock.nowMs()),
+      refusedMaster: null,
+      isOfOtherShard: false,
+    };
   }
 
   private change(facts: DatasetFacts): void {
@@ -127,10 +140,10 @@ export class DatasetRecord {
 }
 
 function parseFacts(text: string): DatasetFacts | null {
-  const { id, began, beganAtMs, refusedMaster } = parseJsonObject(text) ?? {};
+  const { id, began, beganAtMs, refusedMaster, isOfOtherShard } = parseJsonObject(text) ?? {};
   if (!isDatasetId(id) || typeof beganAtMs !== 'number') return null;
   if (began !== 'empty' && began !== 'loaded' && began !== 'copied') return null;
   return refusedMaster === null || typeof refusedMaster === 'string'
-    ? { id, began, beganAtMs, refusedMaster }
+    ? { id, began, beganAtMs, refusedMaster, isOfOtherShard: isOfOtherShard === true }
     : null;
 }

@@ -76,7 +76,7 @@ export class ImportMarks implements RecordedState {
   }
 
   /** Records in an unknown form are ignored. */
-  apply(record: string): void {
+  apply(record: string, isLive: boolean): void {
     const [kind, name = '', ...rest] = record.split(' ');
     const mark = this.marks.get(name);
     if (kind === 'begin' || kind === 'left') {
@@ -85,7 +85,8 @@ export class ImportMarks implements RecordedState {
     } else if (kind === 'taking' && mark !== undefined) {
       mark.epoch = parseEpoch(rest[0] ?? '');
     } else if (kind === 'taken' && mark !== undefined) {
-      if (mark.epoch !== null) this.onTaken(mark, mark.epoch);
+      // A log can be from the time when this node was in another shard.
+      if (isLive && mark.epoch !== null) this.onTaken(mark, mark.epoch);
       this.remove(name);
     } else if (kind === 'dropped') {
       this.remove(name);

@@ -65,9 +65,15 @@ export class MasterGuard {
     if (this.record.facts.refusedMaster !== null) this.record.setRefusedMaster(this.configuredMaster);
   }
 
+  /** This cluster node moves to another shard. Its dataset is not that of the new master, also after a restart. */
+  noteOtherShard(): void {
+    this.record.setOfOtherShard(true);
+  }
+
   /** This server is a master. */
   end(): void {
     this.begin(false);
+    this.record.setOfOtherShard(false);
   }
 
   /** The dataset is that of the master now. */
@@ -84,6 +90,7 @@ export class MasterGuard {
   }
 
   private get holdsData(): boolean {
+    if (this.record.facts.isOfOtherShard) return false;
     return this.isFromMaster && this.server.keyspace.databases.some(({ size }) => size > 0);
   }
 

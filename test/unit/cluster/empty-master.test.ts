@@ -50,6 +50,21 @@ describe('a master of a cluster that comes back empty', () => {
     expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(true);
   });
 
+  it('is not a master whose new replica restarts with the data of another shard', () => {
+    const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'replica-refuse-empty-master yes']);
+    cluster.call('m1', 'SET', KEY, 'value');
+    cluster.advance(1000);
+    expect(cluster.call('r1-1', 'SAVE')).toBe('OK');
+    cluster.pause('m2');
+    expect(cluster.call('r1-1', 'CLUSTER', 'REPLICATE', cluster.id('m2'))).toBe('OK');
+    cluster.kill('r1-1');
+    cluster.resume('m2');
+    cluster.restart('r1-1');
+    cluster.advance(5000);
+    expect(cluster.cluster('m2').view.myself.isMaster).toBe(true);
+    expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(false);
+  });
+
   it('empties its replicas without the setting, as in Redis', () => {
     const cluster = clusterOf();
     cluster.advance(10_000);
