@@ -171,6 +171,7 @@ export class ReportHandler {
       for (const { host, port } of report.replicas)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
+    if (master.durable?.state === 'not-leading') this.#findMembers(master, master);
     this.sentinel.lostInstances.forgetAliases(master);
     if (this.sentinel.tilt.isActive) return;
     this.#publishRole(master, roleBefore);
@@ -182,7 +183,7 @@ export class ReportHandler {
     if (this.sentinel.tilt.isActive) return;
     const { master } = replica;
     this.#publishRole(replica, roleBefore);
-    this.#findMembers(replica);
+    if (master.suspected && replica.follows(master.address)) this.#findMembers(master, replica);
     this.sentinel.failovers.look(master);
     if (this.sentinel.isWatched(replica)) this.#correct(replica, nowMs);
     this.#logOutlook(master);
@@ -206,10 +207,8 @@ export class ReportHandler {
    * Finds the members of a durable group that a lost master had not told of. One of them can be the only one that has all
    * acknowledged writes.
    */
-  #findMembers(replica: Replica): void {
-    const { master, durable } = replica;
-    if (!master.suspected || durable === null || !replica.follows(master.address)) return;
-    for (const { host, port } of durable.replicas) {
+  #findMembers(master: MonitoredMaster, { durable }: Server): void {
+    for (const { host, port } of durable?.replicas ?? []) {
       if (!isAddress(master.address, host, port))
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
