@@ -68,6 +68,11 @@ export class CommandLink {
     return this.connection.localAddress;
   }
 
+  /** The IP address of the peer; empty until connected. */
+  get remoteAddress(): string {
+    return this.connection.remoteAddress;
+  }
+
   /**
    * Sends a command without waiting for the replies to earlier ones. In pub/sub mode a reply cannot be told from a
    * message. It then goes to `onMessage`, and the callback must be null.

@@ -27,6 +27,7 @@ import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DurableGroup } from './group/durable-group.js';
 import { Announcement } from './group/announcement.js';
+import { saveRole } from './group/saved-role.js';
 import { shutdownHandOver } from './group/shutdown-hand-over.js';
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { DatasetOrigins } from './master/dataset-origin.js';
@@ -238,7 +239,10 @@ export class Replication {
         // this server hands over to asks on another connection than the one on which this server waits for it.
         if (this.role?.progress === null && !this.failover.isHandingOver) this.role.link.reconnect();
       },
-      follow: (master) => this.follow(master),
+      follow: (master) => {
+        this.follow(master);
+        saveRole(server);
+      },
       appendRecord: (text) => {
         history.forgetLoaded();
         history.stream.appendGroupRecord(text);
@@ -273,6 +277,7 @@ export class Replication {
       follow: (target) => this.follow(target),
       promote: () => this.promote(),
       whenAnnounced: (master, then) => {
+        saveRole(server);
         const finish = (): void => {
           if (this.group.isEnabled) this.ownRole.formerClients.refuseWaiting();
           then();

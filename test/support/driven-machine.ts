@@ -18,6 +18,7 @@ const FACTS: ServerFacts = {
   replicas: [],
   isClusterNode: false,
   mayAppend: true,
+  isEmpty: true,
   logsEveryWrite: false,
   boundForMs: 0,
   hasLostMaster: false,

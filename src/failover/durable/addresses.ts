@@ -42,6 +42,41 @@ export function addressesOf(
   return [...addresses.values()];
 }
 
+/**
+ * The local addresses of these members. Such an address can also lead to a server of another group, which must not be
+ * asked for a promise.
+ */
+export function localAddressesOf(members: readonly GroupMember[]): readonly MemberAddress[] {
+  return members.flatMap(({ local }) => local ?? []);
+}
+
+/**
+ * Whether a server has taken the place of a member, so that the member cannot be alive any more.
+ *
+ * The same address in the master's view proves nothing, because two live servers behind a proxy have that too.
+ * @param askedAddress an address at which the server has answered
+ * @param peerHost the IP address behind that address
+ */
+export function hasTakenPlace(
+  record: GroupRecord,
+  old: GroupMember,
+  server: GroupMember,
+  askedAddress: MemberAddress,
+  peerHost: string | undefined,
+): boolean {
+  const own = server.local ?? server;
+  const sharesAddress = isSameAddress(server, old);
+  if (isSameAddress(own, old.local ?? old)) {
+    if (isSameAddress(askedAddress, bestAddress(record, old))) return true;
+    return sharesAddress && (isSameAddress(askedAddress, old) || isSameAddress(askedAddress, own));
+  }
+  if (!sharesAddress || !isSameAddress(askedAddress, old)) return false;
+  if (old.local === undefined) return true;
+  // The announced name has moved to another machine. A name that leads to a proxy may stand for several servers.
+  const isName = peerHost !== old.host;
+  return isName && peerHost === own.host && own.port === old.local.port;
+}
+
 /** Whether each member has an address of its own, so that a candidate can ask all of them. */
 export function haveOwnAddresses(record: GroupRecord): boolean {
   const addresses = record.members.map((member) => formatAddress(bestAddress(record, member)));

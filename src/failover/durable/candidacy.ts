@@ -4,13 +4,14 @@
  * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
  * vote the candidate and the members promise to ignore all masters before the candidate's term.
  */
-import { addressesOf, isSameAddress } from './addresses.js';
-import type { GroupAnswer } from './answer.js';
+import { addressesOf, isSameAddress, localAddressesOf } from './addresses.js';
+import { answersFor, type GroupAnswer } from './answer.js';
 import { isOtherGroup } from './following.js';
 import {
   allMembers,
   compareRecords,
   membershipsOf,
+  type GroupMember,
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
@@ -102,7 +103,7 @@ export class Candidacy {
   }
 
   #beginPreVote(step: Step): void {
-    this.#phase = { kind: 'pre-vote', poll: this.poller.begin(step, this.#addresses(step), NO_TERM) };
+    this.#phase = { kind: 'pre-vote', poll: this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM) };
   }
 
   #countPreVote(step: Step, { poll }: PreVote): Outcome | null {
@@ -127,9 +128,12 @@ export class Candidacy {
       return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     }
     const revision = this.member.promise(term);
+    const confirmed = poll.answers
+      .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
+      .map(({ address }) => address);
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, this.#addresses(step), term),
+      poll: this.poller.begin(step, [...this.#addresses(step), ...confirmed], term),
       term,
       revision,
     };
@@ -183,9 +187,11 @@ export class Candidacy {
   /** Takes a later record. Returns true if it has addresses that the candidate has not asked. */
   #learnsOfMembers(step: Step, latest: GroupRecord): boolean {
     if (compareRecords(latest, this.record) <= 0) return false;
-    const asked = this.#addresses(step);
+    const asked = this.#preVoteAddresses(step);
     this.record = latest;
-    return this.#addresses(step).some((address) => !asked.some((other) => isSameAddress(address, other)));
+    return this.#preVoteAddresses(step).some(
+      (address) => !asked.some((other) => isSameAddress(address, other)),
+    );
   }
 
   #noteOwnAddresses({ answers }: Poll): void {
@@ -195,9 +201,17 @@ export class Candidacy {
     }
   }
 
+  get #others(): readonly GroupMember[] {
+    return allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
+  }
+
   #addresses({ facts }: Step): readonly MemberAddress[] {
-    const others = allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
-    return addressesOf(this.record, others, facts.master?.host ?? null);
+    return addressesOf(this.record, this.#others, facts.master?.host ?? null);
+  }
+
+  /** The vote uses a local address only if a member has answered there. */
+  #preVoteAddresses(step: Step): readonly MemberAddress[] {
+    return [...this.#addresses(step), ...localAddressesOf(this.#others)];
   }
 
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */

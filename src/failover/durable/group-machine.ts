@@ -26,6 +26,18 @@ const RETRY_MS = 1000;
 const STAND_ASIDE_MS = 20_000;
 const KEPT_DISSOLVED_GROUPS = 8;
 
+/**
+ * The link to the master sends these events in the middle of its work. An election does not advance then, because a
+ * promotion would close the link, and the link would go on as if it were open. The timer for `wakeAtMs` follows.
+ */
+const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
+  'handshake-begun',
+  'master-introduced',
+  'record-received',
+  'dataset-discarded',
+  'synchronised',
+]);
+
 type Role =
   /** A replica, or any server without durable mode. */
   | { readonly kind: 'follower' }
@@ -107,7 +119,7 @@ export class GroupMachine {
     const step: Step = { nowMs, facts, actions: [] };
     if (this.#hasStarted) this.#followSetting(step);
     this.#handle(step, event);
-    this.#advance(step);
+    this.#advance(step, LINK_EVENTS.has(event.kind));
     const { member } = this;
     return { persist: member.saves.beginWrite(nowMs) ? member.persistent : null, actions: step.actions };
   }
@@ -137,7 +149,7 @@ export class GroupMachine {
       case 'vote-requested':
         return this.voter.takeRequest(step, event.request, event.term);
       case 'answered':
-        return this.#poller.take(event.poll, event.address, event.result);
+        return this.#poller.take(event.poll, event.address, event.result, event.peerHost);
       case 'appended':
         return this.leader?.noteAppended(event.offset);
       case 'record-received':
@@ -158,9 +170,9 @@ export class GroupMachine {
   }
 
   /** Takes all steps that the time and the present state allow. */
-  #advance(step: Step): void {
+  #advance(step: Step, isInsideLink: boolean): void {
     const { member } = this;
-    this.#poller.advance(step);
+    if (!isInsideLink) this.#poller.advance(step);
     if (this.#candidacy === null) this.leader?.advance(step);
     if (
       this.#candidacy === null &&
@@ -168,7 +180,7 @@ export class GroupMachine {
     ) {
       this.#campaignAsMaster(step);
     }
-    this.#advanceCandidacy(step);
+    if (!isInsideLink) this.#advanceCandidacy(step);
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
     if (record !== undefined && !this.#isPromised(record.term)) this.#becomeDeposed(step);
@@ -320,8 +332,11 @@ export class GroupMachine {
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step.facts), replica))
       return;
     const own = member.record;
+    const other = replica.record?.group === own?.group ? null : replica.record;
+    // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
     const hasOtherData =
-      replica.record !== null && replica.record.group !== own?.group && !hasLedAlone(replica);
+      other !== null &&
+      (membershipsOf(other).some(isFormed) || (step.facts.isEmpty && !hasLedAlone(replica)));
     if (hasOtherData && (own === null || !membershipsOf(own).some(isFormed))) {
       this.#standAside(step);
     } else if (leader !== null && compareTerms(replica.promised, member.promised) > 0) {

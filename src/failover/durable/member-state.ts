@@ -139,7 +139,7 @@ export class MemberState {
     return this.saves.noteChange();
   }
 
-  /** Saves the master's next record without telling it to anybody. Returns the revision that has it. */
+  /** Saves the master's next record before it is sent. Returns the revision that has it. */
   propose(record: GroupRecord, offset: number): number {
     this.proposal = record;
     this.#recordOffset = offset;

@@ -10,6 +10,8 @@ const TIMEOUT_MS = 500;
 export interface AddressedAnswer {
   readonly address: MemberAddress;
   readonly answer: GroupAnswer;
+  /** The IP address to which the connection has led. */
+  readonly peerHost?: string;
 }
 
 export class Poll {
@@ -36,10 +38,10 @@ export class Poll {
     return this.isComplete ? Infinity : this.deadlineMs;
   }
 
-  take(address: MemberAddress, result: AskResult): void {
+  take(address: MemberAddress, result: AskResult, peerHost?: string): void {
     if (!this.#awaited.delete(formatAddress(address))) return;
     if (typeof result === 'string') this.failures++;
-    else this.answers.push({ address, answer: result });
+    else this.answers.push({ address, answer: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
   }
 
@@ -63,12 +65,13 @@ export class Poller {
     this.#current?.expire();
     const poll = new Poll(++this.#lastId, addresses, nowMs + TIMEOUT_MS);
     this.#current = poll;
-    for (const address of addresses) actions.push({ do: 'ask', poll: poll.id, address, term });
+    const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
+    for (const address of distinct.values()) actions.push({ do: 'ask', poll: poll.id, address, term });
     return poll;
   }
 
-  take(id: number, address: MemberAddress, result: AskResult): void {
-    if (this.#current?.id === id) this.#current.take(address, result);
+  take(id: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
+    if (this.#current?.id === id) this.#current.take(address, result, peerHost);
   }
 
   advance(step: Step): void {

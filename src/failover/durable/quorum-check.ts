@@ -8,16 +8,9 @@
  * - Members that refuse to answer could not vote for another master either.
  * - Another id at a member's address can mean that the member's machine was replaced.
  */
-import { addressesOf, isSameAddress, isSameLocation } from './addresses.js';
+import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor } from './answer.js';
-import {
-  allMembers,
-  hasMember,
-  membershipsOf,
-  type GroupMember,
-  type GroupRecord,
-  type Membership,
-} from './group-record.js';
+import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, isFormed } from './quorum.js';
@@ -76,7 +69,8 @@ export class QuorumCheck {
     const shortage = this.#shortage;
     if (shortage.poll === null && nowMs >= shortage.nextPollMs) {
       const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
-      shortage.poll = this.poller.begin(step, addressesOf(record, missing, null), NO_TERM);
+      const addresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
+      shortage.poll = this.poller.begin(step, addresses, NO_TERM);
       shortage.nextPollMs = nowMs + INTERVAL_MS;
     }
     if (shortage.poll?.isComplete === true) {
@@ -98,27 +92,22 @@ export class QuorumCheck {
     );
   }
 
-  /**
-   * The members whose machines were replaced by one of these servers, which have no file that names the old id.
-   *
-   * The same address in the master's view proves nothing, because two live servers behind a proxy have that too. So the
-   * new server must be the one that answers there, and must have the member's local address if that is known.
-   */
+  /** The members whose machines were replaced by one of these servers, which have no file that names the old id. */
   replacedBy(record: GroupRecord, servers: readonly GroupMember[]): readonly MemberId[] {
-    const oldest: Membership = record.former ?? record;
-    const successors = servers.filter(
-      (server) =>
-        !hasMember(oldest, server.id) &&
-        this.#answers.some(
-          ({ address, answer }) => answer.id === server.id && isSameAddress(address, server),
-        ),
-    );
-    return oldest.members
-      .filter((old) => !servers.some(({ id }) => id === old.id))
-      .filter((old) =>
-        successors.some((server) => (old.local === undefined ? isSameAddress : isSameLocation)(server, old)),
-      )
-      .map(({ id }) => id);
+    const answers = this.#answers;
+    const isAlive = (old: GroupMember): boolean =>
+      servers.some(({ id }) => id === old.id) || answers.some(({ answer }) => answer.id === old.id);
+    const hasReplaced = (server: GroupMember, old: GroupMember): boolean =>
+      answers.some(
+        ({ address, answer, peerHost }) =>
+          answer.id === server.id && hasTakenPlace(record, old, server, address, peerHost),
+      );
+    return membershipsOf(record).flatMap((membership) => {
+      const newcomers = servers.filter(({ id }) => !hasMember(membership, id));
+      return membership.members
+        .filter((old) => !isAlive(old) && newcomers.some((server) => hasReplaced(server, old)))
+        .map(({ id }) => id);
+    });
   }
 
   get #answers(): readonly AddressedAnswer[] {

@@ -8,7 +8,7 @@ import {
 } from './group-record.js';
 import type { MemberId } from './term.js';
 
-/** What the master knows about the members when it counts them. */
+/** The state of the members when the master counts them. */
 export interface Confirmations {
   /** The replicas that have the record. */
   readonly informed: ReadonlySet<MemberId>;
@@ -57,8 +57,8 @@ export function isCommitted(record: GroupRecord, confirmations: Confirmations): 
  * Whether as many replicas of one membership have the record as must have a write, or all of them in a smaller group.
  *
  * A retired id never votes again. If its heir follows this master, it has not voted for a later one either, so the heir
- * stands in for it. Any other retired id may have voted before. It counts only if the members without the record are too
- * few to have acknowledged a write under another master.
+ * stands in for it, unless that server counts already. Any other retired id may have voted before. It counts only if the
+ * members without the record are too few to have acknowledged a write under another master.
  */
 export function hasQuorum(
   record: GroupRecord,
@@ -67,9 +67,14 @@ export function hasQuorum(
 ): boolean {
   const others = membership.members.filter(({ id }) => id !== record.master);
   const needed = Math.min(acknowledgementsNeeded(record, membership, formerIds), others.length);
-  const serverOf = ({ id }: GroupMember): MemberId => heirs?.get(id) ?? id;
-  const uninformed = others.filter((member) => !informed.has(serverOf(member)));
-  const count = new Set(others.map(serverOf).filter((id) => informed.has(id))).size;
+  const counted = new Set(others.map(({ id }) => id).filter((id) => informed.has(id)));
+  const uninformed: GroupMember[] = [];
+  for (const member of others.filter(({ id }) => !informed.has(id))) {
+    const heir = heirs?.get(member.id);
+    if (heir !== undefined && informed.has(heir) && !counted.has(heir)) counted.add(heir);
+    else uninformed.push(member);
+  }
+  const count = counted.size;
   if (count >= needed) return true;
   const retiredCount = uninformed.filter(({ id }) => retired.has(id)).length;
   return count + retiredCount >= needed && uninformed.length <= membership.acknowledgements;

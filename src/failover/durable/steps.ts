@@ -44,6 +44,8 @@ export interface ServerFacts {
   readonly isLinkUp: boolean;
   /** The offset of this server's dataset in the replication stream. */
   readonly offset: number;
+  /** The dataset has no keys. */
+  readonly isEmpty: boolean;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
   readonly address: MemberAddress;
   /** The replicas in durable mode, in the order in which they have connected. */
@@ -82,6 +84,8 @@ export type GroupEvent =
       readonly poll: number;
       readonly address: MemberAddress;
       readonly result: AskResult;
+      /** The IP address to which the connection has led. */
+      readonly peerHost?: string;
     }
   /** The result of the action `append`: the offset after the record. */
   | { readonly kind: 'appended'; readonly offset: number }

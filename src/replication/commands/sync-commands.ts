@@ -8,6 +8,7 @@ import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
 import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
+import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
@@ -214,6 +215,7 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
       }
       replication.promote();
       server.log.notice(`MASTER MODE enabled (failover request from '${server.clients.describe(client)}')`);
+      saveRole(server);
       servePsync(replication, client, replid, offsetText);
     });
     return;

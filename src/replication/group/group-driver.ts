@@ -85,8 +85,8 @@ export class GroupDriver {
     switch (action.do) {
       case 'ask': {
         const { poll, address, term } = action;
-        return this.links.ask(address, term, (result) =>
-          this.sendInNewTurn({ kind: 'answered', poll, address, result }),
+        return this.links.ask(address, term, (result, peerHost) =>
+          this.sendInNewTurn({ kind: 'answered', poll, address, result, peerHost }),
         );
       }
       case 'hang-up':

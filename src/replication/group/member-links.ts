@@ -6,7 +6,7 @@ import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
 import type { Server } from '../../server/server.js';
 
-type AnswerCallback = (result: AskResult) => void;
+type AnswerCallback = (result: AskResult, peerHost?: string) => void;
 
 interface MemberLink {
   readonly link: CommandLink;
@@ -22,7 +22,10 @@ export class MemberLinks {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
     link.send(['REPLCONF', 'PREPARE', formatTerm(term)], (reply) => {
-      waiting.shift()?.((typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused');
+      waiting.shift()?.(
+        (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
+        link.remoteAddress,
+      );
     });
   }
 

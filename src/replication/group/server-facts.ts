@@ -31,6 +31,7 @@ export function readFacts(
     master: sources.master(),
     isLinkUp: sources.isLinkUp(),
     offset: sources.offset(),
+    isEmpty: server.keyspace.size === 0,
     address: {
       host: values['replica-announce-ip'] || (sessions.at(0)?.connection.localAddress ?? ''),
       port: values['replica-announce-port'] || replicationPort(values),

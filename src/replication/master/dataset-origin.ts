@@ -1,4 +1,4 @@
-/** What this master tells its replicas about its dataset, so that they do not copy a loss of data (failover/empty-master.ts). */
+/** This master describes its dataset to its replicas, so that they do not copy a loss of data (failover/empty-master.ts). */
 import {
   formatOrigin,
   parseQuestion,

@@ -38,7 +38,7 @@ export interface GroupIntroduction {
 
 /** How a replica finds out whether its master has lost its data. */
 export interface MasterCheck {
-  /** What this replica has: its replication id and offset. */
+  /** The replication id and the offset of this replica. */
   readonly position: string;
   /** As in {@link GroupIntroduction}. */
   readonly refusal: (reply: string | null) => string | null;

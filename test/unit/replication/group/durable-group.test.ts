@@ -262,6 +262,37 @@ describe('A durable group', () => {
     expect(group.call(leading[0], 'GET', 'key')).toBe('value');
   });
 
+  it('hands over at a shutdown although an earlier one was aborted', () => {
+    const group = new Group(['a', 'b', 'c']);
+    for (const name of ['b', 'c']) group.pause(name);
+    group.send('a', ['SHUTDOWN'], () => undefined);
+    group.advance(10);
+    for (const command of ['SHUTDOWN', 'FAILOVER']) expect(group.call('a', command, 'ABORT')).toBe('OK');
+    for (const name of ['b', 'c']) group.resume(name);
+    group.advance(100);
+    group.send('a', ['SHUTDOWN'], () => undefined);
+    group.untilHolds(() => !group.member('a').isRunning);
+    expect(['b', 'c'].map((name) => group.info(name).durable_state)).toContain('leading');
+  });
+
+  it('gets no bytes in its stream from a replica whose shutdown waits', () => {
+    const group = new Group(['a', 'b']);
+    const { server, replication } = group.service('b');
+    const { offset } = replication.history;
+    server.shutdown.addParticipant({ isReady: () => false });
+    server.shutdown.begin({ save: 'nosave', now: false, force: false }, () => undefined);
+    expect(replication.history.offset).toBe(offset);
+  });
+
+  it('keeps the roles of a hand-over when its servers restart', () => {
+    const group = new Group(['a', 'b'], ['appendonly yes', 'appendfsync always']);
+    expect(group.call('a', 'FAILOVER')).toBe('OK');
+    group.untilWrites('b');
+    for (const name of ['a', 'b']) group.kill(name);
+    for (const name of ['a', 'b']) group.restart(name);
+    group.untilWrites('b');
+  });
+
   it('has members that find the master behind another replica', () => {
     const group = new Group(['a', 'b', 'c']);
     group.point('c', 'b');

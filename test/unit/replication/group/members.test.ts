@@ -204,6 +204,52 @@ it('a group of two takes its former master back empty under the name that it has
   group.untilWrites('b');
 });
 
+describe('a group in which every replica must acknowledge', () => {
+  const NAMED = ['replica-announce-ip replica.example'];
+
+  /** The replica `b` is cut off, and `c` announces its name, which then leads to this host. */
+  function withMovedName(hostOf: (group: Group) => string): Group {
+    const group = new Group(['a']);
+    const { network } = group.virtualWorld;
+    group.addReplica('b', 'a', NAMED);
+    network.names.set('replica.example', group.address('b'));
+    group.untilWrites('a');
+    network.partition(['a'], ['b']);
+    network.cut('a', 'b');
+    group.addReplica('c', 'a', NAMED);
+    network.names.set('replica.example', hostOf(group));
+    return group;
+  }
+
+  it('takes an empty server to which the announced name of a member has moved', () => {
+    withMovedName((group) => group.address('c')).untilWrites('a', 20_000);
+  });
+
+  it('waits for the member as long as its name has not moved', () => {
+    const group = withMovedName((each) => each.address('b'));
+    group.advance(20_000);
+    expect(String(group.call('a', 'SET', 'key', 'value'))).toContain('NOREPLICAS');
+  });
+
+  it('takes an empty server at the own address of a member behind a proxy', () => {
+    const group = new Group(['a']);
+    group.addReplica('b', 'a', BEHIND_PROXY);
+    group.untilWrites('a');
+    group.member('b').replaceMachine();
+    group.restart('b');
+    group.untilWrites('a');
+  });
+});
+
+it('a candidate reaches a member at its own address when only that member is behind a proxy', () => {
+  const group = new Group(['a', 'b']);
+  group.addReplica('c', 'a', BEHIND_PROXY);
+  group.untilSafe('a');
+  group.kill('a');
+  group.advance(100);
+  expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+});
+
 it('a group of two servers never survives a failure', () => {
   const group = new Group(['a', 'b']);
   group.untilWrites('a');
