@@ -3,15 +3,19 @@ import { OpenSlots } from '../../src/cluster/open-slots/open-slots.js';
 import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js';
 import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
 import { RecordedGrant } from '../../src/cluster/slot-migration/recorded-grant.js';
+import type { Slot } from '../../src/cluster/view/slots.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
+import { ALL_STEPS, SlotOperator } from '../../src/simulator/run/slot-move.js';
 import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
 import { at, clusterScenario, MOVED_SLOT } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { all, patch, type Mutation } from './mutation.js';
 
 const RULES = ['moved-keys', 'durable-writes', 'linearizable'];
 const NOTHING = (): void => undefined;
 const FIX = at(3000, 0, { kind: 'slot-fix' });
+/** The keys are moved, and the slot stays open. */
+const OPEN_MOVE = at(500, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 3 });
 const WHOLE_MOVE = at(500, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' });
 /** Each question of m1 to m2 takes 100 ms, so that a fault can come between two steps of a move. */
 const SLOW_LINK = at(400, 1000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 50, maxMs: 50 });
@@ -42,10 +46,42 @@ export const reshardingMutations: readonly Mutation[] = [
   {
     name: 'the successor of a source does not know that its slot is open',
     apply: () => patch(OpenSlots, 'takeOver', () => NOTHING),
-    plan: durable([
-      at(500, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 3 }),
-      at(700, 2000, { kind: 'kill', target: 'm1' }),
-    ]),
+    plan: durable([OPEN_MOVE, at(700, 2000, { kind: 'kill', target: 'm1' })]),
+    seeds: 1,
+    rules: RULES,
+  },
+  {
+    name: 'the successor of a target takes imported keys for the remains of a slot that was given away',
+    apply: () =>
+      all(
+        patch(OpenSlots, 'takeOver', () => NOTHING),
+        patch(
+          ForeignKeys,
+          'keepUnexplained',
+          () =>
+            function (this: ForeignKeys) {
+              this['parts'].context.view.givenAway.add(MOVED_SLOT as Slot);
+            },
+        ),
+      ),
+    plan: (seed) =>
+      asDurable(planOf(seed, [2, 2, 0], [OPEN_MOVE, at(700, 2000, { kind: 'kill', target: 'm2' })]), 1),
+    seeds: 2,
+    rules: RULES,
+  },
+  {
+    name: 'a repair closes a slot whose keys are at the target',
+    apply: () =>
+      patch(
+        SlotOperator,
+        'move',
+        (original) =>
+          function (this: SlotOperator, source, target, then) {
+            if (this['options'].steps < ALL_STEPS) original.call(this, source, target, then);
+            else for (const name of [source, target]) this.setSlot(name, ['STABLE']);
+          },
+      ),
+    plan: durable([OPEN_MOVE]),
     seeds: 1,
     rules: RULES,
   },

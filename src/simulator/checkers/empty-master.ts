@@ -36,8 +36,10 @@ export function checkEmptyMaster(scene: Scene): void {
   });
   scene.on('turn', (member, { server, replication }) => {
     const link = replication.role?.link;
-    // A former master has writes that nobody else has. It gives them up by design.
+    // A former master has writes that no other server has. It gives them up by design.
     if (link === undefined) last.delete(member.name);
+    // A replica whose load has failed has no keys left that it could keep.
+    if (server.persistenceStatus.isDatasetLost) last.delete(member.name);
     if (link?.isUp !== true) return;
     const process = processName(member);
     empty.delete(member.name);

@@ -1,22 +1,35 @@
 /** Replicas that do not find their place without an operator. */
-import { groupOf } from '../plan/server-names.js';
+import { groupOf, isInFirstGroup } from '../plan/server-names.js';
 import { acknowledgementsAt, replicationField, serversIn } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
+import { MASTER_NAME } from '../world/simulated-sentinels.js';
 
 /**
  * Sentinels correct only the replicas that a master has told them of. The others follow an address that no server has any
- * more, or are newcomers to a durable group behind a replica.
+ * more, or are newcomers to a durable group behind a replica, or have come back as masters after the sentinels forgot them.
  */
 export function redirectStrayReplicas({ world, plan, dataServers }: Scene, masterName: string | null): void {
   const master = world.members.find(({ name }) => name === masterName);
   if (plan.kind !== 'sentinel' || master === undefined) return;
   for (const { member, service } of dataServers) {
     const host = service.replication.role?.link.host;
-    if (member === master || host === undefined || world.nameOf(host) === master.name) continue;
-    const isAddressGone = !world.members.some(({ name }) => name === world.nameOf(host));
-    if (isAddressGone || replicationField(member, 'durable_is_member') === '0')
+    if (member === master || (host !== undefined && world.nameOf(host) === master.name)) continue;
+    const isStray =
+      host === undefined
+        ? plan.hasGuards === true && isInFirstGroup(member.name) && isForgotten(world, member.name)
+        : !world.members.some(({ name }) => name === world.nameOf(host)) ||
+          replicationField(member, 'durable_is_member') === '0';
+    if (isStray)
       world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
   }
+}
+
+function isForgotten(world: Scene['world'], name: string): boolean {
+  return world.members.every(({ sentinelService }) => {
+    const master = sentinelService?.sentinel.masters.get(MASTER_NAME);
+    const known = master === undefined ? [] : [master, ...master.replicas.values()];
+    return known.every(({ address }) => world.nameOf(address.host) !== name);
+  });
 }
 
 /**

@@ -50,7 +50,7 @@ export function drawPlan(kind: RunKind, seed: string): Plan {
           withElectionDelay(withReplicaMoves(random.chance(CROWDED_SHARE) ? crowded(plan) : plan)),
         )
       : plan;
-  // Without sentinels and a cluster nobody replaces a master that its replicas refuse.
+  // Without sentinels and a cluster a master that its replicas refuse is never replaced.
   const hasGuards =
     kind !== 'replication' && new SeededRandom(`${kind}/${seed}/guards`).chance(GUARDED_SHARE);
   const guarded = hasGuards ? { ...whole, hasGuards } : whole;

@@ -146,9 +146,10 @@ export class SimulatedClusterTopology implements SimulatedTopology {
   }
 
   /** Does what only an operator can do: repairs open slots, and accepts the loss of data if a shard cannot recover. */
-  repair(): void {
+  repair(scene: Scene): void {
     for (const [shard, acceptance] of this.lossAcceptances) {
       const chosen = acceptance.choose(
+        scene,
         this.world.members.filter(({ name }) => /\d+/.exec(name)![0] === shard),
       );
       if (chosen === null) continue;
@@ -174,7 +175,9 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       if (role === null) continue;
       if (!role.link.isUp) return `${name} has no link to its master`;
       const masterHost = view.myself.master?.host ?? '';
-      const master = world.service(world.nameOf(masterHost)).replication;
+      const masterName = world.nameOf(masterHost);
+      if (!names.includes(masterName)) return `${name} follows ${masterName}`;
+      const master = world.service(masterName).replication;
       const behind = formatAddress({ host: masterHost, port: NODE_PORT });
       if (master.history.offset !== replication.history.offset) return `${name} is behind ${behind}`;
       if (master.history.identity.replid !== replication.history.identity.replid) {

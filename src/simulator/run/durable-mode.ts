@@ -31,6 +31,12 @@ export class DurableMode {
     const isChanged = durability?.isOffAtFirst === true || faults.some((fault) => fault.kind === 'setting');
     if (!this.isOn || !isChanged) return;
     scene.on('turn', (member) => this.observe(member));
+    // Delayed commands can switch the mode off and on again within one turn.
+    scene.on('composed', ({ name, dataService }) => {
+      dataService?.server.config.onChange('min-replicas-to-acknowledge', (value) => {
+        if (value === 0 && this.isOn && isInFirstGroup(name)) this.switchOff();
+      });
+    });
     scene.on('ending', (member) => {
       if (!this.isOn && processName(member) === this.master) this.isPromiseSuspended = true;
     });
@@ -64,7 +70,7 @@ export class DurableMode {
     const { scene } = this;
     this.isOn = false;
     scene.emit('mode-switched', false);
-    // A server that has lost its data may be the next master, because nobody asks the members any more.
+    // A server that has lost its data may be the next master, because a plain promotion asks no member.
     if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;
   }
 

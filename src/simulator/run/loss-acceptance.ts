@@ -2,12 +2,15 @@
  * The last resort of an operator: more servers have lost their data than their group survives, so it never finds a master by
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
+import { membershipsOf } from '../../failover/durable/group-record.js';
+import { isFormed } from '../../failover/durable/quorum.js';
 import { compareHistories } from '../../failover/durable/succession.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { Durability } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { isLeading } from './leadership.js';
+import type { Scene } from './scene.js';
 
 /** The group gets time for so many repairs to recover by itself. */
 const PATIENCE = 4;
@@ -26,15 +29,24 @@ export class LossAcceptance {
    * Called at each repair, with the servers of one group. Returns the name of the server that is to become master; null as long as
    * the group may recover by itself.
    */
-  choose(members: readonly SimulatedMember[]): string | null {
-    if (this.durability?.exceedsPromise !== true || ++this.repairs <= PATIENCE) return null;
+  choose(scene: Scene, members: readonly SimulatedMember[]): string | null {
+    if (this.durability === undefined) return null;
     const running = members.flatMap((member): RunningServer[] => {
       const service = member.dataService;
       return service?.replication.group.isEnabled === true ? [{ member, service }] : [];
     });
+    // A server that fails while the mode is being switched can leave the group without any member.
+    const hasNoMember = !scene.mode.hasAlwaysPromised && !running.some(isMemberOfFormedGroup);
+    const isExceeded = this.durability.exceedsPromise || scene.losses?.isPromiseExceeded === true;
+    if (!(isExceeded || hasNoMember) || ++this.repairs <= PATIENCE) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     return running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member.name;
   }
+}
+
+function isMemberOfFormedGroup({ service }: RunningServer): boolean {
+  const { isMember, record } = service.replication.group;
+  return isMember && record !== null && membershipsOf(record).some(isFormed);
 }
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */

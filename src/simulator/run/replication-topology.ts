@@ -104,9 +104,9 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
   }
 
   /** Repeats the present roles for members that missed the orders. The operator of a durable group does that all the time. */
-  repair(): void {
+  repair(scene: Scene): void {
     if (this.operator !== null) {
-      const chosen = this.lossAcceptance.choose(this.world.members);
+      const chosen = this.lossAcceptance.choose(scene, this.world.members);
       if (chosen !== null) this.operator.acceptLoss(chosen);
       return;
     }

@@ -142,7 +142,7 @@ class RunSequence {
       if (passedMs - repairedMs >= REPAIR_MS) {
         repairedMs = passedMs;
         this.injection.repair(passedMs > 0);
-        topology.repair();
+        topology.repair(scene);
       }
       if (!this.pass(SLICE_MS)) return false;
     }
@@ -152,6 +152,8 @@ class RunSequence {
   private write(): boolean {
     const before = this.clients.map(({ acknowledgedCount }) => acknowledgedCount);
     return this.waitFor('liveness', () => {
+      // A replica whose last save has failed ends itself at the next write, also after the fault.
+      this.injection.repair(false);
       const stuck = this.clients.find((client, index) => client.acknowledgedCount === before[index]);
       return stuck === undefined ? null : `${stuck.name} cannot write although all members agree`;
     });

@@ -139,8 +139,11 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   }
 
   /** Sentinels repair the topology themselves, unless too many data are lost. */
-  repair(): void {
-    const chosen = this.lossAcceptance.choose(this.world.members.filter(({ kind }) => kind === 'server'));
+  repair(scene: Scene): void {
+    const chosen = this.lossAcceptance.choose(
+      scene,
+      this.world.members.filter(({ kind }) => kind === 'server'),
+    );
     if (chosen === null) return;
     if (chosen === this.master()) this.world.send(chosen, ['FAILOVER', 'ACCEPT-LOSS'], () => undefined);
     else this.world.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'], () => undefined);

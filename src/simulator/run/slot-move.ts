@@ -112,8 +112,10 @@ export function targetOf(
   world: SimulatedCluster,
   { target, orItsMaster }: Pick<SlotMove, 'target' | 'orItsMaster'>,
 ): string | null {
-  const viewOf = (name: string) => world.member(name).dataService?.cluster?.view;
+  const viewOf = (name: string) =>
+    world.members.find((member) => member.name === name)?.dataService?.cluster?.view;
   const host = orItsMaster === true ? viewOf(target)?.myself.master?.host : undefined;
+  // The target may still know its master at an address that no node has any more.
   const name = host === undefined ? target : world.nameOf(host);
   return viewOf(name)?.myself.isMaster === true ? name : null;
 }

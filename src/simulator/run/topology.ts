@@ -15,7 +15,7 @@ export interface SimulatedTopology extends Operators {
    * Operator actions that only operators can do. They are called when all faults have ended, and again until everything
    * is in order.
    */
-  repair(): void;
+  repair(scene: Scene): void;
   /** The reason why the topology is not in order; null: it is. */
   findProblem(): string | null;
 }

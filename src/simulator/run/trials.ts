@@ -20,7 +20,7 @@ export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
   return masters.length >= LEAST_MASTERS && [...view.myself.replicas].length > 0;
 }
 
-/** What an operator still has to wait for before the group survives a failure; null: nothing. */
+/** The reason why the group would not survive a failure yet; null if it would. */
 export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
   if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
   if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;

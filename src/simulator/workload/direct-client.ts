@@ -39,7 +39,7 @@ export class DirectClient extends WorkloadClient {
 
   private destination(): Destination {
     const isConnected = this.connection?.isClosed === false;
-    // A client that reads keeps its server until that refuses, as programs do that nobody tells of a new master.
+    // A client that reads keeps its server until that refuses, like a program that is not told of a new master.
     const server = isConnected && this.reads ? this.connectedTo : this.choose();
     if (this.connection === null || this.connection.isClosed || this.connectedTo !== server) {
       this.connection?.close();

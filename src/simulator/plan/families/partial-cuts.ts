@@ -54,7 +54,7 @@ export const trials: Family = {
   name: 'trials',
   share: 0.25,
   add(plan, random) {
-    // Nobody replaces the master of plain servers without sentinels.
+    // Plain servers without sentinels have no automatic failover.
     if (plan.kind === 'replication' && plan.durability === undefined) return plan;
     const detail = random.chance(0.4) ? oneOf(random, FAILURES) : drawCut(random, survivedCuts(plan));
     return { ...plan, trials: [{ ...detail, atMs: 0, forMs: between(random, 1000, 5000) }] };
