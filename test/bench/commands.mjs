@@ -23,6 +23,7 @@ import { OUR_SERVER } from './support/servers.mjs';
 
 /** Enough calls for V8 to record the types that a function sees. */
 const FIRST_USE_REQUESTS = 16;
+const SOCKET_WARM_UP_BATCHES = 15_000;
 
 const text = { type: 'string' };
 const flag = { type: 'boolean', default: false };
@@ -96,6 +97,8 @@ async function measureSetup(servers, cases) {
   // A server of an application has seen all types. Code that has seen only one would be faster than it is there.
   const firstUse = new CaseRunner(servers, { keys: 16, pipeline });
   for (const each of commandCases) await firstUse.use(each, ({ round }) => round(FIRST_USE_REQUESTS));
+  // The code for sockets runs once for each batch, so the warm-up of one case is too short for it.
+  await firstUse.use(commandCases[0], ({ round }) => round(SOCKET_WARM_UP_BATCHES * Math.min(pipeline, 16)));
 
   const runner = new CaseRunner(servers, { keys: numberOption('keys', 50_000, 10_000), pipeline });
   const results = [];
