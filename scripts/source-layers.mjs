@@ -11,6 +11,7 @@ export const LAYERS = [
   ['log'],
   ['config'],
   ['client'],
+  ['proxy'],
   ['rdb'],
   ['keyspace'],
   ['server'],

@@ -16,7 +16,10 @@ import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 
 /** The parts of the platform that the client code uses. */
-export type ClientPlatform = Pick<Platform, 'network' | 'timers'>;
+export interface ClientPlatform extends Pick<Platform, 'network' | 'timers'> {
+  /** The network for the connections to sentinels, if it is another one. */
+  readonly sentinelNetwork?: Platform['network'];
+}
 
 export interface Credentials {
   /** When absent, AUTH has one argument and authenticates the default user. */

@@ -24,6 +24,10 @@ export interface SubscriptionOptions {
   /** Null: the failovers of all masters. */
   readonly masterName: string | null;
   readonly credentials: Credentials;
+  /** Default: the channels that tell of a new master. */
+  readonly channels?: readonly string[];
+  /** The number of servers to subscribe at. Default: two. */
+  readonly count?: number;
   /** Timeout until the subscription is confirmed. */
   readonly timeoutMs: number;
   readonly pingIntervalMs: number;
@@ -32,7 +36,7 @@ export interface SubscriptionOptions {
   /** The servers to choose from, the preferred ones first. */
   servers(): readonly HostAndPort[];
   /** The server reported a change of a master. */
-  onHint(server: HostAndPort): void;
+  onHint(server: HostAndPort, channel: string, payload: string): void;
   /** A subscription has started. Earlier messages may have been missed. */
   onListening(): void;
 }
@@ -63,7 +67,7 @@ export class FailoverSubscriptions {
     const chosen = [...servers]
       .filter(([key]) => !this.subscriptions.has(key) && !this.forbidden.has(key))
       .sort(([a], [b]) => (this.failures.get(a) ?? 0) - (this.failures.get(b) ?? 0))
-      .slice(0, SUBSCRIPTIONS - this.subscriptions.size);
+      .slice(0, (this.options.count ?? SUBSCRIPTIONS) - this.subscriptions.size);
     for (const [key, address] of chosen) {
       this.subscriptions.set(
         key,
@@ -103,6 +107,7 @@ class Subscription {
   private readonly subscribeDeadline: Timer;
   private ping: Timer | null = null;
   private unansweredPings = 0;
+  private readonly channels: readonly string[];
 
   constructor(
     private readonly address: HostAndPort,
@@ -110,13 +115,14 @@ class Subscription {
     onFailure: (reason: Error | null) => void,
   ) {
     const { platform, credentials, timeoutMs } = options;
+    this.channels = options.channels ?? [SWITCH_CHANNEL, PROMOTION_CHANNEL];
     this.connection = new ClientConnection(platform, {
       address,
       ...credentials,
       connectTimeoutMs: timeoutMs,
     });
     this.subscribeDeadline = platform.timers.after(timeoutMs, () => this.failUnresponsive());
-    this.connection.on('ready', () => this.connection.subscribe([SWITCH_CHANNEL, PROMOTION_CHANNEL]));
+    this.connection.on('ready', () => this.connection.subscribe(this.channels));
     this.connection.on('message', (message) => this.handleMessage(message));
     this.connection.on('close', (reason) => {
       this.stopTimers();
@@ -138,8 +144,9 @@ class Subscription {
     }
     if (!Array.isArray(message)) return;
     const [kind, channel, payload] = message;
-    if (kind === 'subscribe' && channel === SWITCH_CHANNEL) this.subscribed();
-    if (kind === 'message' && this.concernsMaster(channel, payload)) this.options.onHint(this.address);
+    if (kind === 'subscribe' && channel === this.channels[0]) this.subscribed();
+    if (kind !== 'message' || typeof channel !== 'string' || typeof payload !== 'string') return;
+    if (this.concernsMaster(channel, payload)) this.options.onHint(this.address, channel, payload);
   }
 
   private subscribed(): void {
@@ -162,13 +169,15 @@ class Subscription {
     this.connection.close(new ClientError('TIMEOUT', text));
   }
 
-  /** Payloads: `<name> <old ip> <old port> <new ip> <new port>` and `slave <...> @ <name> <ip> <port>`. */
-  private concernsMaster(channel: Reply | undefined, payload: Reply | undefined): boolean {
+  /**
+   * Payloads: `<name> <old ip> <old port> <new ip> <new port>`, `master <name> <ip> <port>` and
+   * `slave <...> @ <name> <ip> <port>`.
+   */
+  private concernsMaster(channel: string, payload: string): boolean {
     const { masterName } = this.options;
     if (masterName === null) return true;
-    if (typeof payload !== 'string') return false;
     if (channel === SWITCH_CHANNEL) return payload.startsWith(`${masterName} `);
-    return channel === PROMOTION_CHANNEL && payload.includes(` @ ${masterName} `);
+    return payload.startsWith(`master ${masterName} `) || payload.includes(` @ ${masterName} `);
   }
 
   private stopTimers(): void {

@@ -97,7 +97,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     this.masterName = bytesFromText(options.name);
     const credentials: Credentials = credentialsFromText(options.sentinelUsername, options.sentinelPassword);
     const timeoutMs = options.sentinelTimeoutMs ?? 500;
-    const platform = withTls(machine, options.sentinelTls ?? options.tls);
+    const network = machine.sentinelNetwork ?? machine.network;
+    const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
     this.list = new SentinelList(options.sentinels);
     this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
     this.subscriptions = new FailoverSubscriptions({
@@ -108,7 +109,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,
       servers: () => this.sentinels,
-      onHint: (sentinel) => this.handleHint(sentinel),
+      onHint: (sentinel) => this.askFirst(sentinel),
       onListening: () => this.startRound(),
     });
   }
@@ -176,8 +177,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     if (this.isWatching) this.subscriptions.update();
   }
 
-  /** A subscription reported a failover. */
-  private handleHint(source: HostAndPort): void {
+  /** Asks the sentinels now, and first one that has reported a failover. */
+  askFirst(source: HostAndPort): void {
     const sentinel = this.list.inOrder().find(({ address }) => sameAddress(address, source));
     if (sentinel !== undefined) this.list.moveToFront(sentinel);
     this.restartRound();

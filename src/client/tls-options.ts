@@ -1,6 +1,6 @@
 /** The TLS options of programs that use the package. */
 import { types } from 'node:util';
-import type { TlsClientSettings, TlsProtocol } from '../platform/tls.js';
+import type { TlsClientSettings, TlsProtocol, TlsServerSettings } from '../platform/tls.js';
 import type { ClientPlatform } from './connection.js';
 import { readOptions, text, yesOrNo, type OptionReader, type OptionReaders } from './options.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
@@ -64,6 +64,31 @@ export const tls: OptionReader<TlsOptions | boolean> = {
     return typeof given === 'object' && given !== null ? readOptions('tls', given, READERS) : undefined;
   },
 };
+
+/** The TLS options of a port that accepts clients. */
+export interface ListenTlsOptions {
+  /** The certificate that clients are shown, and its private key. */
+  readonly cert: PemText;
+  readonly key: PemText;
+  readonly passphrase?: string;
+  /** Clients must have a certificate of one of these authorities. Default: they need none. */
+  readonly ca?: PemText | readonly PemText[];
+}
+
+export const listenTls: OptionReader<ListenTlsOptions> = {
+  expected: 'an object with cert and key',
+  read: (given) => {
+    if (typeof given !== 'object' || given === null) return undefined;
+    const readers = { cert: pem, key: pem, passphrase: text, ca: READERS.ca };
+    return readOptions('listenTls', given as ListenTlsOptions, readers);
+  },
+};
+
+export function serverSettingsOf(options: ListenTlsOptions): TlsServerSettings {
+  const { identity, authorities } = settingsOf(options);
+  if (identity === undefined) throw new TypeError('listenTls needs cert and key');
+  return { identity, authorities, clientCertificates: authorities === undefined ? 'ignored' : 'required' };
+}
 
 const ADVICE: TlsAdvice = {
   'unknown authority': "Give the authority's certificate in the option tls.ca",

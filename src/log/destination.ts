@@ -12,8 +12,8 @@ import { formatTimestamp } from './timestamp.js';
 /** `redis`: the line format of Redis. `json`: one JSON object per line, in UTF-8. */
 export type LogFormat = 'redis' | 'json';
 
-/** The role in a log line: master, replica, sentinel, or a helper process of a server (in Redis, a child process). */
-export type RoleCharacter = 'M' | 'S' | 'X' | 'C';
+/** The role in a log line: master, replica, sentinel, a helper process of a server (in Redis, a child process), or proxy. */
+export type RoleCharacter = 'M' | 'S' | 'X' | 'C' | 'P';
 
 const METADATA = Symbol.for('pino.metadata');
 

@@ -148,6 +148,8 @@ export interface ConnectOptions {
   readonly sourceAddress?: string;
   /** The local port of the connection. Any free port if absent. Only for real connections. */
   readonly sourcePort?: number;
+  /** Lets {@link Connection.tryWrite} work as on an accepted connection. For a connection that carries many requests. */
+  readonly writesDirectly?: boolean;
   /**
    * Makes this a TLS connection: `onConnect` follows the handshake, and `onClose` gets a {@link TlsError} if that fails.
    */

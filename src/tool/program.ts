@@ -12,6 +12,7 @@ import { discover, discoverCluster } from './discover.js';
 import { LabError } from '../topologies/errors.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { addProxyCommand } from './proxy-command.js';
 import { Screen } from './screen.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { addUpCommands } from './up/up-command.js';
@@ -61,6 +62,7 @@ export async function runVedette(
   const upCommand = program.command('up').description('start a topology of local processes');
   addUpCommands(upCommand, platform, terminal, (upStatus) => (status = upStatus));
 
+  addProxyCommand(program, platform);
   addMonitoringCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const discoverCommand = program

@@ -85,6 +85,7 @@ export function openConnection(
   const connection = new NodeConnection(handler, readBuffer, path, (onread) =>
     lookUp.attach(readToTheEnd(new Socket(socketOptions(onread)))),
   );
+  if (options.writesDirectly === true && HAS_SYSTEM_DESCRIPTORS) connection.writeDirectlyWhenConnected();
   if ('path' in address) connection.connect({ path: address.path });
   else {
     const { sourceAddress: localAddress, sourcePort: localPort } = options;
@@ -144,6 +145,13 @@ export class NodeConnection implements Connection {
       // An invalid port or source address is thrown. The owner gets the error in onClose.
       this.socket.destroy(error as Error);
     }
+  }
+
+  writeDirectlyWhenConnected(): void {
+    this.socket.once('connect', () => {
+      // Bytes that the socket has kept must come first.
+      if (this.socket.writableLength === 0) this.directDescriptor = this.descriptor;
+    });
   }
 
   get isTls(): boolean {

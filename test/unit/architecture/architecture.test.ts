@@ -24,6 +24,7 @@ const WITHOUT_PROMISES = [
   'sentinel',
   'cluster',
   'resp',
+  'proxy',
 ];
 
 function sourceFiles(folder = SOURCE): string[] {

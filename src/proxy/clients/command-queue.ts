@@ -1,0 +1,234 @@
+/**
+ * The commands of one client that have no reply yet, with their bytes. Commands are numbered from 0 in the order of their arrival.
+ * Positions count all bytes that the client has sent.
+ */
+import { effectOf, Kind, kindWithoutArguments } from '../commands/kinds.js';
+import { kindOfArguments } from '../commands/names.js';
+import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';
+import { argumentsOf, CommandScanner } from '../framing/command-scanner.js';
+import type { Output } from '../framing/output.js';
+import { INCOMPLETE, INVALID } from '../framing/scanner.js';
+
+const FIRST_CAPACITY = 16;
+/** The kind and the end of a command. */
+const ENTRY_BYTES = 9;
+
+export class CommandQueue {
+  /** The oldest command without a reply. */
+  head = 0;
+  /** The next command to send. Those from `head` up to it are in flight. */
+  sent = 0;
+  /** The command that has not arrived completely. */
+  tail = 0;
+  /** Replies that are decided without the present server, by the command's number. Such a command is not sent. */
+  readonly settled = new Map<number, Buffer>();
+  /** Why the bytes after the last command are no command; null if nothing is wrong. */
+  protocolError: string | null = null;
+
+  private readonly bytes: ByteQueue;
+  private readonly scanner = new CommandScanner();
+  /** Rings, indexed by the low bits of a command's number. */
+  private kinds = new Uint8Array(FIRST_CAPACITY);
+  private ends = new Float64Array(FIRST_CAPACITY);
+  private mask = FIRST_CAPACITY - 1;
+  private headPosition = 0;
+  private sentPosition = 0;
+  private scannedPosition = 0;
+  /** The position of the first byte that is kept. */
+  private keptPosition = 0;
+  /** Copies of forgotten commands whose arguments are needed when their reply comes. */
+  private readonly saved = new Map<number, Buffer>();
+  private savedBytes = 0;
+  /** The commands below this number were examined by {@link forgetSent}. */
+  private forgottenEnd = 0;
+
+  constructor(private readonly account: MemoryAccount) {
+    this.bytes = new ByteQueue(account);
+  }
+
+  get isEmpty(): boolean {
+    return this.head === this.tail;
+  }
+
+  /** Whether a part of a command has arrived. */
+  get hasPartial(): boolean {
+    return this.keptPosition + this.bytes.length > this.startOf(this.tail);
+  }
+
+  /** The bytes that are kept, and those that the last command has announced. */
+  get neededBytes(): number {
+    return this.bytes.length + this.scanner.missingBytes;
+  }
+
+  /** The memory that {@link forgetSent} does not free. */
+  get entryBytes(): number {
+    return (this.tail - this.head) * ENTRY_BYTES + this.savedBytes;
+  }
+
+  /** The kind of the command that has arrived in part. */
+  get partialKind(): Kind {
+    return this.scanner.kind;
+  }
+
+  kindOf(number: number): Kind {
+    return this.kinds[number & this.mask];
+  }
+
+  /** Whether all bytes of the command are there, so that it can be sent again. */
+  isKept(number: number): boolean {
+    return this.startOf(number) >= this.keptPosition;
+  }
+
+  /** A view of a command, valid until the queue changes. Empty if the command is forgotten. */
+  bytesOf(number: number): Buffer {
+    if (!this.isKept(number)) return this.saved.get(number) ?? Buffer.alloc(0);
+    return this.view(this.startOf(number), this.ends[number & this.mask]);
+  }
+
+  append(chunk: Buffer): void {
+    const { bytes, scanner } = this;
+    bytes.append(chunk, 0, chunk.length);
+    const { buffer, end } = bytes;
+    const shift = this.keptPosition - bytes.start;
+    let at = this.scannedPosition - shift;
+    while (at < end) {
+      const next = scanner.scan(buffer, at, end);
+      if (next === INCOMPLETE) {
+        at = scanner.position;
+        break;
+      }
+      if (next === INVALID) {
+        this.protocolError = scanner.problem;
+        break;
+      }
+      at = next;
+      this.push(scanner.kind, next + shift);
+    }
+    this.scannedPosition = at + shift;
+  }
+
+  /** Removes the oldest command. */
+  shift(): void {
+    const end = this.ends[this.head & this.mask];
+    if (this.head < this.forgottenEnd) this.unsave(this.head);
+    this.head++;
+    this.headPosition = end;
+    if (this.sent < this.head) this.rewind();
+    if (end > this.keptPosition) this.dropUpTo(end);
+  }
+
+  /** Sends the commands from `sent` up to `end` as they are. */
+  sendUpTo(end: number, output: Output): void {
+    if (end === this.sent) return;
+    this.sendBytes(this.startOf(end), output);
+    this.sent = end;
+  }
+
+  /** Counts the next command as sent, because it is settled or was sent in another form. */
+  skip(): void {
+    this.sentPosition = this.startOf(++this.sent);
+  }
+
+  /** Sends what has arrived of the last command. All others must be sent. */
+  sendPartial(output: Output): void {
+    this.sendBytes(this.scannedPosition, output);
+  }
+
+  /** Sends all bytes, whatever they are. The queue is of no use afterwards. */
+  sendRest(output: Output): void {
+    this.sendBytes(this.keptPosition + this.bytes.length, output);
+  }
+
+  /** Drops what has arrived of the last command. It must be the only one, and be settled. */
+  dropPartial(): void {
+    this.dropUpTo(this.scannedPosition);
+  }
+
+  /** Counts all commands as not sent. */
+  rewind(): void {
+    this.sent = this.head;
+    this.sentPosition = this.headPosition;
+  }
+
+  /** Frees the bytes that were sent. These commands cannot be sent again. */
+  forgetSent(): void {
+    for (let number = Math.max(this.head, this.forgottenEnd); number < this.sent; number++) {
+      const kind = this.kindOf(number);
+      const plainKind = kindWithoutArguments(kind);
+      if (plainKind !== null && effectOf(plainKind) === effectOf(kind))
+        this.kinds[number & this.mask] = plainKind;
+      else this.save(number);
+    }
+    this.forgottenEnd = this.sent;
+    if (this.sentPosition > this.keptPosition) this.dropUpTo(this.sentPosition);
+  }
+
+  /** Frees the memory that a burst has left. */
+  trim(): void {
+    this.bytes.trim();
+    if (this.isEmpty && this.kinds.length > FIRST_CAPACITY) this.resize(FIRST_CAPACITY);
+  }
+
+  free(): void {
+    this.bytes.free();
+    this.head = this.sent = this.tail;
+    this.resize(FIRST_CAPACITY);
+  }
+
+  private push(scannedKind: Kind, end: number): void {
+    if (this.tail - this.head > this.mask) this.resize(this.kinds.length * 2);
+    const index = this.tail & this.mask;
+    this.ends[index] = end;
+    this.kinds[index] = scannedKind <= Kind.Other ? scannedKind : this.exactKind(scannedKind);
+    this.tail++;
+  }
+
+  private exactKind(kind: Kind): Kind {
+    if (!this.isKept(this.tail)) return kindWithoutArguments(kind) ?? Kind.Other;
+    return kind === Kind.ByArguments ? kindOfArguments(argumentsOf(this.bytesOf(this.tail))) : kind;
+  }
+
+  private startOf(number: number): number {
+    return number === this.head ? this.headPosition : this.ends[(number - 1) & this.mask];
+  }
+
+  private view(from: number, to: number): Buffer {
+    const shift = this.keptPosition - this.bytes.start;
+    return this.bytes.buffer.subarray(from - shift, to - shift);
+  }
+
+  private sendBytes(to: number, output: Output): void {
+    const shift = this.keptPosition - this.bytes.start;
+    if (to > this.sentPosition) output.add(this.bytes.buffer, this.sentPosition - shift, to - shift);
+    this.sentPosition = to;
+  }
+
+  private dropUpTo(position: number): void {
+    this.bytes.drop(position - this.keptPosition);
+    this.keptPosition = position;
+  }
+
+  private save(number: number): void {
+    const copy = Buffer.from(this.bytesOf(number));
+    this.saved.set(number, copy);
+    this.savedBytes += copy.length;
+  }
+
+  private unsave(number: number): void {
+    this.savedBytes -= this.saved.get(number)?.length ?? 0;
+    this.saved.delete(number);
+  }
+
+  private resize(capacity: number): void {
+    const kinds = new Uint8Array(capacity);
+    const ends = new Float64Array(capacity);
+    for (let number = this.head; number < this.tail; number++) {
+      kinds[number & (capacity - 1)] = this.kinds[number & this.mask];
+      ends[number & (capacity - 1)] = this.ends[number & this.mask];
+    }
+    this.account.usedBytes += (capacity - this.kinds.length) * ENTRY_BYTES;
+    this.kinds = kinds;
+    this.ends = ends;
+    this.mask = capacity - 1;
+  }
+}

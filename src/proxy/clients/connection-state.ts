@@ -1,0 +1,78 @@
+/** What a server remembers about a client's connection, as far as the server has confirmed it. Each new link gets this state. */
+import type { ProxyClient } from './proxy-client.js';
+import type { Transaction } from './transaction.js';
+
+export type SubscribeCommand = 'subscribe' | 'psubscribe' | 'ssubscribe';
+
+export interface Tracking {
+  /** The commands that have switched it on. Each may add prefixes. */
+  readonly commands: readonly (readonly string[])[];
+  /** The client that gets the invalidations; null without REDIRECT; `unknown` if that is no client of this proxy. */
+  readonly receiver: ProxyClient | 'unknown' | null;
+}
+
+export class ConnectionState {
+  /** The arguments of AUTH; null without a login. */
+  login: readonly string[] | null = null;
+  protocol = 2;
+  database = '0';
+  name = '';
+  /** Commands such as CLIENT NO-TOUCH, by what they set. */
+  readonly settings = new Map<string, readonly string[]>();
+  tracking: Tracking | null = null;
+  /** CLIENT CACHING, and the number of the command that it applies to. */
+  caching: { readonly args: readonly string[]; readonly number: number } | null = null;
+  readonly subscriptions: Readonly<Record<SubscribeCommand, Set<string>>> = {
+    subscribe: new Set(),
+    psubscribe: new Set(),
+    ssubscribe: new Set(),
+  };
+  isMonitor = false;
+  /** The server always replies, because only a reply tells that a command has run. The proxy drops these replies. */
+  replyMode: 'on' | 'off' | 'skip' = 'on';
+  transaction: Transaction | null = null;
+  isWatching = false;
+  /** The id that a server has told the client; null if the client has never asked. */
+  toldId: number | null = null;
+
+  get isSubscribed(): boolean {
+    const { subscribe, psubscribe, ssubscribe } = this.subscriptions;
+    return subscribe.size + psubscribe.size + ssubscribe.size > 0;
+  }
+
+  /** Whether the server sends something without being asked. */
+  get isListening(): boolean {
+    return this.isSubscribed || this.isMonitor || this.tracking !== null;
+  }
+
+  /** Whether the replies to ordinary commands need no look. */
+  get isPlain(): boolean {
+    return (
+      this.transaction === null &&
+      this.replyMode === 'on' &&
+      !this.isMonitor &&
+      (this.protocol === 3 || !this.isSubscribed)
+    );
+  }
+
+  endTransaction(): void {
+    this.transaction?.free();
+    this.transaction = null;
+    this.isWatching = false;
+  }
+
+  /** As RESET does. It leaves the name and version of the client's library. */
+  reset(): void {
+    this.endTransaction();
+    this.login = null;
+    this.protocol = 2;
+    this.database = '0';
+    this.name = '';
+    this.settings.delete('no-evict');
+    this.settings.delete('no-touch');
+    this.tracking = null;
+    for (const names of Object.values(this.subscriptions)) names.clear();
+    this.isMonitor = false;
+    this.replyMode = 'on';
+  }
+}

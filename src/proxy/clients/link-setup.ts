@@ -1,0 +1,155 @@
+/**
+ * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
+ * make the state of the connection again. A step that has nothing to do takes no time.
+ */
+import { refusalOf } from '../commands/refusals.js';
+import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
+import { PROTECTED } from '../own-replies.js';
+import type { LostLink } from './in-flight.js';
+import type { ProxyClient } from './proxy-client.js';
+import type { ServerLink } from './server-link.js';
+import { idInHello } from './state-changes.js';
+import { withReceiverId } from './tracking.js';
+
+export class LinkSetup {
+  private pendingReplies = 0;
+  private afterReplies: () => void = () => undefined;
+
+  constructor(
+    private readonly client: ProxyClient,
+    private readonly link: ServerLink,
+  ) {}
+
+  /** Ends with `onReady` of the client's upstream, or with the end of the link. */
+  start(): void {
+    const { upstream } = this.client;
+    this.step(
+      () => this.checkProtection(),
+      () =>
+        this.step(
+          () => this.logIn(),
+          () => (upstream.lost === null ? this.restore() : this.recover(upstream.lost)),
+        ),
+    );
+  }
+
+  /**
+   * The one place that learns which commands in flight have run. A server without sessions cannot tell, so any command that was
+   * sent may have run.
+   */
+  private recover(lost: LostLink): void {
+    this.client.upstream.settle(lost.sentEnd);
+    if (!this.link.isClosed) this.restore();
+  }
+
+  private restore(): void {
+    this.step(
+      () => this.restoreIdentity(),
+      () =>
+        this.step(
+          () => this.restoreActivity(),
+          () => this.client.upstream.onReady(),
+        ),
+    );
+  }
+
+  /** Calls `then` when all commands that `send` sends have their replies. */
+  private step(send: () => void, then: () => void): void {
+    this.afterReplies = then;
+    send();
+    if (this.link.isClosed) return;
+    if (this.pendingReplies === 0) then();
+    else this.link.output.flush();
+  }
+
+  private ask(command: readonly string[] | Buffer, onReply: (reply: Buffer) => void): void {
+    this.pendingReplies++;
+    this.link.request(command, (reply) => {
+      const isTemporary =
+        refusalOf(reply) !== null || (isErrorReply(reply) && errorTextOf(reply).startsWith('BUSY '));
+      if (isTemporary) this.client.upstream.lose(errorTextOf(reply));
+      else onReply(reply);
+      if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();
+    });
+  }
+
+  /** A client must not go on with another state than it has set. On a new connection it gets the server's error itself. */
+  private demand(args: readonly string[], onReply?: (reply: Buffer) => void): void {
+    this.ask(args, (reply) => {
+      if (isErrorReply(reply))
+        this.client.abandon(`${this.link.server.name} refuses its ${args[0]}: ${errorTextOf(reply)}`);
+      else onReply?.(reply);
+    });
+  }
+
+  /** The server takes the proxy for the client, so its own protected mode may not apply. */
+  private checkProtection(): void {
+    if (!this.client.needsProtection) return;
+    this.ask(['PING'], (reply) => {
+      if (!errorTextOf(reply).startsWith('NOAUTH')) this.client.close(PROTECTED);
+    });
+  }
+
+  private logIn(): void {
+    const { login } = this.client.state;
+    if (login !== null) this.demand(['AUTH', ...login]);
+  }
+
+  private restoreIdentity(): void {
+    const { protocol, name, database, settings, toldId } = this.client.state;
+    if (protocol !== 2 || name !== '' || toldId !== null) {
+      const hello = ['HELLO', String(protocol), ...(name === '' ? [] : ['SETNAME', name])];
+      this.demand(hello, (reply) => (this.link.clientId = idInHello(reply)));
+    }
+    if (database !== '0') this.demand(['SELECT', database]);
+    // A server of another version may not know a setting. None of them changes a reply.
+    for (const args of settings.values()) this.ask(args, () => undefined);
+  }
+
+  private restoreActivity(): void {
+    const { subscriptions, isMonitor } = this.client.state;
+    this.restoreTracking();
+    if (isMonitor) this.demand(['MONITOR']);
+    for (const [command, channels] of Object.entries(subscriptions)) {
+      for (const channel of channels) this.demand([command, channel]);
+    }
+    this.restoreTransaction();
+  }
+
+  private restoreTracking(): void {
+    const { client, link } = this;
+    const { tracking, caching, transaction } = client.state;
+    if (tracking === null) return;
+    const { receiver } = tracking;
+    if (receiver === 'unknown' || receiver?.isClosed === true) {
+      client.abandon('the receiver of its invalidations is not connected to this proxy');
+      return;
+    }
+    const receiverLink = receiver?.upstream.link;
+    if (
+      receiver !== null &&
+      receiver !== client &&
+      (receiverLink?.isReady !== true || receiverLink.term !== link.term)
+    ) {
+      client.upstream.loseAndMoveTo(
+        receiverLink?.server ?? null,
+        'the receiver of the invalidations is not connected yet',
+      );
+      return;
+    }
+    for (const args of tracking.commands) this.demand(withReceiverId(args, receiver));
+    if (caching?.number === (transaction?.firstNumber ?? client.queue.head)) this.demand(caching.args);
+  }
+
+  private restoreTransaction(): void {
+    const { state, sender } = this.client;
+    const { transaction } = state;
+    if (transaction === null) return;
+    this.demand(['MULTI']);
+    if (!transaction.isKept || transaction.hasFailed) return;
+    // If the server refuses one of them for good, it refuses the EXEC too.
+    for (const { kind, bytes } of transaction.commands) {
+      this.ask(sender.rewritten(this.link, kind, bytes) ?? bytes, () => undefined);
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** A transaction between MULTI and EXEC. Its commands are kept, so that they can be queued again at another server. */
+import { Effect, effectOf, Kind } from '../commands/kinds.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
+
+/** The objects around the bytes of a command. */
+const OVERHEAD_BYTES = 128;
+
+export interface QueuedCommand {
+  /** Its place in the reply to EXEC. */
+  readonly index: number;
+  readonly kind: Kind;
+  readonly bytes: Buffer;
+}
+
+export class Transaction {
+  /** All commands; if the transaction is not kept, only those whose replies the proxy must read. */
+  commands: QueuedCommand[] = [];
+  isKept = true;
+  /** A command was refused, so EXEC must fail. */
+  hasFailed = false;
+  effect = Effect.None;
+  private count = 0;
+  private keptBytes = 0;
+
+  /** @param firstNumber the number of its MULTI */
+  constructor(
+    private readonly context: ProxyContext,
+    readonly firstNumber: number,
+  ) {}
+
+  /** @param bytes empty if the command is forgotten */
+  add(kind: Kind, bytes: Buffer): void {
+    const index = this.count++;
+    this.effect = Math.max(this.effect, effectOf(kind));
+    if (this.isKept && (bytes.length === 0 || exceedsLimits(this.context, this.keptBytes + bytes.length))) {
+      this.isKept = false;
+      this.commands = this.commands.filter(({ kind }) => kind > Kind.Other);
+      this.account(-this.keptBytes);
+    }
+    if (this.isKept) this.account(bytes.length + OVERHEAD_BYTES);
+    if (this.isKept || changesState(kind)) this.commands.push({ index, kind, bytes: Buffer.from(bytes) });
+  }
+
+  free(): void {
+    this.account(-this.keptBytes);
+  }
+
+  private account(bytes: number): void {
+    this.keptBytes += bytes;
+    this.context.memory.usedBytes += bytes;
+  }
+}
+
+function changesState(kind: Kind): boolean {
+  return kind > Kind.Other && kind !== Kind.Eval && kind !== Kind.ReadOnlyEval;
+}

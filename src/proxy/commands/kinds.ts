@@ -1,0 +1,105 @@
+/** What the proxy must know about a command. */
+
+/** The kinds up to {@link Kind.Other} are only forwarded: one reply, and no change to the state of the connection. */
+export const enum Kind {
+  Read,
+  Write,
+  Publish,
+  /** EVALSHA and FCALL. */
+  ScriptCall,
+  /** Administration, and names that the proxy does not know. */
+  Other,
+
+  Eval,
+  ReadOnlyEval,
+  ScriptLoad,
+  ScriptFlush,
+  Scan,
+  BlockingWrite,
+  BlockingRead,
+  /** WAIT and WAITAOF. */
+  Wait,
+  Multi,
+  Exec,
+  Discard,
+  Watch,
+  Unwatch,
+  /** AUTH and HELLO. */
+  Login,
+  Select,
+  Reset,
+  /** CLIENT SETNAME and the like. */
+  Setting,
+  ClientId,
+  Tracking,
+  Caching,
+  ReplyMode,
+  Subscription,
+  Monitor,
+  Quit,
+  Shutdown,
+  /** After this command the connection does not have one reply for each command: SYNC, for example. */
+  Tunnel,
+  /** The line of an HTTP request. A web page can make a browser send commands in the body of one. */
+  Http,
+  /** A command for the proxy's own use. */
+  Reserved,
+  /** A blank line or an array without elements. It has no reply. */
+  Empty,
+  /** The name does not decide the kind. No command in a queue has this kind. */
+  ByArguments,
+}
+
+/** What a command may do besides its reply. A transaction has the highest effect of its commands. */
+export const enum Effect {
+  /** The command may run twice. */
+  None,
+  /** It changes the dataset. The change is replicated, and a replica refuses it. */
+  Data,
+  /** It publishes a message. The message is replicated, and a replica publishes it too. */
+  Message,
+  /** It may have effects that are not replicated. */
+  Outside,
+}
+
+export function effectOf(kind: Kind): Effect {
+  switch (kind) {
+    case Kind.Write:
+    case Kind.ScriptCall:
+    case Kind.Eval:
+    case Kind.BlockingWrite:
+      return Effect.Data;
+    case Kind.Publish:
+      return Effect.Message;
+    case Kind.Other:
+    case Kind.Shutdown:
+      return Effect.Outside;
+    default:
+      return Effect.None;
+  }
+}
+
+export function isBlocking(kind: Kind): boolean {
+  return kind === Kind.BlockingWrite || kind === Kind.BlockingRead || kind === Kind.Wait;
+}
+
+export function isScript(kind: Kind): boolean {
+  return kind === Kind.ScriptCall || kind === Kind.Eval;
+}
+
+/**
+ * The kind of a command that is too large to keep, so that the proxy never sees all its arguments. Null if the proxy needs them.
+ */
+export function kindWithoutArguments(kind: Kind): Kind | null {
+  if (kind <= Kind.Other || kind === Kind.Watch) return kind;
+  switch (kind) {
+    case Kind.Eval:
+      return Kind.ScriptCall;
+    case Kind.ReadOnlyEval:
+      return Kind.Read;
+    case Kind.ScriptLoad:
+      return Kind.Other;
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,32 @@
+/** What the parts of one proxy share. */
+import type { Logger } from '../log/logger.js';
+import type { Platform } from '../platform/platform.js';
+import type { ProxyClient } from './clients/proxy-client.js';
+import type { ProxyCounters } from './counters.js';
+import type { MemoryAccount } from './framing/byte-queue.js';
+import type { ScriptStore } from './script-store.js';
+import type { CompleteSettings } from './settings.js';
+
+export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash'>;
+
+export interface ProxyContext {
+  /** Its network makes the connections to servers, with TLS if they need it. */
+  readonly platform: ProxyPlatform;
+  readonly settings: CompleteSettings;
+  readonly log: Logger;
+  readonly counters: ProxyCounters;
+  readonly memory: MemoryAccount;
+  readonly scripts: ScriptStore;
+  /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
+  readonly clientsById: Map<number, ProxyClient>;
+}
+
+/** A client can always have this much in the proxy, whatever the limits are. It is the size of one read. */
+export const SMALL_BYTES = 64 * 1024;
+
+/** Whether this many bytes are more than the proxy keeps for a client in one place. */
+export function exceedsLimits({ settings, memory }: ProxyContext, bytes: number): boolean {
+  return (
+    bytes > SMALL_BYTES && (bytes > settings.maxClientBytes || memory.usedBytes > settings.maxTotalBytes)
+  );
+}

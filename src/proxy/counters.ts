@@ -1,0 +1,34 @@
+/** What a proxy has done since its start. */
+export interface ProxyCounters {
+  /** Clients that are connected at the moment. */
+  clients: number;
+  /** Clients that were accepted. */
+  connections: number;
+  /** Commands received from clients. */
+  commands: number;
+  /** Changes of the master's address. */
+  failovers: number;
+  /** Times when no master could be used, and their total length. */
+  pauses: number;
+  pausedMs: number;
+  /** Commands and transactions that got the error that their outcome is unknown. */
+  unknownOutcomes: number;
+  /** Commands that got an error because they had reached a limit of waiting. */
+  expiredCommands: number;
+  /** Writes that were answered, and that the next master is known to lack. */
+  lostWrites: number;
+}
+
+export function newCounters(): ProxyCounters {
+  return {
+    clients: 0,
+    connections: 0,
+    commands: 0,
+    failovers: 0,
+    pauses: 0,
+    pausedMs: 0,
+    unknownOutcomes: 0,
+    expiredCommands: 0,
+    lostWrites: 0,
+  };
+}

@@ -1,0 +1,89 @@
+/**
+ * Finds the end and the kind of each command in a client's bytes.
+ *
+ * It must cut the bytes exactly as a server does, or replies would be given to the wrong commands. So it refuses what Redis
+ * refuses, with Redis's texts. Limits that depend on the server's settings are left to the server.
+ */
+import { splitWords } from '../../resp/ascii.js';
+import { Kind } from '../commands/kinds.js';
+import { kindOfName, LONGEST_NAME_BYTES } from '../commands/names.js';
+import { endOfLine, INCOMPLETE, INVALID, Scanner } from './scanner.js';
+
+const ASTERISK = 42;
+const DOLLAR = 36;
+const INLINE_LIMIT_BYTES = 64 * 1024;
+const MAX_ARGUMENTS = 2 ** 31 - 1;
+/** The first byte of a TLS connection. */
+const TLS_HANDSHAKE = 0x16;
+
+export class CommandScanner extends Scanner {
+  /** The kind of the current command, as soon as its name has arrived. */
+  kind = Kind.Empty;
+  private missingArguments = 0;
+  private isAtName = false;
+
+  scan(bytes: Buffer, from: number, end: number): number {
+    let at = from;
+    if (this.missingBytes > 0) at = this.skip(this.missingBytes, at, end);
+    else if (this.missingArguments === 0) at = this.begin(bytes, at, end);
+    while (at >= 0 && this.missingArguments > 0) at = this.argument(bytes, at, end);
+    return at;
+  }
+
+  private begin(bytes: Buffer, at: number, end: number): number {
+    if (at === end) return this.stopAt(at);
+    if (bytes[at] !== ASTERISK) return this.inline(bytes, at, end);
+    const next = this.readNumber(bytes, at + 1, end);
+    if (next === INCOMPLETE) return this.stopAt(at);
+    if (next === INVALID || this.number > MAX_ARGUMENTS) return this.fail('invalid multibulk length');
+    this.missingArguments = Math.max(0, this.number);
+    this.kind = Kind.Empty;
+    this.isAtName = true;
+    return next;
+  }
+
+  private argument(bytes: Buffer, at: number, end: number): number {
+    if (at === end) return this.stopAt(at);
+    if (bytes[at] !== DOLLAR) return this.fail(`expected '$', got '${String.fromCharCode(bytes[at])}'`);
+    const start = this.readNumber(bytes, at + 1, end);
+    if (start === INCOMPLETE) return this.stopAt(at);
+    const length = this.number;
+    if (start === INVALID || length < 0) return this.fail('invalid bulk length');
+    if (this.isAtName) {
+      if (length <= LONGEST_NAME_BYTES && start + length > end) return this.stopAt(at);
+      this.kind = kindOfName(bytes, start, length);
+      this.isAtName = false;
+    }
+    this.missingArguments--;
+    return this.skip(length + 2, start, end);
+  }
+
+  private inline(bytes: Buffer, at: number, end: number): number {
+    if (bytes[at] === TLS_HANDSHAKE) return this.fail('the client uses TLS, and this port does not');
+    const next = endOfLine(bytes, at, end);
+    if (next === INCOMPLETE) {
+      return end - at > INLINE_LIMIT_BYTES ? this.fail('too big inline request') : this.stopAt(at);
+    }
+    const line = bytes.latin1Slice(at, next);
+    // Redis never finds the end of such a line.
+    if (line.includes('\0')) return this.fail('null byte in inline request');
+    const words = splitWords(line);
+    if (words === null) return this.fail('unbalanced quotes in request');
+    const name = words.length === 0 ? null : Buffer.from(words[0], 'latin1');
+    this.kind = name === null ? Kind.Empty : kindOfName(name, 0, name.length);
+    return next;
+  }
+}
+
+/** The arguments of one whole command that the scanner has accepted. */
+export function argumentsOf(command: Buffer): string[] {
+  if (command[0] !== ASTERISK) return splitWords(command.latin1Slice(0, command.length)) ?? [];
+  const args: string[] = [];
+  for (let at = command.indexOf('\r') + 2; at < command.length;) {
+    const start = command.indexOf('\r', at) + 2;
+    const end = start + Number(command.latin1Slice(at + 1, start - 2));
+    args.push(command.latin1Slice(start, end));
+    at = end + 2;
+  }
+  return args;
+}

@@ -1,0 +1,57 @@
+/** Collects the bytes for one connection and writes them together. Ranges that follow each other are not copied. */
+import type { Connection } from '../../platform/platform.js';
+import { ByteQueue, type MemoryAccount } from './byte-queue.js';
+
+export class Output {
+  private readonly copied: ByteQueue;
+  /** The last range. It follows the copied bytes. */
+  private source: Buffer | null = null;
+  private start = 0;
+  private end = 0;
+
+  constructor(
+    private readonly connection: Connection,
+    account: MemoryAccount,
+  ) {
+    this.copied = new ByteQueue(account);
+  }
+
+  /** The bytes must not change before {@link flush}. */
+  add(bytes: Buffer, start = 0, end = bytes.length): void {
+    if (bytes !== this.source || start !== this.end) {
+      if (this.source !== null) this.copied.append(this.source, this.start, this.end);
+      this.source = bytes;
+      this.start = start;
+    }
+    this.end = end;
+  }
+
+  flush(): void {
+    const { source, copied } = this;
+    if (source === null) return;
+    this.source = null;
+    if (copied.end === 0) {
+      this.write(source, this.start, this.end);
+      return;
+    }
+    copied.append(source, this.start, this.end);
+    this.write(copied.buffer, copied.start, copied.end);
+    copied.drop(copied.length);
+  }
+
+  trim(): void {
+    this.copied.trim();
+  }
+
+  free(): void {
+    this.source = null;
+    this.copied.free();
+  }
+
+  private write(bytes: Buffer, start: number, end: number): void {
+    const { connection } = this;
+    const written = connection.tryWrite?.(start === 0 ? bytes : bytes.subarray(start, end), end - start) ?? 0;
+    // The connection keeps the buffer that it gets, so it gets a copy.
+    if (start + written < end) connection.write(Buffer.from(bytes.subarray(start + written, end)));
+  }
+}

@@ -1,0 +1,195 @@
+/** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group. */
+import { formatAddress, type HostAndPort } from '../client/address.js';
+import type { Logger } from '../log/logger.js';
+import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
+import { systemErrorText } from '../platform/system-errors.js';
+import { ProxyClient } from './clients/proxy-client.js';
+import type { ProxyContext, ProxyPlatform } from './context.js';
+import { newCounters, type ProxyCounters } from './counters.js';
+import { ProxyError } from './errors.js';
+import { TOO_MANY_CLIENTS } from './own-replies.js';
+import { ScriptStore } from './script-store.js';
+import { MasterRoute } from './servers/master-route.js';
+import { ReplicaRoute } from './servers/replica-route.js';
+import type { Route } from './servers/route.js';
+import { withDefaults, type ProxySettings } from './settings.js';
+
+/** How often the servers are asked for their role and offset. */
+const POLL_INTERVAL_MS = 100;
+const TRIM_INTERVAL_MS = 1000;
+const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
+
+export class Proxy {
+  readonly counters: ProxyCounters = newCounters();
+  /** The addresses that were bound; null before the start, and without that port. */
+  address: HostAndPort | null = null;
+  replicaAddress: HostAndPort | null = null;
+
+  private readonly context: ProxyContext;
+  private readonly masterRoute: MasterRoute;
+  private replicaRoute: ReplicaRoute | null = null;
+  private readonly clients = new Set<ProxyClient>();
+  private readonly listeners: Listener[] = [];
+  private readonly timers: Timer[] = [];
+  private phase: 'running' | 'stopping' | 'stopped' = 'running';
+  private readonly stopCallbacks: (() => void)[] = [];
+
+  /**
+   * @param platform its network listens for clients and connects to the servers
+   * @param sentinelNetwork connects to the sentinels
+   */
+  constructor(
+    platform: ProxyPlatform,
+    settings: ProxySettings,
+    log: Logger,
+    sentinelNetwork: Network = platform.network,
+  ) {
+    this.context = {
+      platform,
+      settings: withDefaults(settings),
+      log,
+      counters: this.counters,
+      memory: { usedBytes: 0 },
+      scripts: new ScriptStore(),
+      clientsById: new Map(),
+    };
+    const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
+    this.masterRoute = new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
+      onChange: () => this.tellClients(),
+      onMasterReport: (...report) => this.replicaRoute?.onMasterReport(...report),
+    });
+  }
+
+  /** The master that clients use; null while there is none. */
+  get master(): HostAndPort | null {
+    return this.masterRoute.master;
+  }
+
+  /** Calls back when the ports are open. Commands that arrive before a master is known wait for it. */
+  start(callback: (error: ProxyError | null) => void): void {
+    const { settings, platform, log } = this.context;
+    const fail = (error: ProxyError): void => this.stop(() => callback(error));
+    this.masterRoute.start();
+    this.timers.push(
+      platform.timers.every(TRIM_INTERVAL_MS, () => this.clients.forEach((client) => client.trim())),
+    );
+    this.listen(settings.port, this.masterRoute, fail, (address) => {
+      this.address = address;
+      log.notice(
+        `Ready to accept connections for the master of ${settings.name} at ${formatAddress(address)}`,
+      );
+      if (settings.replicaPort === undefined) return callback(null);
+      this.replicaRoute = new ReplicaRoute(this.context, this.masterRoute, this.pollIntervalMs, () =>
+        this.tellClients(),
+      );
+      this.listen(settings.replicaPort, this.replicaRoute, fail, (replicaAddress) => {
+        this.replicaAddress = replicaAddress;
+        log.notice(`Ready to accept connections for its replicas at ${formatAddress(replicaAddress)}`);
+        callback(null);
+      });
+    });
+  }
+
+  /** Closes the ports, lets the commands in flight finish within `shutdownTimeoutMs`, and closes all connections. */
+  stop(callback: () => void): void {
+    if (this.phase === 'stopped') return callback();
+    this.stopCallbacks.push(callback);
+    if (this.phase === 'stopping') return;
+    this.phase = 'stopping';
+    const { platform, settings } = this.context;
+    for (const listener of this.listeners) listener.close();
+    this.timers.push(platform.timers.after(settings.shutdownTimeoutMs, () => this.disconnectClients()));
+    for (const client of this.clients) client.stop();
+    this.finishIfEmpty();
+  }
+
+  /** Closes the connections of all clients at once. */
+  disconnectClients(): void {
+    for (const client of this.clients) client.destroy();
+  }
+
+  /** The lag of a replica is known to within two polls. */
+  private get pollIntervalMs(): number {
+    const { replicaPort, maxReplicaLagMs } = this.context.settings;
+    return replicaPort === undefined
+      ? POLL_INTERVAL_MS
+      : Math.min(POLL_INTERVAL_MS, Math.ceil(maxReplicaLagMs / 4));
+  }
+
+  private listen(
+    port: number,
+    route: Route,
+    onError: (error: ProxyError) => void,
+    onListening: (address: HostAndPort) => void,
+  ): void {
+    const { platform, settings } = this.context;
+    const address = { host: settings.host, port };
+    platform.network.listen(
+      address,
+      this.listenOptions(),
+      (connection) => this.accept(connection, route),
+      (error, listener) => {
+        if (listener === null) {
+          const text = `Cannot listen on ${formatAddress(address)}: ${systemErrorText(error)}`;
+          return onError(new ProxyError('CANNOT_LISTEN', text, { cause: error }));
+        }
+        if (this.phase !== 'running') {
+          listener.close();
+          return onError(new ProxyError('STOPPED', 'The proxy was stopped before it had started'));
+        }
+        this.listeners.push(listener);
+        onListening('port' in listener.address ? listener.address : address);
+      },
+    );
+  }
+
+  private listenOptions(): ListenOptions {
+    const { settings, log } = this.context;
+    const onAcceptError = (error: Error): void =>
+      log.warning(`Cannot accept a client: ${systemErrorText(error)}`);
+    if (settings.listenTls === undefined) return { onAcceptError };
+    return {
+      onAcceptError,
+      tls: {
+        settings: settings.listenTls,
+        onFailure: (error, peer) =>
+          log.verbose(`No TLS connection with ${formatAddress(peer)}: ${error.message}`),
+      },
+    };
+  }
+
+  private accept(connection: Connection, route: Route): void {
+    const { context, counters, clients } = this;
+    const client = new ProxyClient(context, route, connection, this.needsProtection(connection), (gone) => {
+      clients.delete(gone);
+      counters.clients = clients.size;
+      this.finishIfEmpty();
+    });
+    clients.add(client);
+    counters.clients = clients.size;
+    counters.connections++;
+    // A TLS handshake may end after the port was closed.
+    if (this.phase !== 'running') client.destroy();
+    else if (clients.size > context.settings.maxClients) client.close(TOO_MANY_CLIENTS);
+    else client.advance();
+  }
+
+  private needsProtection(connection: Connection): boolean {
+    const { protectedMode, listenTls } = this.context.settings;
+    const hasCertificate = listenTls?.().clientCertificates === 'required';
+    return protectedMode && !hasCertificate && !LOOPBACK.test(connection.remoteAddress);
+  }
+
+  private tellClients(): void {
+    for (const client of this.clients) client.onRouteChange();
+  }
+
+  private finishIfEmpty(): void {
+    if (this.phase !== 'stopping' || this.clients.size > 0) return;
+    this.phase = 'stopped';
+    for (const timer of this.timers) timer.cancel();
+    this.replicaRoute?.stop();
+    this.masterRoute.stop();
+    for (const callback of this.stopCallbacks.splice(0)) callback();
+  }
+}

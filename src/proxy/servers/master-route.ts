@@ -1,0 +1,250 @@
+/**
+ * Knows the master that clients use.
+ *
+ * The sentinels name it, and the server must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
+ * `down-after-milliseconds` and 20 seconds to notice. Meanwhile the route follows the named server to its new master, if that was one
+ * of its replicas.
+ *
+ * A failover ends by disconnecting the clients of the old master, so that the outcome of their writes in flight would be unknown.
+ * Therefore clients hold their new commands from the moment when a sentinel begins one.
+ */
+import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import type { ClientPlatform } from '../../client/connection.js';
+import { ClientError, reasonOf } from '../../client/errors.js';
+import { MasterDiscovery } from '../../client/master-discovery.js';
+import type { Timer } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+import { FailoverNotices } from './failover-notices.js';
+import type { RoleReport } from './role-report.js';
+import type { Route } from './route.js';
+import { WatchedServer, type ServerWatcher } from './watched-server.js';
+
+const DISCOVERY_RETRY_MS = 100;
+/** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
+const LONGEST_HOLD_MS = 3000;
+/** A former master is watched this long, so that blocked commands can be interrupted there. */
+const RETIREMENT_MS = 2000;
+
+export interface MasterRouteOwner {
+  onChange(): void;
+  /** The master has reported its offset and its replicas. */
+  onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, askedAtMs: number): void;
+}
+
+export class MasterRoute implements Route, ServerWatcher {
+  readonly isReadOnly = false;
+  private readonly discovery: MasterDiscovery;
+  private readonly notices: FailoverNotices;
+  private readonly toReachable: (announced: HostAndPort) => HostAndPort;
+  private server: WatchedServer | null = null;
+  /** Whether the former master has named {@link server}, and the sentinels have not yet. */
+  private isFollowing = false;
+  /** The masters of this group and the replicas that they have reported, by their reachable addresses. */
+  private readonly members = new Set<string>();
+  private readonly retired = new Map<WatchedServer, Timer>();
+  /** The last master that the sentinels have named, in their words. */
+  private announced: HostAndPort | null = null;
+  /** How often {@link server} has reported that it is a replica. */
+  private replicaReports = 0;
+  private hold: Timer | null = null;
+  private discoveryProblem = 'No sentinel has answered yet.';
+  /** The last server that clients could use, and since when they cannot. */
+  private lastUsed: WatchedServer | null = null;
+  private pausedAtMs: number | null = null;
+  private lastVerdict: ReturnType<Route['verdictOn']> = 'leave';
+
+  /** @param sentinelPlatform makes the connections to sentinels */
+  constructor(
+    private readonly context: ProxyContext,
+    sentinelPlatform: ClientPlatform,
+    private readonly pollIntervalMs: number,
+    private readonly owner: MasterRouteOwner,
+  ) {
+    const {
+      sentinels,
+      name,
+      masterUsername,
+      masterPassword,
+      sentinelUsername,
+      sentinelPassword,
+      addressMap,
+    } = context.settings;
+    this.toReachable = addressTranslation(addressMap);
+    this.discovery = new MasterDiscovery(
+      { ...context.platform, sentinelNetwork: sentinelPlatform.network },
+      {
+        ...{ sentinels, name, addressMap },
+        ...{ masterUsername, masterPassword, sentinelUsername, sentinelPassword },
+        retryDelayMs: DISCOVERY_RETRY_MS,
+      },
+    );
+    this.discovery.on('master', ({ address, announced }) => {
+      this.announced = announced;
+      this.use(address, false);
+    });
+    this.discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
+    this.discovery.on('unresolved', (error) => {
+      this.discoveryProblem = `${error.message}.`;
+      if (!this.isFollowing) context.log.warning(error.message);
+    });
+    this.notices = new FailoverNotices(context, sentinelPlatform, {
+      sentinels: () => this.discovery.sentinels,
+      onBegun: (master) => this.beginHold(master),
+      onAborted: () => this.endHold(),
+      onPromoted: (sentinel) => this.discovery.askFirst(sentinel),
+    });
+  }
+
+  get master(): HostAndPort | null {
+    return this.verified()?.address ?? null;
+  }
+
+  get isHolding(): boolean {
+    return this.hold !== null;
+  }
+
+  get problem(): string {
+    const { server } = this;
+    if (server === null || !this.isNamed()) return this.discoveryProblem;
+    if (this.isHolding) return 'A failover is in progress.';
+    return `${server.name}: ${server.report === null ? server.problem : 'it is a replica'}.`;
+  }
+
+  start(): void {
+    this.discovery.start();
+    this.notices.update();
+  }
+
+  stop(): void {
+    this.discovery.stop();
+    this.notices.stop();
+    this.hold?.cancel();
+    this.server?.close();
+    for (const [server, timer] of this.retired) {
+      timer.cancel();
+      server.close();
+    }
+  }
+
+  choose(): WatchedServer | null {
+    return this.isHolding ? null : this.verified();
+  }
+
+  verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave' {
+    if (server !== this.server || server.report?.role === 'replica') return 'leave';
+    return this.isHolding ? 'hold' : 'use';
+  }
+
+  serverOfCursor(): null {
+    return null;
+  }
+
+  onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void {
+    if (server !== this.server) return;
+    if (report.role === 'master') {
+      for (const replica of report.replicas) this.members.add(formatAddress(this.toReachable(replica)));
+      this.owner.onMasterReport(server, report, askedAtMs);
+    } else if (this.isSuccessor(server, this.toReachable(report.master))) {
+      this.use(this.toReachable(report.master), true);
+    }
+    this.update();
+  }
+
+  onDisconnected(server: WatchedServer): void {
+    if (server === this.server) this.update();
+  }
+
+  /** Two servers name each other during a hand-over. So a server that was not seen as master must say it twice. */
+  private isSuccessor(server: WatchedServer, address: HostAndPort): boolean {
+    const isSure = server === this.lastUsed || ++this.replicaReports > 1;
+    return isSure && !this.isHolding && this.members.has(formatAddress(address));
+  }
+
+  private isNamed(): boolean {
+    return this.isFollowing || this.discovery.master !== null;
+  }
+
+  private verified(): WatchedServer | null {
+    return this.isNamed() && this.server?.report?.role === 'master' ? this.server : null;
+  }
+
+  private use(address: HostAndPort, isFollowing: boolean): void {
+    this.isFollowing = isFollowing;
+    this.members.add(formatAddress(address));
+    this.notices.update();
+    if (this.server !== null && sameAddress(this.server.address, address)) {
+      this.server.recheck(() => undefined);
+    } else {
+      this.retire();
+      this.replicaReports = 0;
+      this.server = new WatchedServer(this.context, address, this.pollIntervalMs, this);
+      this.endHold();
+    }
+    this.update();
+  }
+
+  private onLost(address: HostAndPort, reason: Error): void {
+    this.discoveryProblem = `${formatAddress(address)} was lost: ${reasonOf(reason)}.`;
+    const isSuperseded = reason instanceof ClientError && reason.code === 'SUPERSEDED';
+    if (isSuperseded && this.server !== null && sameAddress(this.server.address, address)) this.retire();
+    this.update();
+  }
+
+  private retire(): void {
+    const { server } = this;
+    if (server === null) return;
+    this.server = null;
+    const timer = this.context.platform.timers.after(RETIREMENT_MS, () => {
+      this.retired.delete(server);
+      server.close();
+    });
+    this.retired.set(server, timer);
+    this.owner.onChange();
+  }
+
+  private beginHold(master: HostAndPort): void {
+    // A sentinel that has not heard of the last failover may begin one for the former master.
+    if (this.hold !== null || this.announced === null || !sameAddress(this.announced, master)) return;
+    this.hold = this.context.platform.timers.after(LONGEST_HOLD_MS, () => this.endHold());
+    this.update();
+  }
+
+  private endHold(): void {
+    if (this.hold === null) return;
+    this.hold.cancel();
+    this.hold = null;
+    this.update();
+  }
+
+  /** Counts and logs a change, and tells the clients. */
+  private update(): void {
+    const usable = this.choose();
+    const verdict = this.server === null ? 'leave' : this.verdictOn(this.server);
+    const wasUsable = this.pausedAtMs === null ? this.lastUsed : null;
+    if (usable === wasUsable && verdict === this.lastVerdict) return;
+    this.lastVerdict = verdict;
+    if (usable === null && wasUsable !== null) this.notePause();
+    else if (usable !== null && usable !== wasUsable) this.noteMaster(usable);
+    this.owner.onChange();
+  }
+
+  private notePause(): void {
+    const { platform, counters, log } = this.context;
+    this.pausedAtMs = platform.clock.monotonicMs();
+    counters.pauses++;
+    log.notice(`Commands wait for a master. ${this.problem}`);
+  }
+
+  private noteMaster(server: WatchedServer): void {
+    const { platform, counters, log } = this.context;
+    const pausedMs =
+      this.pausedAtMs === null ? 0 : Math.round(platform.clock.monotonicMs() - this.pausedAtMs);
+    counters.pausedMs += pausedMs;
+    if (this.lastUsed !== null && !sameAddress(this.lastUsed.address, server.address)) counters.failovers++;
+    log.notice(
+      `The master is ${server.name}${this.lastUsed === null ? '' : `, after a pause of ${pausedMs} ms`}`,
+    );
+    this.lastUsed = server;
+    this.pausedAtMs = null;
+  }
+}

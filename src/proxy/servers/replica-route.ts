@@ -1,0 +1,128 @@
+/**
+ * Chooses a replica for reads, or the master when no replica is fit.
+ *
+ * The lag is measured in time. The proxy notes the master's offset at each poll. A replica that has reached one of these offsets has
+ * all data of that moment, and its lag is the time since then. So a replica that is frozen or cut off becomes unfit by itself.
+ */
+import { addressTranslation, formatAddress, type HostAndPort } from '../../client/address.js';
+import type { Timer } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+import type { MasterRoute } from './master-route.js';
+import type { RoleReport } from './role-report.js';
+import type { Route } from './route.js';
+import { WatchedServer, type ServerWatcher } from './watched-server.js';
+
+/** A replica that the master does not list any more is watched this long after it has become unfit. */
+const FORGET_MS = 5000;
+
+interface Replica {
+  readonly server: WatchedServer;
+  /** Whether the master's last report lists it. Otherwise its offset may belong to another history. */
+  isListed: boolean;
+  /** It has all data that the master had at this time. */
+  completeAtMs: number;
+  isFit: boolean;
+}
+
+export class ReplicaRoute implements Route, ServerWatcher {
+  readonly isReadOnly = true;
+  private readonly replicas = new Map<string, Replica>();
+  private fit: readonly WatchedServer[] = [];
+  private turn = 0;
+  /** The offsets of the present master within the limit of lag, oldest first. */
+  private samples: { readonly atMs: number; readonly offset: number }[] = [];
+  private sampledTerm: object | null = null;
+  private readonly toReachable: (announced: HostAndPort) => HostAndPort;
+  private readonly poll: Timer;
+
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly masterRoute: MasterRoute,
+    private readonly pollIntervalMs: number,
+    private readonly onChange: () => void,
+  ) {
+    this.toReachable = addressTranslation(context.settings.addressMap);
+    this.poll = context.platform.timers.every(pollIntervalMs, () => this.update());
+  }
+
+  get problem(): string {
+    return `No replica is fit. ${this.masterRoute.problem}`;
+  }
+
+  get isHolding(): boolean {
+    return this.fit.length === 0 && this.masterRoute.isHolding;
+  }
+
+  stop(): void {
+    this.poll.cancel();
+    for (const { server } of this.replicas.values()) server.close();
+  }
+
+  choose(): WatchedServer | null {
+    return this.fit.length === 0 ? this.masterRoute.choose() : this.fit[this.turn++ % this.fit.length];
+  }
+
+  verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave' {
+    if (this.fit.length === 0) return this.masterRoute.verdictOn(server);
+    return this.fit.includes(server) ? 'use' : 'leave';
+  }
+
+  serverOfCursor(tag: number): WatchedServer | null {
+    return this.fit.find(({ term }) => term.cursorTag === tag) ?? null;
+  }
+
+  onMasterReport(master: WatchedServer, report: RoleReport & { role: 'master' }, askedAtMs: number): void {
+    const oldestMs = askedAtMs - this.context.settings.maxReplicaLagMs;
+    this.samples =
+      master.term === this.sampledTerm ? this.samples.filter(({ atMs }) => atMs >= oldestMs) : [];
+    this.samples.push({ atMs: askedAtMs, offset: report.offset });
+    this.sampledTerm = master.term;
+    for (const replica of this.replicas.values()) replica.isListed = false;
+    for (const announced of report.replicas) this.replicaAt(this.toReachable(announced)).isListed = true;
+  }
+
+  onReport(server: WatchedServer, report: RoleReport): void {
+    const replica = this.replicas.get(server.name);
+    if (replica?.isListed === true && report.role === 'replica') {
+      const reached = this.samples.findLast(({ offset }) => offset <= report.offset);
+      replica.completeAtMs = Math.max(replica.completeAtMs, reached?.atMs ?? -Infinity);
+    }
+    this.update();
+  }
+
+  onDisconnected(): void {
+    this.update();
+  }
+
+  private replicaAt(address: HostAndPort): Replica {
+    const name = formatAddress(address);
+    const replica = this.replicas.get(name) ?? {
+      server: new WatchedServer(this.context, address, this.pollIntervalMs, this),
+      isListed: true,
+      completeAtMs: -Infinity,
+      isFit: false,
+    };
+    this.replicas.set(name, replica);
+    return replica;
+  }
+
+  private update(): void {
+    const { platform, settings, log } = this.context;
+    const oldestMs = platform.clock.monotonicMs() - settings.maxReplicaLagMs;
+    let hasChanged = false;
+    for (const [name, replica] of this.replicas) {
+      const isFit = replica.server.report?.role === 'replica' && replica.completeAtMs >= oldestMs;
+      if (isFit !== replica.isFit) {
+        replica.isFit = isFit;
+        hasChanged = true;
+        log.notice(`${name} ${isFit ? 'gets' : 'does not get'} the reads of the replica port`);
+      }
+      if (replica.isListed || replica.completeAtMs >= oldestMs - FORGET_MS) continue;
+      replica.server.close();
+      this.replicas.delete(name);
+    }
+    if (!hasChanged) return;
+    this.fit = [...this.replicas.values()].filter(({ isFit }) => isFit).map(({ server }) => server);
+    this.onChange();
+  }
+}

@@ -1,0 +1,20 @@
+import type { WatchedServer } from './watched-server.js';
+
+/** Decides which server the clients of one port use. The proxy tells the clients when an answer may have changed. */
+export interface Route {
+  /** Whether the port refuses writes. */
+  readonly isReadOnly: boolean;
+  /** Why {@link choose} returns null, as a sentence. */
+  readonly problem: string;
+  /** The server for a new link; null if there is none at the moment. */
+  choose(): WatchedServer | null;
+  /**
+   * What a client does with its link to this server: `use` it, `hold` new commands because a failover has begun, or `leave` when the
+   * commands in flight have their replies.
+   */
+  verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave';
+  /** Whether clients wait only for a failover that has begun a moment ago. */
+  readonly isHolding: boolean;
+  /** The usable server that has made the cursors with this tag. */
+  serverOfCursor(tag: number): WatchedServer | null;
+}

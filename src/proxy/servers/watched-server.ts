@@ -1,0 +1,179 @@
+/**
+ * A data server, and the proxy's own connection to it. That connection learns the role, loads the known scripts into a new process,
+ * and interrupts blocked commands. It never carries a client's command, because it has the proxy's login.
+ */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { ClientConnection, credentialsFromText } from '../../client/connection.js';
+import { reasonOf } from '../../client/errors.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Timer } from '../../platform/platform.js';
+import { cursorTagFrom } from '../commands/cursors.js';
+import type { ProxyContext } from '../context.js';
+import { readRole, type RoleReport } from './role-report.js';
+
+const CONNECT_TIMEOUT_MS = 1000;
+/** A server that has not answered for this long is taken for frozen when clients leave it. */
+const SILENCE_MS = 500;
+/** The errors of a server that will accept the command later. */
+const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
+
+/** One process of a server in one role. A restart and a change of the role begin a new term. */
+export interface Term {
+  readonly role: RoleReport['role'];
+  readonly cursorTag: number;
+}
+
+export interface ServerWatcher {
+  /** The server has reported its role. @param askedAtMs when the question was sent */
+  onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void;
+  onDisconnected(server: WatchedServer): void;
+}
+
+export class WatchedServer {
+  /** The last report on the present connection; null while the server cannot be used. */
+  report: RoleReport | null = null;
+  term: Term = { role: 'replica', cursorTag: 0 };
+  /** Why there is no report. */
+  problem = 'it has not answered yet';
+
+  private connection: ClientConnection | null = null;
+  private readonly poll: Timer;
+  private isClosed = false;
+  private isPrepared = false;
+  private runId: string | null = null;
+  private lastRole: RoleReport['role'] | null = null;
+  /** When the check in progress began; null if there is none. */
+  private askedAtMs: number | null = null;
+  private waitingForThisCheck: (() => void)[] = [];
+  private waitingForNextCheck: (() => void)[] = [];
+  private readonly deniedCommands = new Set<string>();
+
+  constructor(
+    private readonly context: ProxyContext,
+    readonly address: HostAndPort,
+    pollIntervalMs: number,
+    private readonly watcher: ServerWatcher,
+  ) {
+    this.poll = context.platform.timers.every(pollIntervalMs, () => this.check());
+    this.check();
+  }
+
+  get name(): string {
+    return formatAddress(this.address);
+  }
+
+  get isSilent(): boolean {
+    return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
+  }
+
+  /** Asks for the role. Calls back when a question that was sent after this call has been answered or has failed. */
+  recheck(callback: () => void): void {
+    this.waitingForNextCheck.push(callback);
+    this.check();
+  }
+
+  /** Ends the blocking command of a connection with an error, which proves that the command has taken nothing. */
+  unblock(clientId: number): void {
+    this.connection?.ask(['CLIENT', 'UNBLOCK', String(clientId), 'ERROR'], (_error, reply) =>
+      this.noteDenial('CLIENT UNBLOCK', reply, 'Blocked commands may get an error in a planned failover.'),
+    );
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.report = null;
+    this.poll.cancel();
+    this.connection?.close();
+    this.endCheck();
+    for (const callback of this.waitingForNextCheck.splice(0)) callback();
+  }
+
+  private check(): void {
+    if (this.askedAtMs !== null || this.isClosed) return;
+    const askedAtMs = this.context.platform.clock.monotonicMs();
+    this.askedAtMs = askedAtMs;
+    this.waitingForThisCheck = this.waitingForNextCheck;
+    this.waitingForNextCheck = [];
+    const connection = (this.connection ??= this.connect());
+    if (!this.isPrepared) this.prepare(connection);
+    connection.ask(['ROLE'], (error, reply) => {
+      if (error !== null) return;
+      const report = readRole(reply);
+      if (report !== null && this.isPrepared) this.accept(report, askedAtMs);
+      else if (reply instanceof ReplyError) this.problem = reply.message;
+      this.endCheck();
+    });
+  }
+
+  private connect(): ClientConnection {
+    const { platform, settings } = this.context;
+    const connection = new ClientConnection(platform, {
+      address: this.address,
+      ...credentialsFromText(settings.masterUsername, settings.masterPassword),
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+    });
+    connection.once('close', (error) => {
+      if (this.isClosed) return;
+      this.connection = null;
+      this.report = null;
+      this.isPrepared = false;
+      this.problem = error === null ? 'it has closed the connection' : reasonOf(error);
+      this.watcher.onDisconnected(this);
+      this.endCheck();
+    });
+    return connection;
+  }
+
+  /** Identifies the process and loads the scripts. The replies come before that of ROLE. */
+  private prepare(connection: ClientConnection): void {
+    this.isPrepared = true;
+    const ask = (args: readonly string[], then: (reply: Reply) => void): void =>
+      connection.ask(args, (error, reply) => {
+        if (error !== null) return;
+        if (reply instanceof ReplyError && TEMPORARY.has(reply.code)) {
+          this.isPrepared = false;
+          this.problem = reply.message;
+        } else {
+          then(reply);
+        }
+      });
+    ask(['INFO', 'server'], (reply) => {
+      this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
+      const runId = (typeof reply === 'string' ? /^run_id:(\w+)/m.exec(reply)?.[1] : null) ?? this.name;
+      if (runId !== this.runId) this.lastRole = null;
+      this.runId = runId;
+    });
+    for (const source of this.context.scripts.sources) {
+      ask(['SCRIPT', 'LOAD', source], (reply) =>
+        this.noteDenial('SCRIPT LOAD', reply, 'Clients may get NOSCRIPT after a failover.'),
+      );
+    }
+  }
+
+  private accept(report: RoleReport, askedAtMs: number): void {
+    if (report.role !== this.lastRole) {
+      this.term = {
+        role: report.role,
+        cursorTag: cursorTagFrom(this.context.platform.hash.sha1(this.runId ?? this.name)),
+      };
+    }
+    this.lastRole = report.role;
+    this.report = report;
+    this.watcher.onReport(this, report, askedAtMs);
+  }
+
+  private endCheck(): void {
+    const callbacks = this.waitingForThisCheck;
+    this.waitingForThisCheck = [];
+    this.askedAtMs = null;
+    for (const callback of callbacks) callback();
+    if (this.waitingForNextCheck.length > 0) this.check();
+  }
+
+  private noteDenial(command: string, reply: Reply, consequence: string): void {
+    if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
+      return;
+    this.deniedCommands.add(command);
+    this.context.log.warning(`${this.name} refuses the proxy's ${command}: ${reply.message}. ${consequence}`);
+  }
+}

@@ -1,0 +1,66 @@
+/** The settings of a proxy. */
+import type { AddressMap, HostAndPort } from '../client/address.js';
+import type { TlsServerSettings } from '../platform/tls.js';
+
+/** Names and passwords are text, and are sent as UTF-8. */
+export interface ProxyBasics {
+  /** At least one sentinel. The others are discovered. */
+  readonly sentinels: readonly HostAndPort[];
+  /** The master's name, as in `sentinel monitor`. */
+  readonly name: string;
+  /** The login of the proxy's own connections to the servers. Clients log in by themselves. */
+  readonly masterUsername?: string;
+  readonly masterPassword?: string;
+  readonly sentinelUsername?: string;
+  readonly sentinelPassword?: string;
+  /** Translates announced addresses to addresses that the proxy can reach. */
+  readonly addressMap?: AddressMap;
+  /** The address to listen on. Default: `127.0.0.1`. */
+  readonly host?: string;
+  /** The port that reaches the master. Default: 0, which is any free port. */
+  readonly port?: number;
+  /** A second port, for reads from replicas. 0 is any free port. Default: none. */
+  readonly replicaPort?: number;
+  /** How far a replica may be behind the master to get reads. Default: 2000. */
+  readonly maxReplicaLagMs?: number;
+  /** How long commands wait for a master. Default: 60 000. */
+  readonly maxWaitMs?: number;
+  /** The bytes of commands that are kept for one client. Default: 32 MiB. */
+  readonly maxClientBytes?: number;
+  /** The memory for the commands and replies of all clients together. Default: 512 MiB. */
+  readonly maxTotalBytes?: number;
+  /** Default: 10 000. */
+  readonly maxClients?: number;
+  /** How long commands in flight may take when the proxy stops. Default: 10 000. */
+  readonly shutdownTimeoutMs?: number;
+  /** Refuse clients of other machines while the server needs no password. Default: true. */
+  readonly protectedMode?: boolean;
+}
+
+export interface ProxySettings extends ProxyBasics {
+  /** Makes both ports TLS ports. It is called for each connection, so that the next one has a renewed certificate. */
+  readonly listenTls?: () => TlsServerSettings;
+}
+
+/** A shorter lag cannot be measured by polls. */
+export const LEAST_REPLICA_LAG_MS = 40;
+
+export const DEFAULTS = {
+  host: '127.0.0.1',
+  port: 0,
+  maxReplicaLagMs: 2000,
+  // Twice the default of `down-after-milliseconds`.
+  maxWaitMs: 60_000,
+  maxClientBytes: 32 * 1024 * 1024,
+  maxTotalBytes: 512 * 1024 * 1024,
+  maxClients: 10_000,
+  shutdownTimeoutMs: 10_000,
+  protectedMode: true as boolean,
+} satisfies Partial<ProxyBasics>;
+
+export type CompleteSettings = ProxySettings & typeof DEFAULTS;
+
+export function withDefaults(settings: ProxySettings): CompleteSettings {
+  const given = Object.entries(settings).filter(([, value]) => value !== undefined);
+  return { ...DEFAULTS, ...(Object.fromEntries(given) as ProxySettings) };
+}

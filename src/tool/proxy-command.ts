@@ -1,0 +1,157 @@
+/** `vedette proxy`: one address that always reaches the master of a Sentinel group. */
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import type { HostAndPort } from '../client/address.js';
+import { parseMemorySize } from '../config/memory-units.js';
+import { createLogger, type LogFormat, type LogLevel } from '../log/logger.js';
+import type { Platform } from '../platform/platform.js';
+import { systemErrorText } from '../platform/system-errors.js';
+import type { ProxyError } from '../proxy/errors.js';
+import { Proxy } from '../proxy/proxy.js';
+import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../proxy/settings.js';
+import { addListenTlsOptions, listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
+import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT } from './option-values.js';
+import { onAskedToEnd } from './signals.js';
+import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
+
+const PROXY_PORT = 6380;
+
+interface ProxyFlags extends TlsFlags, ListenTlsFlags {
+  readonly sentinel?: readonly HostAndPort[];
+  readonly cluster?: unknown;
+  readonly name: string;
+  readonly bind: string;
+  readonly port: number;
+  readonly replicaPort?: number;
+  readonly maxReplicaLag: number;
+  readonly maxWait: number;
+  readonly maxClientBytes?: number;
+  readonly maxTotalBytes?: number;
+  readonly maxClients: number;
+  readonly shutdownTimeout: number;
+  readonly protectedMode: 'yes' | 'no';
+  readonly user?: string;
+  readonly password?: string;
+  readonly passwordFile?: string;
+  readonly sentinelUser?: string;
+  readonly sentinelPassword?: string;
+  readonly sentinelPasswordFile?: string;
+  readonly loglevel: LogLevel;
+  readonly logFormat: LogFormat;
+}
+
+export function addProxyCommand(program: Command, platform: Platform): void {
+  const command = program
+    .command('proxy')
+    .description('offer one address that always reaches the master of a Sentinel group')
+    .option('--sentinel <host:port>', 'a sentinel to ask; may be repeated', addressesWithPort(SENTINEL_PORT))
+    .option('--cluster [host:port]', 'not supported: the proxy works with Sentinel groups only')
+    .option('--name <name>', "the master's name", 'mymaster')
+    .option('--bind <address>', 'the address to listen on', DEFAULTS.host)
+    .option('--port <port>', 'the port that reaches the master', portNumber, PROXY_PORT)
+    .option('--replica-port <port>', 'a second port, for reads from replicas', portNumber)
+    .option(
+      '--max-replica-lag <ms>',
+      'how far a replica may be behind to get reads',
+      countFrom(LEAST_REPLICA_LAG_MS),
+      DEFAULTS.maxReplicaLagMs,
+    )
+    .option('--max-wait <ms>', 'how long commands wait for a master', countFrom(1), DEFAULTS.maxWaitMs)
+    .option('--max-client-bytes <size>', 'commands that are kept for one client (default: 32mb)', memorySize)
+    .option(
+      '--max-total-bytes <size>',
+      'memory for the commands and replies of all clients (default: 512mb)',
+      memorySize,
+    )
+    .option('--max-clients <count>', 'clients at a time', countFrom(1), DEFAULTS.maxClients)
+    .option(
+      '--shutdown-timeout <ms>',
+      'time for commands in flight after SIGTERM',
+      countFrom(0),
+      DEFAULTS.shutdownTimeoutMs,
+    )
+    .addOption(
+      new Option(
+        '--protected-mode <yes|no>',
+        'refuse clients of other machines while the server needs no password',
+      )
+        .choices(['yes', 'no'])
+        .default('yes'),
+    )
+    .option('--user <name>', "the proxy's own user at the servers")
+    .addOption(new Option('--password <password>', 'its password').env('VEDETTE_PASSWORD'))
+    .option('--password-file <file>', 'a file with that password')
+    .option('--sentinel-user <name>', 'user at the sentinels')
+    .addOption(new Option('--sentinel-password <password>', 'its password').env('VEDETTE_SENTINEL_PASSWORD'))
+    .option('--sentinel-password-file <file>', 'a file with that password')
+    .addOption(
+      new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
+    )
+    .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
+  addListenTlsOptions(addTlsOptions(command)).action((flags: ProxyFlags) => run(platform, flags, command));
+}
+
+async function run(platform: Platform, flags: ProxyFlags, command: Command): Promise<void> {
+  const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
+  const settings = { ...settingsOf(platform, flags, command), listenTls: listenTlsFor(platform, flags, log) };
+  const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags) : platform, settings, log);
+  const error = await new Promise<ProxyError | null>((resolve) => {
+    let isStopping = false;
+    onAskedToEnd(platform, (signal) => {
+      log.notice(
+        `Received ${signal}: ${isStopping ? 'closing all connections' : 'letting the commands in flight finish'}`,
+      );
+      if (isStopping) proxy.disconnectClients();
+      isStopping = true;
+      proxy.stop(() => resolve(null));
+    });
+    proxy.start((startError) => {
+      if (startError !== null) resolve(startError);
+    });
+  });
+  if (error !== null) command.error(`vedette: ${error.message}`);
+}
+
+function settingsOf(platform: Platform, flags: ProxyFlags, command: Command): ProxySettings {
+  if (flags.cluster !== undefined) {
+    command.error(
+      'error: the proxy does not support clusters. It works with Sentinel groups; in a cluster, use a cluster client',
+    );
+  }
+  if (flags.sentinel === undefined) command.error('error: --sentinel must be given');
+  const passwordIn = (file: string | undefined): string | undefined => {
+    if (file === undefined) return undefined;
+    try {
+      return platform.disk
+        .readFileSync(file)
+        .toString('utf8')
+        .replace(/\r?\n$/, '');
+    } catch (error) {
+      return command.error(`vedette: ${file}: ${systemErrorText(error)}`);
+    }
+  };
+  return {
+    sentinels: flags.sentinel,
+    name: flags.name,
+    host: flags.bind,
+    port: flags.port,
+    replicaPort: flags.replicaPort,
+    maxReplicaLagMs: flags.maxReplicaLag,
+    maxWaitMs: flags.maxWait,
+    maxClientBytes: flags.maxClientBytes,
+    maxTotalBytes: flags.maxTotalBytes,
+    maxClients: flags.maxClients,
+    shutdownTimeoutMs: flags.shutdownTimeout,
+    protectedMode: flags.protectedMode === 'yes',
+    masterUsername: flags.user,
+    // An empty variable counts as absent.
+    masterPassword: (passwordIn(flags.passwordFile) ?? flags.password) || undefined,
+    sentinelUsername: flags.sentinelUser,
+    sentinelPassword: (passwordIn(flags.sentinelPasswordFile) ?? flags.sentinelPassword) || undefined,
+  };
+}
+
+function memorySize(text: string): number {
+  const bytes = parseMemorySize(text);
+  if (!(bytes >= 1)) throw new InvalidArgumentError('It must be a size such as 65536, 512kb or 32mb.');
+  return bytes;
+}
