@@ -275,7 +275,11 @@ export class Replication {
           : bestAddress(record, member);
       },
       follow: (target) => this.follow(target),
-      promote: () => this.promote(),
+      promote: () => {
+        this.promote();
+        // CONFIG REWRITE may have saved the role of a replica during the aborted hand-over.
+        saveRole(server);
+      },
       whenAnnounced: (master, then) => {
         saveRole(server);
         const finish = (): void => {
