@@ -9,7 +9,11 @@ import { processName } from '../run/histories.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkWaitPromise(scene: Scene): void {
+  const flushes = scene.plan.faults.some((fault) => fault.kind === 'command' && fault.args[0] === 'FLUSHALL');
   scene.on('waited', (write, replicas) => {
+    // A snapshot from after FLUSHALL covers the write, and does not have its key.
+    const master = scene.dataServers.find(({ member }) => member.name === write.server)?.service;
+    if (flushes && master?.server.keyspace.databases[0].exists(write.key) === false) return;
     const holders = scene.histories.processesThatHad(write);
     for (const { member, service } of scene.dataServers) {
       if (service.server.keyspace.databases[0].exists(write.key)) holders.add(processName(member));

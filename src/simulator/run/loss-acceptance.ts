@@ -42,6 +42,15 @@ export class LossAcceptance {
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     return running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member.name;
   }
+
+  /** All servers are plain replicas, and the sentinels promote none, because they have last seen the master in durable mode. */
+  isStuckWithoutMode({ dataServers, mode }: Scene): boolean {
+    if (this.durability === undefined || mode.hasAlwaysPromised) return false;
+    const arePlainReplicas = dataServers.every(
+      ({ service: { replication } }) => !replication.group.isEnabled && replication.role !== null,
+    );
+    return arePlainReplicas && ++this.repairs > PATIENCE;
+  }
 }
 
 function isMemberOfFormedGroup({ service }: RunningServer): boolean {

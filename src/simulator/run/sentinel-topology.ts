@@ -140,12 +140,15 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
 
   /** Sentinels repair the topology themselves, unless too many data are lost. */
   repair(scene: Scene): void {
+    const master = this.master();
+    if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene))
+      this.world.send(master, ['REPLICAOF', 'NO', 'ONE'], () => undefined);
     const chosen = this.lossAcceptance.choose(
       scene,
       this.world.members.filter(({ kind }) => kind === 'server'),
     );
     if (chosen === null) return;
-    if (chosen === this.master()) this.world.send(chosen, ['FAILOVER', 'ACCEPT-LOSS'], () => undefined);
+    if (chosen === master) this.world.send(chosen, ['FAILOVER', 'ACCEPT-LOSS'], () => undefined);
     else this.world.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'], () => undefined);
   }
 
