@@ -34,8 +34,10 @@ export function registerCommandsWithoutCluster(server: Server): void {
 }
 
 function registerDebugging(server: Server, context: SubcommandContext | null): void {
-  server.debugSubcommands.set('clusterlink', (client, args) => killLinks(client, context, args));
-  server.debugSubcommands.set('drop-cluster-packet-filter', (client, args) =>
-    dropMessages(client, context, args),
+  server.debugSubcommands.set('clusterlink', (client, request) =>
+    killLinks(client, context, request.texts()),
+  );
+  server.debugSubcommands.set('drop-cluster-packet-filter', (client, request) =>
+    dropMessages(client, context, request.texts()),
   );
 }

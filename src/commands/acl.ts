@@ -2,7 +2,9 @@
  * The ACL command: users, their rules, and the log of denied commands. The rules are parsed in server/acl.
  */
 import { isWord, toLowerAscii } from '../resp/ascii.js';
+import { requestOf } from '../resp/command-writer.js';
 import { writeBulks } from '../resp/reply-sink.js';
+import type { Request } from '../resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks, type Selector } from '../server/acl/selector.js';
 import type { Client } from '../server/clients/client.js';
@@ -10,6 +12,7 @@ import {
   ACL_CATEGORIES,
   type Command,
   type CommandFlag,
+  type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
 import { parseInteger } from './arguments.js';
@@ -42,7 +45,8 @@ function listUserNames(client: Client): void {
   );
 }
 
-function setUser(client: Client, args: string[]): void {
+function setUser(client: Client, request: Request): void {
+  const args = request.texts();
   for (let i = 2; i < args.length; i++) client.hideArgument(i);
   const [, , name, ...rules] = args;
   if (hasBlanks(name)) {
@@ -54,7 +58,8 @@ function setUser(client: Client, args: string[]): void {
   else client.reply.error(problem);
 }
 
-function deleteUsers(client: Client, args: string[]): void {
+function deleteUsers(client: Client, request: Request): void {
+  const args = request.texts();
   const { acl } = client.server;
   for (let i = 2; i < args.length; i++) client.hideArgument(i);
   const names = args.slice(2);
@@ -65,10 +70,10 @@ function deleteUsers(client: Client, args: string[]): void {
   client.reply.integer(names.filter((name) => acl.deleteUser(name, client)).length);
 }
 
-function getUser(client: Client, args: string[]): void {
+function getUser(client: Client, request: Request): void {
   const { reply } = client;
   client.hideArgument(2);
-  const user = client.server.acl.find(args[2]);
+  const user = client.server.acl.find(request.text(2));
   if (user === undefined) {
     reply.nullArray();
     return;
@@ -99,7 +104,8 @@ function writeSelector({ reply }: Client, selector: Selector): void {
   reply.bulk(selector.describeChannels());
 }
 
-function listCategory(client: Client, args: string[]): void {
+function listCategory(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   if (args.length === 2) {
     writeBulks(reply, ACL_CATEGORIES);
@@ -124,7 +130,8 @@ function listCategory(client: Client, args: string[]): void {
   writeBulks(reply, names);
 }
 
-function showLog(client: Client, args: string[]): void {
+function showLog(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   if (args.length > 3) {
     reply.error(wrongSubcommandUse('acl', args[1]));
@@ -167,7 +174,8 @@ function showLog(client: Client, args: string[]): void {
   }
 }
 
-function generatePassword(client: Client, args: string[]): void {
+function generatePassword(client: Client, request: Request): void {
+  const args = request.texts();
   if (args.length > 3) {
     client.reply.error(wrongSubcommandUse('acl', args[1]));
     return;
@@ -181,9 +189,11 @@ function generatePassword(client: Client, args: string[]): void {
 }
 
 /** ACL DRYRUN: tells whether a user could run a command, without running it. */
-function dryRun(client: Client, args: string[]): void {
+function dryRun(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
-  const [, , username, ...given] = args;
+  const username = args[2];
+  const given = requestOf(args.slice(3));
   const user = server.acl.find(username);
   if (user === undefined) {
     reply.error(`ERR User '${username}' not found`);
@@ -191,10 +201,10 @@ function dryRun(client: Client, args: string[]): void {
   }
   const command = server.commands.findCalled(given);
   if (command === undefined) {
-    reply.error(`ERR Command '${given[0]}' not found`);
+    reply.error(`ERR Command '${given.text(0)}' not found`);
     return;
   }
-  if (!command.acceptsArgumentCount(given.length)) {
+  if (!command.acceptsArgumentCount(given.count)) {
     reply.error(wrongArgumentCount(command.fullName));
     return;
   }
@@ -246,7 +256,7 @@ function subcommand(
   name: string,
   arity: number,
   summary: string,
-  handler: (client: Client, args: string[]) => void,
+  handler: CommandHandler,
   details: Partial<CommandSpec> = {},
 ): CommandSpec {
   const flags = ADMIN_FLAGS;

@@ -1,15 +1,18 @@
 /** The COMMAND command: describes all commands of the server from its command table. */
 import { isWord, toLowerAscii } from '../resp/ascii.js';
+import { requestOf } from '../resp/command-writer.js';
 import { matchesGlob } from '../resp/glob.js';
 import { writeBulks } from '../resp/reply-sink.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
+import type { CommandTable } from '../server/dispatch/command-table.js';
 import {
   ACL_CATEGORIES,
   type Command,
   type CommandFlag,
+  type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
-import type { CommandTable } from '../server/dispatch/command-table.js';
 import { writeCommandDocs, writeCommandInfo, writeWords } from './command-description.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
@@ -20,7 +23,8 @@ function showAll(client: Client): void {
   for (const command of commands.all()) writeCommandInfo(client.reply, command);
 }
 
-function showInfo(client: Client, args: string[]): void {
+function showInfo(client: Client, request: Request): void {
+  const args = request.texts();
   if (args.length === 2) {
     showAll(client);
     return;
@@ -34,7 +38,8 @@ function showInfo(client: Client, args: string[]): void {
   }
 }
 
-function showDocs(client: Client, args: string[]): void {
+function showDocs(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   const wanted =
     args.length === 2
@@ -55,7 +60,8 @@ function everyCommand(table: CommandTable): Command[] {
   return [...table.all()].flatMap((command) => [command, ...(command.subcommands?.values() ?? [])]);
 }
 
-function listNames(client: Client, args: string[]): void {
+function listNames(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   const filter = args.length === 2 ? (): boolean => true : nameFilter(args);
   if (filter === null) {
@@ -86,12 +92,12 @@ function nameFilter(args: readonly string[]): ((command: Command) => boolean) | 
  * The command that `given` calls; null after an error, when `given` is not a valid call of a command with
  * keys.
  */
-function calledCommand(client: Client, given: string[]): Command | null {
+function calledCommand(client: Client, given: Request): Command | null {
   const { reply, server } = client;
   const command = server.commands.findCalled(given);
   if (command === undefined) reply.error('ERR Invalid command specified');
   else if (!command.hasKeys) reply.error('ERR The command has no key arguments');
-  else if (!command.acceptsArgumentCount(given.length)) {
+  else if (!command.acceptsArgumentCount(given.count)) {
     reply.error('ERR Invalid number of arguments specified for command');
   } else return command;
   return null;
@@ -99,10 +105,12 @@ function calledCommand(client: Client, given: string[]): Command | null {
 
 function showKeys(client: Client, args: string[], withFlags: boolean): void {
   const { reply } = client;
-  const given = args.slice(2);
+  const given = requestOf(args.slice(2));
   const command = calledCommand(client, given);
   if (command === null) return;
-  const keys = command.keyReferences(given) ?? [];
+  const uses = command.keys.flagsOf(given);
+  const { positions } = command.keys.find(given);
+  const keys = uses.map((flags, i) => ({ position: positions[i], flags }));
   if (keys.length === 0 && !command.spec.flags.includes('no_mandatory_keys')) {
     reply.error('ERR Invalid arguments specified for command');
     return;
@@ -110,7 +118,7 @@ function showKeys(client: Client, args: string[], withFlags: boolean): void {
   reply.arrayHeader(keys.length);
   for (const { position, flags } of keys) {
     if (withFlags) reply.arrayHeader(2);
-    reply.bulk(given[position]);
+    reply.bulk(given.text(position));
     if (withFlags) writeWords(reply, flags);
   }
 }
@@ -135,7 +143,7 @@ function subcommand(
   since: string,
   arity: number,
   summary: string,
-  handler: (client: Client, args: string[]) => void,
+  handler: CommandHandler,
   details: Pick<CommandSpec, 'syntax' | 'changes' | 'tips'> = {},
 ): CommandSpec {
   return {
@@ -177,7 +185,7 @@ export const commandCommand: CommandSpec = {
       '2.8.13',
       -3,
       'Tells which arguments are keys.',
-      (client, args) => showKeys(client, args, false),
+      (client, request) => showKeys(client, request.texts(), false),
       { syntax: 'command [arg...]' },
     ),
     subcommand(
@@ -185,7 +193,7 @@ export const commandCommand: CommandSpec = {
       '7.0.0',
       -3,
       'Tells which arguments are keys, with flags.',
-      (client, args) => showKeys(client, args, true),
+      (client, request) => showKeys(client, request.texts(), true),
       { syntax: 'command [arg...]' },
     ),
     subcommand('help', '5.0.0', 2, 'Describes the subcommands.', help),

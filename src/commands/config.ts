@@ -1,5 +1,6 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
 import { ConfigWriter } from '../config/config-writer.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
@@ -7,9 +8,9 @@ import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
 
-function get(client: Client, args: string[]): void {
+function get(client: Client, request: Request): void {
   const { reply, server } = client;
-  const found = server.config.get(args.slice(2));
+  const found = server.config.get(request.texts(2));
   reply.mapHeader(found.length);
   for (const [name, value] of found) {
     reply.bulk(name);
@@ -17,7 +18,8 @@ function get(client: Client, args: string[]): void {
   }
 }
 
-function set(client: Client, args: string[]): void {
+function set(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   const { config, persistenceStatus, blocking } = server;
   if (args.length % 2 !== 0) {

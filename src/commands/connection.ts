@@ -33,7 +33,8 @@ function authenticate(client: Client, username: string, password: string): boole
   return true;
 }
 
-function auth(client: Client, args: string[]): void {
+function auth(client: Client, request: Request): void {
+  const args = request.texts();
   if (args.length > 3) {
     client.reply.error(SYNTAX_ERROR);
     return;
@@ -81,7 +82,8 @@ function helloOptions(client: Client, args: string[]): HelloOptions | null {
   return options;
 }
 
-function hello(client: Client, args: string[]): void {
+function hello(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply } = client;
   const version = args.length > 1 ? parseInteger(args[1]) : reply.protocol;
   if (Number.isNaN(version)) {
@@ -171,9 +173,9 @@ function reset(client: Client): void {
   reply.simple('RESET');
 }
 
-function select(client: Client, args: string[]): void {
+function select(client: Client, request: Request): void {
   const { server, reply } = client;
-  const index = integerArgument(client, args[1]);
+  const index = integerArgument(client, request.text(1));
   if (Number.isNaN(index)) return;
   if (server.mode === 'cluster' && index !== 0) {
     reply.error('ERR SELECT is not allowed in cluster mode');
@@ -234,7 +236,7 @@ export const pingCommand: CommandSpec = {
   arity: -1,
   flags: ['fast'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-  requestHandler: ping,
+  handler: ping,
 };
 
 export const connectionCommands: readonly CommandSpec[] = [
@@ -250,7 +252,7 @@ export const connectionCommands: readonly CommandSpec[] = [
     complexity: 'O(1)',
     arity: 2,
     flags: ANY_TIME,
-    handler: (client, args) => client.reply.bulk(args[1]),
+    handler: (client, request) => client.reply.bulk(request.text(1)),
   },
   {
     name: 'quit',

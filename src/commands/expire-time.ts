@@ -61,11 +61,11 @@ export function applyExpiry(client: Client, entry: Entry, atMs: number): void {
   if (atMs <= server.keyspace.nowMs && server.keyspace.expiryMode === 'delete') {
     database.remove(entry);
     const word = server.config.values['lazyfree-lazy-expire'] ? 'UNLINK' : 'DEL';
-    server.dispatcher.propagateAs(client, [word, key]);
+    server.dispatcher.propagateTexts(client, [word, key]);
     notify(client, EventClass.Generic, 'del', key);
   } else {
     database.setExpiry(entry, atMs);
-    server.dispatcher.propagateAs(client, ['PEXPIREAT', key, String(atMs)]);
+    server.dispatcher.propagateTexts(client, ['PEXPIREAT', key, String(atMs)]);
     notify(client, EventClass.Generic, 'expire', key);
   }
   database.modified(key);

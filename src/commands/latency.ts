@@ -3,8 +3,9 @@
  * commands.
  */
 import type { ReplySink } from '../resp/reply-sink.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import type { Command, CommandFlag, CommandSpec } from '../server/dispatch/command.js';
+import type { Command, CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
 import { writeHelp } from './help.js';
 import { describeLatency, drawGraph } from './latency-report.js';
 
@@ -21,9 +22,9 @@ function latest(client: Client): void {
   }
 }
 
-function history(client: Client, args: string[]): void {
+function history(client: Client, request: Request): void {
   const { reply, server } = client;
-  const samples = server.latencyMonitor.events.get(args[2])?.samples ?? [];
+  const samples = server.latencyMonitor.events.get(request.text(2))?.samples ?? [];
   reply.arrayHeader(samples.length);
   for (const { atSeconds, latencyMs } of samples) {
     reply.arrayHeader(2);
@@ -32,9 +33,9 @@ function history(client: Client, args: string[]): void {
   }
 }
 
-function reset(client: Client, args: string[]): void {
+function reset(client: Client, request: Request): void {
   const { latencyMonitor } = client.server;
-  const names = args.slice(2);
+  const names = request.texts(2);
   client.reply.integer(
     names.length === 0
       ? latencyMonitor.resetAll()
@@ -42,11 +43,11 @@ function reset(client: Client, args: string[]): void {
   );
 }
 
-function graph(client: Client, args: string[]): void {
+function graph(client: Client, request: Request): void {
   const { reply, server } = client;
-  const event = server.latencyMonitor.events.get(args[2]);
-  if (event === undefined) reply.error(`ERR No samples available for event '${args[2]}'`);
-  else reply.verbatim('txt', drawGraph(args[2], event, server.nowMs));
+  const event = server.latencyMonitor.events.get(request.text(2));
+  if (event === undefined) reply.error(`ERR No samples available for event '${request.text(2)}'`);
+  else reply.verbatim('txt', drawGraph(request.text(2), event, server.nowMs));
 }
 
 function doctor(client: Client): void {
@@ -62,7 +63,8 @@ function withHistogram(commands: Iterable<Command>): Command[] {
   ]);
 }
 
-function histogram(client: Client, args: string[]): void {
+function histogram(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   const named = args.slice(2).map((name) => server.commands.findFull(name));
   const commands = withHistogram(
@@ -110,7 +112,7 @@ function subcommand(
   name: string,
   arity: number,
   summary: string,
-  handler: (client: Client, args: string[]) => void,
+  handler: CommandHandler,
   details: Partial<CommandSpec> = {},
 ): CommandSpec {
   return {

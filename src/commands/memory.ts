@@ -1,8 +1,9 @@
 /** The MEMORY command: reports the memory use that the server has computed. */
 import { isWord } from '../resp/ascii.js';
 import type { ReplySink } from '../resp/reply-sink.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { keyAt, type CommandSpec } from '../server/dispatch/command.js';
+import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
 import { integerArgument } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
@@ -15,7 +16,8 @@ const RESIDENT_RATIO = 2;
 /**
  * MEMORY USAGE. The option SAMPLES is accepted but has no effect, because every value tracks its own size.
  */
-function usage(client: Client, args: string[]): void {
+function usage(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, database } = client;
   for (let i = 3; i < args.length; i += 2) {
     if (!isWord(args[i], 'samples') || i + 1 >= args.length) {
@@ -145,7 +147,7 @@ const REPORT_TIPS: readonly string[] = [
 function subcommand(
   name: string,
   summary: string,
-  handler: (client: Client, args: string[]) => void,
+  handler: CommandHandler,
   details: Partial<CommandSpec> = {},
 ): CommandSpec {
   return {

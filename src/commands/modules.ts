@@ -3,6 +3,7 @@
  * exists because clients list the modules to learn the features of a server, and because MODULE LOAD should
  * give the reason of its failure.
  */
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
@@ -15,8 +16,8 @@ function list({ reply }: Client): void {
   reply.arrayHeader(0);
 }
 
-function load({ reply, server }: Client, args: string[]): void {
-  server.log.warning(`Module ${args[2]} was not loaded: this server takes no modules.`);
+function load({ reply, server }: Client, request: Request): void {
+  server.log.warning(`Module ${request.text(2)} was not loaded: this server takes no modules.`);
   reply.error('ERR Error loading the extension. Please check the server logs.');
 }
 
@@ -26,12 +27,12 @@ function unload({ reply }: Client): void {
 
 /** Permits a subcommand according to the directive `enable-module-command`. */
 function guarded(handler: CommandHandler): CommandHandler {
-  return (client, args) => {
+  return (client, request) => {
     const { connection, reply, server } = client;
     const permission = server.config.values['enable-module-command'];
     const isAllowed =
       permission === 'yes' || (permission === 'local' && connection !== null && isLocal(connection));
-    if (isAllowed) handler(client, args);
+    if (isAllowed) handler(client, request);
     else reply.error(NOT_ALLOWED);
   };
 }

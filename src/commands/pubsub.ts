@@ -4,32 +4,43 @@
  * channels.
  */
 import { matchesGlob } from '../resp/glob.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { keyAt, keyRange, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
+import {
+  keyAt,
+  keyRange,
+  type CommandFlag,
+  type CommandHandler,
+  type CommandSpec,
+} from '../server/dispatch/command.js';
 import type { SubscriptionKind } from '../server/pubsub.js';
 import { writeHelp } from './help.js';
 
-function subscribeTo(kind: SubscriptionKind): (client: Client, args: string[]) => void {
-  return (client, args) => {
+function subscribeTo(kind: SubscriptionKind): CommandHandler {
+  return (client, request) => {
+    const args = request.texts();
     for (let i = 1; i < args.length; i++) client.server.pubsub.subscribe(client, kind, args[i]);
   };
 }
 
-function unsubscribeFrom(kind: SubscriptionKind): (client: Client, args: string[]) => void {
-  return (client, args) => {
+function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
+  return (client, request) => {
+    const args = request.texts();
     const { pubsub } = client.server;
     if (args.length === 1) pubsub.unsubscribeAll(client, kind);
     for (let i = 1; i < args.length; i++) pubsub.unsubscribe(client, kind, args[i]);
   };
 }
 
-function publish(client: Client, args: string[]): void {
+function publish(client: Client, request: Request): void {
+  const args = request.texts();
   const receivers = client.server.pubsub.publish(args[1], args[2]);
   forwardMessage(client, args, false);
   client.reply.integer(receivers);
 }
 
-function publishToShard(client: Client, args: string[]): void {
+function publishToShard(client: Client, request: Request): void {
+  const args = request.texts();
   const receivers = client.server.pubsub.publishToShard(args[1], args[2]);
   forwardMessage(client, args, true);
   client.reply.integer(receivers);
@@ -41,7 +52,7 @@ function publishToShard(client: Client, args: string[]): void {
  */
 function forwardMessage(client: Client, args: string[], sharded: boolean): void {
   const { cluster, dispatcher } = client.server;
-  if (cluster === null) dispatcher.propagateAs(client, args);
+  if (cluster === null) dispatcher.propagateTexts(client, args);
   else cluster.publish(args[1], args[2], sharded);
 }
 
@@ -196,7 +207,7 @@ export const pubsubCommands: readonly CommandSpec[] = [
         complexity: 'O(N) in the channels in use',
         arity: -2,
         flags: INTROSPECTION_FLAGS,
-        handler: (client, args) => writeChannels(client, args, client.server.pubsub.channels),
+        handler: (client, request) => writeChannels(client, request.texts(), client.server.pubsub.channels),
       },
       {
         name: 'numpat',
@@ -217,7 +228,7 @@ export const pubsubCommands: readonly CommandSpec[] = [
         complexity: 'O(N) in the channels given',
         arity: -2,
         flags: INTROSPECTION_FLAGS,
-        handler: (client, args) => writeCounts(client, args, client.server.pubsub.channels),
+        handler: (client, request) => writeCounts(client, request.texts(), client.server.pubsub.channels),
       },
       {
         name: 'shardchannels',
@@ -228,7 +239,8 @@ export const pubsubCommands: readonly CommandSpec[] = [
         complexity: 'O(N) in the shard channels in use',
         arity: -2,
         flags: INTROSPECTION_FLAGS,
-        handler: (client, args) => writeChannels(client, args, client.server.pubsub.shardChannels),
+        handler: (client, request) =>
+          writeChannels(client, request.texts(), client.server.pubsub.shardChannels),
       },
       {
         name: 'shardnumsub',
@@ -239,7 +251,8 @@ export const pubsubCommands: readonly CommandSpec[] = [
         complexity: 'O(N) in the channels given',
         arity: -2,
         flags: INTROSPECTION_FLAGS,
-        handler: (client, args) => writeCounts(client, args, client.server.pubsub.shardChannels),
+        handler: (client, request) =>
+          writeCounts(client, request.texts(), client.server.pubsub.shardChannels),
       },
       {
         name: 'help',

@@ -1,5 +1,6 @@
 /** Commands about the server as a whole: SHUTDOWN, MONITOR, TIME, LOLWUT. */
 import { REDIS_VERSION, VEDETTE_VERSION } from '../config/version.js';
+import type { Request } from '../resp/request.js';
 import { isWord } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
@@ -22,9 +23,9 @@ function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null
 }
 
 /** SHUTDOWN. The client is blocked and gets a reply only if the shutdown fails. */
-function shutdown(client: Client, args: string[]): void {
+function shutdown(client: Client, request: Request): void {
   const { server, reply } = client;
-  const asked = readShutdown(args);
+  const asked = readShutdown(request.texts());
   if (asked === null) {
     reply.error(SYNTAX_ERROR);
     return;

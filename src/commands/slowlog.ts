@@ -1,4 +1,5 @@
 /** The SLOWLOG command: shows the latest slow commands. */
+import type { Request } from '../resp/request.js';
 import { writeBulks } from '../resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
@@ -8,7 +9,8 @@ import { wrongSubcommandUse } from './subcommand-use.js';
 
 const DEFAULT_COUNT = 10;
 
-function get(client: Client, args: string[]): void {
+function get(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   if (args.length > 3) {
     reply.error(wrongSubcommandUse('slowlog', args[1]));

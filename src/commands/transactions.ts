@@ -4,17 +4,17 @@
  * Dispatch queues the commands of a transaction; these handlers begin, discard and execute the queue. EXEC
  * executes it as one execution unit, and server/dispatch/propagation.ts wraps the unit's writes in MULTI and EXEC.
  */
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keyRange, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
-import { beginTransaction } from '../server/dispatch/dispatcher.js';
-import type { QueuedCommand } from '../server/dispatch/transaction.js';
+import { Transaction } from '../server/dispatch/transaction.js';
 
 function multi(client: Client): void {
   if (client.transaction !== null) {
     client.reply.error('ERR MULTI calls can not be nested');
     return;
   }
-  beginTransaction(client);
+  client.transaction = new Transaction();
   client.reply.ok();
 }
 
@@ -45,27 +45,29 @@ function exec(client: Client): void {
     reply.nullArray();
     return;
   }
-  reply.arrayHeader(transaction.queue.length);
-  executeFrom(client, transaction.queue, 0);
+  reply.arrayHeader(transaction.commands.length);
+  executeFrom(client, transaction, 0);
 }
 
 /** Executes the queue from a position on. When a command is suspended, the rest of the queue waits for it. */
-function executeFrom(client: Client, queue: readonly QueuedCommand[], from: number): void {
+function executeFrom(client: Client, transaction: Transaction, from: number): void {
   const { server, reply } = client;
-  for (let i = from; i < queue.length; i++) {
+  for (let i = from; i < transaction.commands.length; i++) {
     if (client.replay !== null && client.replay.failure !== null) return;
-    const { command, args } = queue[i];
+    const command = transaction.commands[i];
+    const request = transaction.requestAt(i);
     const isExempt = client.isTrusted || client.user.allowsEverything;
-    const denial = isExempt ? null : server.acl.denialFor(client, command, args, 'multi');
-    if (denial === null) server.dispatcher.execute(client, command, args);
+    const denial = isExempt ? null : server.acl.denialFor(client, command, request, 'multi');
+    if (denial === null) server.dispatcher.execute(client, command, request);
     else reply.error(changedRulesText(denial));
     // The replies may exceed the client's output limit. Further replies are then dropped.
     server.checkLargeOutput(client);
     if (server.suspension.isActive) {
-      server.suspension.continueWith(() => executeFrom(client, queue, i + 1));
+      server.suspension.continueWith(() => executeFrom(client, transaction, i + 1));
       return;
     }
   }
+  transaction.release();
 }
 
 /** The error when the access rules were changed between the queueing of a command and EXEC. */
@@ -77,12 +79,12 @@ function changedRulesText(denial: string): string {
   );
 }
 
-function watch(client: Client, args: string[]): void {
+function watch(client: Client, request: Request): void {
   if (client.transaction !== null) {
     client.reply.error('ERR WATCH inside MULTI is not allowed');
     return;
   }
-  for (let i = 1; i < args.length; i++) client.server.watching.watch(client, args[i]);
+  for (let i = 1; i < request.count; i++) client.server.watching.watch(client, request.text(i));
   client.reply.ok();
 }
 

@@ -30,7 +30,7 @@ export function migrateCommand(handler: CommandHandler): CommandSpec {
         find: { lastKey: -1, step: 1, limit: 0 },
       },
     ],
-    findKeys: keyPositions,
+    findKeys: (request) => keyPositions(request.texts()),
     handler,
   };
 }

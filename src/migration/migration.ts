@@ -47,7 +47,7 @@ export class Migration {
       },
       messages: new RestoreMessages(server.mode === 'cluster' ? 'RESTORE-ASKING' : 'RESTORE'),
     };
-    server.commands.register([migrateCommand((client, args) => this.migrate(client, args))]);
+    server.commands.register([migrateCommand((client, request) => this.migrate(client, request.texts()))]);
     server.cachedMigrationLinks = () => this.links.size;
     server.cronTasks.push(() => this.links.closeIdle());
     server.pause.onRelease(() => {

@@ -4,7 +4,8 @@
  */
 import { encodeCommand } from '../client/command-link.js';
 import type { DumpEncoder } from '../persistence/rdb/dump-payload.js';
-import { writeHeader, writeLatin1 } from '../resp/output-buffer.js';
+import { writeLatin1 } from '../resp/byte-ranges.js';
+import { writeHeader } from '../resp/number-bytes.js';
 
 const BATCH_BYTES = 64 * 1024;
 /** Upper limit for the bytes of a command other than key and payload. */

@@ -28,9 +28,9 @@ const AOF_IN_PROGRESS =
 export function persistenceCommands(persistence: Persistence): CommandSpec[] {
   const decoder = new DumpDecoder();
   const largePayloads = new LargePayloads(persistence);
-  const findLongArgument: LongArgumentFinder = (client, args) =>
-    LargePayloads.isLarge(args[3]) && typeof optionsFor(client, args) !== 'string'
-      ? largePayloads.find(client, args)
+  const findLongArgument: LongArgumentFinder = (client, request) =>
+    LargePayloads.isLarge(request) && typeof optionsFor(client, request.texts()) !== 'string'
+      ? largePayloads.find(client, request)
       : null;
   return [
     {
@@ -53,7 +53,7 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
       complexity: 'O(1)',
       arity: -1,
       flags: ['admin', 'noscript', 'no_async_loading'],
-      handler: (client, args) => backgroundSave(persistence, client, args),
+      handler: (client, request) => backgroundSave(persistence, client, request.texts()),
     },
     {
       name: 'lastsave',
@@ -80,7 +80,7 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
       flags: ['readonly'],
       keys: [keyAt(1, 'RO', 'access')],
       tips: ['nondeterministic_output'],
-      handler: (client, args) => dump(persistence, client, args),
+      handler: (client, request) => dump(persistence, client, request.texts()),
     },
     {
       name: 'restore',
@@ -100,7 +100,7 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
       categories: ['dangerous'],
       keys: [keyAt(1, 'OW', 'update')],
       findLongArgument,
-      handler: (client, args) => restore(persistence, decoder, largePayloads, client, args),
+      handler: (client, request) => restore(persistence, decoder, largePayloads, client, request.texts()),
     },
     {
       name: 'restore-asking',
@@ -120,7 +120,7 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
       categories: ['keyspace', 'dangerous'],
       keys: [keyAt(1, 'OW', 'update')],
       findLongArgument,
-      handler: (client, args) => restore(persistence, decoder, largePayloads, client, args),
+      handler: (client, request) => restore(persistence, decoder, largePayloads, client, request.texts()),
     },
   ];
 }
@@ -128,8 +128,11 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
 /** DEBUG subcommands, by name. */
 export function persistenceDebugSubcommands(persistence: Persistence): [string, CommandHandler][] {
   return [
-    ['reload', (client, args) => reload(persistence, client, args)],
-    ['set-skip-checksum-validation', (client, args) => skipChecksums(persistence, client, args)],
+    ['reload', (client, request) => reload(persistence, client, request.texts())],
+    [
+      'set-skip-checksum-validation',
+      (client, request) => skipChecksums(persistence, client, request.texts()),
+    ],
   ];
 }
 
@@ -219,7 +222,7 @@ function restore(
     return;
   }
   const decoded =
-    largePayloads.take(args) ??
+    largePayloads.take(client.request) ??
     decoder.decodeText(args[3], server.keyspace.limits, persistence.verifiesChecksums);
   if (!decoded.ok) {
     if (decoded.problem === 'format') server.log.warning(`RESTORE: ${decoded.reason}`);
@@ -235,7 +238,7 @@ function restore(
   if (expireAtMs !== 0 && expireAtMs <= server.keyspace.nowMs && server.keyspace.expiryMode === 'delete') {
     if (wasDeleted) {
       const word = server.config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
-      server.dispatcher.propagateAs(client, [word, key]);
+      server.dispatcher.propagateTexts(client, [word, key]);
       database.modified(key);
       notify(client, EventClass.Generic, 'del', key);
     }
@@ -245,7 +248,7 @@ function restore(
   const entry = database.add(key, decoded.content, expireAtMs === 0 ? null : expireAtMs);
   if (expireAtMs !== 0 && !options.isAbsolute) {
     const absolute = [...args.slice(0, 2), String(expireAtMs), ...args.slice(3), 'ABSTTL'];
-    server.dispatcher.propagateAs(client, absolute);
+    server.dispatcher.propagateTexts(client, absolute);
   }
   const { accessMark, nowMs } = server.keyspace;
   entry.access = markFor(options, server.config.values['maxmemory-policy'], accessMark, nowMs);

@@ -1,7 +1,8 @@
 /** Reads large RESTORE payloads in slices before their command is executed, and keeps the values until then. */
+import type { Value } from '../keyspace/values/value.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { LongArgument } from '../server/dispatch/long-arguments.js';
-import type { Value } from '../keyspace/values/value.js';
 import type { Persistence } from './persistence.js';
 import type { DecodedDump } from './rdb/dump-payload.js';
 import { LargeDumpReader } from './rdb/large-dump-reader.js';
@@ -10,33 +11,36 @@ import { LargeDumpReader } from './rdb/large-dump-reader.js';
 const LARGE_BYTES = 64 * 1024;
 
 export class LargePayloads {
-  /**
-   * The readers by the arguments of their commands. The arguments stay the same object while a command is postponed.
-   */
-  private readonly readers = new WeakMap<readonly string[], LargeDumpReader>();
+  /** The readers by the requests of their commands. A request stays the same object while its command is postponed. */
+  private readonly readers = new WeakMap<Request, LargeDumpReader>();
 
   constructor(private readonly persistence: Persistence) {}
 
-  static isLarge(payload: string): boolean {
-    return payload.length >= LARGE_BYTES;
+  static isLarge(request: Request): boolean {
+    return request.lengthOf(3) >= LARGE_BYTES;
   }
 
   /** Returns the remaining work for a command's payload, or null when it has been read. */
-  find({ server }: Client, args: readonly string[]): LongArgument | null {
-    let reader = this.readers.get(args);
+  find({ server }: Client, given: Request): LongArgument | null {
+    const request = given.keep();
+    let reader = this.readers.get(request);
     if (reader === undefined) {
-      reader = new LargeDumpReader(args[3], server.keyspace.limits, this.persistence.verifiesChecksums);
-      this.readers.set(args, reader);
+      reader = new LargeDumpReader(
+        request.text(3),
+        server.keyspace.limits,
+        this.persistence.verifiesChecksums,
+      );
+      this.readers.set(request, reader);
     }
     const { outcome } = reader;
-    return outcome === null ? { key: args[1], readOn: reader.readOn.bind(reader) } : null;
+    return outcome === null ? { request, key: request.text(1), readOn: reader.readOn.bind(reader) } : null;
   }
 
   /** Returns the value that was read for a command, or null if it was not read in advance. */
-  take(args: readonly string[]): DecodedDump<Value> | null {
-    const outcome = this.readers.get(args)?.outcome ?? null;
+  take(request: Request): DecodedDump<Value> | null {
+    const outcome = this.readers.get(request)?.outcome ?? null;
     // A command can be executed twice, but a value must not be in the keyspace twice.
-    this.readers.delete(args);
+    this.readers.delete(request);
     return outcome;
   }
 }

@@ -43,7 +43,7 @@ export class Saving {
   private lastSuccessAtMs: number;
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
-    refusal: (_client, command, _args, writes) =>
+    refusal: (_client, command, _request, writes) =>
       (writes || command.name === 'ping') && this.refusesWrites ? MISCONF : null,
   };
 

@@ -5,6 +5,7 @@
  * cursor. A block is dropped when no cursor has to read it and the remaining backlog is still as long as configured.
  * Therefore a slow replica can make the backlog longer than configured, up to the replica's output buffer limit.
  */
+import { allocateBytes, copyBytes } from '../resp/byte-ranges.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
 /** The minimum of `repl-backlog-size`, as in Redis. */
@@ -25,7 +26,7 @@ class Block {
     readonly start: number,
     capacity: number,
   ) {
-    this.bytes = Buffer.allocUnsafeSlow(capacity);
+    this.bytes = allocateBytes(capacity);
   }
 
   /** Offset of the byte after the last one. */
@@ -86,12 +87,13 @@ export class Backlog {
   }
 
   /** Appends a copy of the bytes. */
-  append(bytes: Buffer): void {
-    let taken = 0;
-    while (taken < bytes.length) {
-      if (this.tail.used === this.tail.bytes.length) this.addBlock(bytes.length - taken);
+  append(bytes: Buffer, start = 0, end = bytes.length): void {
+    let taken = start;
+    while (taken < end) {
+      if (this.tail.used === this.tail.bytes.length) this.addBlock(end - taken);
       const { tail } = this;
-      const copied = bytes.copy(tail.bytes, tail.used, taken);
+      const copied = Math.min(end - taken, tail.bytes.length - tail.used);
+      copyBytes(bytes, taken, tail.bytes, tail.used, copied);
       tail.used += copied;
       taken += copied;
     }

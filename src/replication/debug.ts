@@ -1,6 +1,6 @@
 /** DEBUG subcommands with which tests cause faults of replication. */
+import { encodeCommands } from '../resp/command-writer.js';
 import type { CommandHandler } from '../server/dispatch/command.js';
-import { encodeCommands } from './command-bytes.js';
 import type { Replication } from './replication.js';
 
 /** DEBUG subcommands by name. */
@@ -9,8 +9,8 @@ export function replicationDebugSubcommands({ history }: Replication): [string, 
     [
       // Appends a command to the stream without executing it here.
       'replicate',
-      (client, args) => {
-        history.stream.append(-1, encodeCommands([args.slice(2)]));
+      (client, request) => {
+        history.stream.append(-1, encodeCommands([request.texts(2)]));
         client.reply.ok();
       },
     ],

@@ -7,8 +7,8 @@
  * Without a backlog the stream is not kept, because no replica is connected. A master with an append-only log then adds 1
  * to the offset per command, so that every write still has an offset of its own.
  */
+import { encodeCommands } from '../resp/command-writer.js';
 import type { PropagationSink } from '../server/dispatch/propagation.js';
-import { encodeCommands } from './command-bytes.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from './identity.js';
 
@@ -74,14 +74,14 @@ export class OutgoingStream implements PropagationSink {
     this.selected = NONE;
   }
 
-  append(databaseIndex: number, encoded: Buffer): void {
+  append(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
     const backlog = this.currentBacklog;
     if (backlog === null) return this.countCommand();
     if (databaseIndex >= 0 && databaseIndex !== this.selected) {
       this.selected = databaseIndex;
       backlog.append(this.selectCommand(databaseIndex));
     }
-    backlog.append(encoded);
+    backlog.append(bytes, start, end);
     this.lastWrite = backlog.offset;
     this.onAppend();
   }

@@ -17,11 +17,7 @@ export const NOREPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** Whether a command changes keys, or is the EXEC of a transaction that does. PUBLISH, for example, changes no keys. */
 export function writesKeys(client: Client, command: Command): boolean {
   if (command.isWrite) return true;
-  return (
-    command.name === 'exec' &&
-    client.transaction !== null &&
-    client.transaction.queue.some(({ command, args }) => command.effectiveCommand(args).isWrite)
-  );
+  return command.name === 'exec' && client.transaction?.writesKeys === true;
 }
 
 /** `replica-read-only` */
@@ -30,7 +26,6 @@ export function readOnlyGate(config: ServerConfig): Gate {
     rank: GateRank.ReadOnlyReplica,
     refusal: (client, command) =>
       config.values['replica-read-only'] && writesKeys(client, command) ? READONLY : null,
-    admits: (_client, command) => !command.isWrite,
   };
 }
 

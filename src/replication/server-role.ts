@@ -5,9 +5,8 @@
 import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
-import { isWord } from '../resp/ascii.js';
-import type { Request } from '../resp/request.js';
-import type { PropagationSink } from '../server/dispatch/propagation.js';
+import { Request } from '../resp/request.js';
+import { NO_DATABASE, type PropagationSink } from '../server/dispatch/propagation.js';
 import type { Server } from '../server/server.js';
 import type { CoordinatedFailover, FailoverTarget } from './coordinated-failover.js';
 import type { DurableGroup } from './group/durable-group.js';
@@ -231,8 +230,8 @@ export class ServerRole {
     server.keepsExpiredKeys = () => history.unchangedPosition !== null && server.steadyNowMs < endMs;
     const watch: PropagationSink = {
       destination: 'log',
-      append: (_databaseIndex, _encoded, args) => {
-        if (args === null || isMessage(args)) return;
+      append: (databaseIndex, bytes, start, end) => {
+        if (databaseIndex === NO_DATABASE || isMessage(bytes, start, end)) return;
         history.forgetLoaded();
         propagation.removeSink(watch);
       },
@@ -296,6 +295,7 @@ export class ServerRole {
 }
 
 /** Sentinels publish a message every two seconds, also on a master that they are about to make a replica. */
-function isMessage(args: readonly string[] | Request): boolean {
-  return Array.isArray(args) && (isWord(args[0], 'publish') || isWord(args[0], 'spublish'));
+function isMessage(bytes: Buffer, start: number, end: number): boolean {
+  const request = new Request();
+  return request.locate(bytes, start, end) && (request.isWord(0, 'publish') || request.isWord(0, 'spublish'));
 }

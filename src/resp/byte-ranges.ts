@@ -3,8 +3,11 @@
  * too. So these functions take four bytes at a time, through a DataView that each buffer gets once and keeps.
  */
 
-/** Up to this length a loop is faster than a call into C++. */
-const SHORT_COPY_BYTES = 192;
+/** Up to these lengths a loop is faster than a call into C++. */
+const SHORT_COPY_BYTES = 160;
+const SHORT_COMPARISON_BYTES = 256;
+const SHORT_TEXT_LENGTH = 24;
+const SCRATCH_BYTES = 8 * 1024;
 
 interface ViewedBuffer extends Buffer {
   dataView?: DataView;
@@ -30,6 +33,8 @@ export function allocateBytes(sizeBytes: number): Buffer {
   return withView(Buffer.allocUnsafeSlow(sizeBytes));
 }
 
+export const NO_BYTES = allocateBytes(0);
+
 /** Copies bytes. The two ranges must not overlap. */
 export function copyBytes(
   source: Buffer,
@@ -44,29 +49,79 @@ export function copyBytes(
     return;
   }
   const to = viewOf(target);
+  if (length < 4) {
+    for (let i = 0; i < length; i++) to.setUint8(targetStart + i, from.getUint8(sourceStart + i));
+    return;
+  }
+  // The last word may overlap the one before it.
+  const last = length - 4;
   let i = 0;
-  for (; i + 8 <= length; i += 8) {
+  for (; i + 4 < last; i += 8) {
     to.setInt32(targetStart + i, from.getInt32(sourceStart + i, true), true);
     to.setInt32(targetStart + i + 4, from.getInt32(sourceStart + i + 4, true), true);
   }
-  for (; i < length; i++) to.setUint8(targetStart + i, from.getUint8(sourceStart + i));
+  if (i < last) to.setInt32(targetStart + i, from.getInt32(sourceStart + i, true), true);
+  to.setInt32(targetStart + last, from.getInt32(sourceStart + last, true), true);
 }
 
-/** Compares two ranges of one length. The result is negative if the first one sorts first, and 0 if they are equal. */
-export function compareBytes(
+/** Whether two ranges of one length are equal. It begins at the end, because names mostly differ there. */
+export function equalBytes(
   first: Buffer,
   firstStart: number,
   second: Buffer,
   secondStart: number,
   length: number,
+): boolean {
+  if (length > SHORT_COMPARISON_BYTES) {
+    return first.compare(second, secondStart, secondStart + length, firstStart, firstStart + length) === 0;
+  }
+  const a = viewOf(first);
+  const b = viewOf(second);
+  if (length < 4) {
+    for (let i = 0; i < length; i++)
+      if (a.getUint8(firstStart + i) !== b.getUint8(secondStart + i)) return false;
+    return true;
+  }
+  for (let i = length - 4; i > 0; i -= 4) {
+    if (a.getInt32(firstStart + i, true) !== b.getInt32(secondStart + i, true)) return false;
+  }
+  return a.getInt32(firstStart, true) === b.getInt32(secondStart, true);
+}
+
+/** Orders two ranges. The result is negative if the first one sorts first, and 0 if they are equal. */
+export function compareRanges(
+  first: Buffer,
+  firstStart: number,
+  firstEnd: number,
+  second: Buffer,
+  secondStart: number,
+  secondEnd: number,
 ): number {
   const a = viewOf(first);
   const b = viewOf(second);
+  const length = Math.min(firstEnd - firstStart, secondEnd - secondStart);
   let i = 0;
   while (i + 4 <= length && a.getInt32(firstStart + i, true) === b.getInt32(secondStart + i, true)) i += 4;
   for (; i < length; i++) {
     const difference = a.getUint8(firstStart + i) - b.getUint8(secondStart + i);
     if (difference !== 0) return difference;
   }
-  return 0;
+  return firstEnd - firstStart - (secondEnd - secondStart);
+}
+
+/** Writes a byte string. Returns the position after it. The target needs enough room. */
+export function writeLatin1(target: Buffer, position: number, bytes: string): number {
+  const length = bytes.length;
+  if (length > SHORT_TEXT_LENGTH) return position + target.latin1Write(bytes, position, length);
+  for (let i = 0; i < length; i++) target[position + i] = bytes.charCodeAt(i);
+  return position + length;
+}
+
+const scratch = allocateBytes(SCRATCH_BYTES);
+
+/** The bytes of a byte string, from position 0 on in a buffer that the next call may overwrite. */
+export function scratchBytesOf(text: string): Buffer {
+  const bytes = text.length > SCRATCH_BYTES ? allocateBytes(text.length) : scratch;
+  writeLatin1(bytes, 0, text);
+  return bytes;
 }

@@ -5,6 +5,7 @@
  * Two quirks of Redis's matcher are not copied: there, an empty text matches only an empty pattern, and a range
  * treats bytes above 0x7F as negative where C's `char` is signed.
  */
+import { scratchBytesOf } from './byte-ranges.js';
 
 /**
  * A pattern with more asterisks than this matches nothing, as in Redis. The limit protects against expensive
@@ -14,21 +15,31 @@ const MAX_ASTERISKS = 1000;
 
 /** True if the whole text matches the pattern. `ignoreCase` ignores the case of A-Z. */
 export function matchesGlob(pattern: string, text: string, ignoreCase = false): boolean {
+  return rangeMatchesGlob(pattern, scratchBytesOf(text), 0, text.length, ignoreCase);
+}
+
+/** As {@link matchesGlob}, for a text that lies in a buffer. */
+export function rangeMatchesGlob(
+  pattern: string,
+  bytes: Buffer,
+  start: number,
+  end: number,
+  ignoreCase = false,
+): boolean {
   let p = 0;
-  let t = 0;
+  let t = start;
   let starAt = -1;
   let starText = 0;
   let asterisks = 0;
-  while (t < text.length) {
+  while (t < end) {
     const step =
-      p < pattern.length && pattern.charCodeAt(p) !== 42
-        ? matchOne(pattern, p, text.charCodeAt(t), ignoreCase)
-        : -1;
+      p < pattern.length && pattern.charCodeAt(p) !== 42 ? matchOne(pattern, p, bytes[t], ignoreCase) : -1;
     if (step >= 0) {
       p = step;
       t++;
     } else if (p < pattern.length && pattern.charCodeAt(p) === 42) {
       if (pattern.charCodeAt(p - 1) !== 42 && ++asterisks > MAX_ASTERISKS) return false;
+      if (p === pattern.length - 1) return true;
       starAt = p++;
       starText = t;
     } else if (starAt >= 0) {

@@ -4,7 +4,10 @@
  * Keys are byte strings. The hash tag is the text between the first `{` and the next `}`, if it is not empty.
  * Reference: Redis Cluster 7.2.
  */
+import { scratchBytesOf } from './byte-ranges.js';
 
+const OPENING_BRACE = 123;
+const CLOSING_BRACE = 125;
 const POLYNOMIAL = 0x1021;
 export const SLOT_COUNT = 16384;
 const SLOT_MASK = SLOT_COUNT - 1;
@@ -23,17 +26,27 @@ function crcTable(): Uint16Array {
 
 /** @returns 0 to 16383 */
 export function keySlot(key: string): number {
-  const open = key.indexOf('{');
-  if (open !== -1) {
-    const close = key.indexOf('}', open + 1);
-    if (close > open + 1) return crc16(key, open + 1, close) & SLOT_MASK;
-  }
-  return crc16(key, 0, key.length) & SLOT_MASK;
+  return slotOfRange(scratchBytesOf(key), 0, key.length);
 }
 
-function crc16(bytes: string, start: number, end: number): number {
+/** As {@link keySlot}, for a key that lies in a buffer. */
+export function slotOfRange(bytes: Buffer, start: number, end: number): number {
   let crc = 0;
-  for (let i = start; i < end; i++)
-    crc = ((crc << 8) & 0xffff) ^ TABLE[((crc >> 8) ^ bytes.charCodeAt(i)) & 0xff];
-  return crc;
+  let tagCrc = 0;
+  /** The position after the first `{`; -1 before it, and `end` after an empty tag. */
+  let tagStart = -1;
+  for (let i = start; i < end; i++) {
+    const byte = bytes[i];
+    crc = nextCrc(crc, byte);
+    if (tagStart === -1) {
+      if (byte === OPENING_BRACE) tagStart = i + 1;
+    } else if (byte !== CLOSING_BRACE) tagCrc = nextCrc(tagCrc, byte);
+    else if (i > tagStart) return tagCrc & SLOT_MASK;
+    else tagStart = end;
+  }
+  return crc & SLOT_MASK;
+}
+
+function nextCrc(crc: number, byte: number): number {
+  return ((crc << 8) & 0xffff) ^ TABLE[((crc >> 8) ^ byte) & 0xff];
 }

@@ -3,21 +3,30 @@
  * the chunk has room.
  */
 import type { Connection } from '../platform/platform.js';
-import { allocateBytes, copyBytes } from './byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './byte-ranges.js';
+import {
+  integerLength,
+  LONGEST_HEADER_BYTES,
+  writeHeader,
+  writeInteger,
+  writeLineEnd,
+} from './number-bytes.js';
 import { formatDouble } from './numbers.js';
 import type { ProtocolVersion, ReplySink } from './reply-sink.js';
 
 const CHUNK_BYTES = 16 * 1024;
 /** A client whose replies exceed the first chunk gets one of this size instead, because each write to a socket is costly. */
 const LARGE_CHUNK_BYTES = 80 * 1024;
-/** Up to this length a loop over characters is faster than a call into C++. */
-const SHORT_STRING_LENGTH = 24;
-/** Strings longer than this get a separate buffer instead of filling chunks. */
-const OWN_BUFFER_LENGTH = CHUNK_BYTES / 2;
+/** Longer strings get a buffer of their own instead of filling chunks. */
+const OWN_BUFFER_LENGTH = 256 * 1024;
+/** The header and the line end of a bulk string. */
+const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
 const POOL_LIMIT = 256;
 const LARGE_POOL_LIMIT = 64;
 
-const CARRIAGE_RETURN = 13;
+const DOLLAR = 36;
+/** `+OK\r` as a little-endian word. */
+const OK = 0x0d4b4f2b;
 const LINE_FEED = 10;
 
 /** The free chunks of one server. A client holds chunks only from writing a reply until its flush. */
@@ -47,7 +56,7 @@ export class OutputBuffer implements ReplySink {
   /** Replies are dropped, but errors are still counted. Used for CLIENT REPLY and closed clients. */
   isMuted = false;
 
-  private chunk: Buffer | null = null;
+  private chunk = NO_BYTES;
   /** The length of the chunk. Reading it from a Buffer takes longer. */
   private chunkBytes = 0;
   private used = 0;
@@ -67,16 +76,11 @@ export class OutputBuffer implements ReplySink {
   }
 
   ok(): void {
-    if (this.isMuted) return;
-    this.reserve(5);
-    const chunk = this.chunk!;
-    const at = this.used;
-    chunk[at] = 43;
-    chunk[at + 1] = 79;
-    chunk[at + 2] = 75;
-    chunk[at + 3] = CARRIAGE_RETURN;
-    chunk[at + 4] = LINE_FEED;
-    this.used = at + 5;
+    if (!this.reserve(5)) return;
+    const view = viewOf(this.chunk);
+    view.setInt32(this.used, OK, true);
+    view.setUint8(this.used + 4, LINE_FEED);
+    this.used += 5;
   }
 
   simple(text: string): void {
@@ -98,49 +102,38 @@ export class OutputBuffer implements ReplySink {
   }
 
   bulk(bytes: string): void {
-    if (this.isMuted) return;
-    const length = bytes.length;
-    this.header(36, length);
-    if (length > OWN_BUFFER_LENGTH) {
-      this.append(Buffer.from(bytes, 'latin1'));
-      this.reserve(2);
-    } else {
-      this.reserve(length + 2);
-      this.used = writeLatin1(this.chunk!, this.used, bytes);
-    }
+    this.header(DOLLAR, bytes.length);
+    this.raw(bytes);
     this.lineEnd();
   }
 
   bulkBuffer(bytes: Buffer, start = 0, end = bytes.length): void {
-    if (this.isMuted) return;
     const length = end - start;
-    this.header(36, length);
-    if (length > OWN_BUFFER_LENGTH) {
-      // Copied, because the value may change in place before the socket has sent it.
-      this.append(Buffer.from(bytes.subarray(start, end)));
-      this.reserve(2);
-    } else {
-      this.reserve(length + 2);
-      copyBytes(bytes, start, this.chunk!, this.used, length);
-      this.used += length;
+    const { chunk, used } = this;
+    if (used + length + FRAME_BYTES > this.chunkBytes || this.isMuted) {
+      this.header(DOLLAR, length);
+      this.rawRange(bytes, start, end);
+      this.lineEnd();
+      return;
     }
-    this.lineEnd();
+    const at = writeHeader(chunk, used, DOLLAR, length);
+    copyBytes(bytes, start, chunk, at, length);
+    this.used = writeLineEnd(chunk, at + length);
   }
 
   /** Copies bulk strings that are encoded already. */
   encodedBulks(bytes: Buffer, start: number, end: number): void {
-    if (this.isMuted) return;
-    for (let at = start; at < end;) {
-      this.reserve(1);
-      const copied = Math.min(end - at, this.chunkBytes - this.used);
-      copyBytes(bytes, at, this.chunk!, this.used, copied);
-      this.used += copied;
-      at += copied;
-    }
+    this.rawRange(bytes, start, end);
   }
 
   bulkInteger(value: number): void {
-    this.bulk(String(value));
+    const length = integerLength(value);
+    if (!this.reserve(length + FRAME_BYTES)) return;
+    const { chunk } = this;
+    this.used = writeLineEnd(
+      chunk,
+      writeInteger(chunk, writeHeader(chunk, this.used, DOLLAR, length), value, length),
+    );
   }
 
   nullBulk(): void {
@@ -157,7 +150,11 @@ export class OutputBuffer implements ReplySink {
   }
 
   double(value: number): void {
-    if (this.protocol === 2) this.bulk(formatDouble(value));
+    const isPlainInteger = Number.isSafeInteger(value) && !Object.is(value, -0);
+    if (this.protocol === 2) {
+      if (isPlainInteger) this.bulkInteger(value);
+      else this.bulk(formatDouble(value));
+    } else if (isPlainInteger) this.header(44, value);
     else this.line(44, formatDouble(value));
   }
 
@@ -199,13 +196,8 @@ export class OutputBuffer implements ReplySink {
   }
 
   raw(bytes: string): void {
-    if (this.isMuted) return;
-    if (bytes.length > OWN_BUFFER_LENGTH) {
-      this.append(Buffer.from(bytes, 'latin1'));
-      return;
-    }
-    this.reserve(bytes.length);
-    this.used = writeLatin1(this.chunk!, this.used, bytes);
+    if (bytes.length > CHUNK_BYTES) this.append(Buffer.from(bytes, 'latin1'));
+    else if (this.reserve(bytes.length)) this.used = writeLatin1(this.chunk, this.used, bytes);
   }
 
   /** Appends encoded RESP. The buffer must not change afterwards. */
@@ -216,9 +208,8 @@ export class OutputBuffer implements ReplySink {
   }
 
   clear(): void {
-    if (this.chunk !== null) this.pool.release(this.chunk);
-    this.chunk = null;
-    this.used = 0;
+    this.pool.release(this.chunk);
+    this.forgetChunk();
     this.clearPieces();
   }
 
@@ -227,7 +218,7 @@ export class OutputBuffer implements ReplySink {
     const { chunk, used } = this;
     if (this.pieces.length === 0) {
       // A short reply is copied, so that other clients can use its chunk in the meantime.
-      const copy = chunk === null ? [] : [Buffer.from(chunk.subarray(0, used))];
+      const copy = chunk === NO_BYTES ? [] : [Buffer.from(chunk.subarray(0, used))];
       this.clear();
       return copy;
     }
@@ -249,11 +240,10 @@ export class OutputBuffer implements ReplySink {
       }
     }
     const chunk = this.chunk;
-    if (chunk === null) return;
+    if (chunk === NO_BYTES) return;
     const used = this.used;
     this.wasLarge = used > CHUNK_BYTES;
-    this.chunk = null;
-    this.used = 0;
+    this.forgetChunk();
     if (used === 0) {
       this.pool.release(chunk);
       return;
@@ -263,34 +253,49 @@ export class OutputBuffer implements ReplySink {
     if (connection.bufferedBytes === 0) this.pool.release(chunk);
   }
 
-  private reserve(bytes: number): void {
-    if (this.chunk !== null && this.chunkBytes - this.used >= bytes) return;
-    this.makeRoom(bytes);
-    this.chunkBytes = this.chunk!.length;
+  /** Makes room for at most the bytes of a small chunk. Returns false if replies are dropped. */
+  private reserve(bytes: number): boolean {
+    if (this.isMuted) return false;
+    if (this.used + bytes > this.chunkBytes) this.makeRoom();
+    return true;
   }
 
-  private makeRoom(bytes: number): void {
+  private makeRoom(): void {
     const { chunk, pool } = this;
-    if (chunk?.length === CHUNK_BYTES && bytes <= CHUNK_BYTES) {
+    if (this.chunkBytes === CHUNK_BYTES) {
       this.chunk = pool.takeLarge();
-      chunk.copy(this.chunk, 0, 0, this.used);
+      copyBytes(chunk, 0, this.chunk, 0, this.used);
       pool.release(chunk);
-      return;
+    } else {
+      this.closeChunk();
+      this.chunk = this.pieces.length === 0 && !this.wasLarge ? pool.take() : pool.takeLarge();
     }
-    this.closeChunk();
-    if (bytes > CHUNK_BYTES) this.chunk = allocateBytes(bytes);
-    else this.chunk = this.pieces.length === 0 && !this.wasLarge ? pool.take() : pool.takeLarge();
+    this.chunkBytes = this.chunk.length;
   }
 
   private closeChunk(): void {
-    if (this.chunk === null) return;
-    if (this.used > 0) {
-      this.addPiece(this.chunk.subarray(0, this.used), this.chunk);
-    } else {
-      this.pool.release(this.chunk);
+    if (this.used > 0) this.addPiece(this.chunk.subarray(0, this.used), this.chunk);
+    else this.pool.release(this.chunk);
+    this.forgetChunk();
+  }
+
+  private forgetChunk(): void {
+    this.chunk = NO_BYTES;
+    this.chunkBytes = this.used = 0;
+  }
+
+  /** The bytes are copied, because a value may change in place before the socket has sent it. */
+  private rawRange(bytes: Buffer, start: number, end: number): void {
+    if (end - start > OWN_BUFFER_LENGTH && !this.isMuted) {
+      this.append(Buffer.from(bytes.subarray(start, end)));
+      return;
     }
-    this.chunk = null;
-    this.used = 0;
+    for (let at = start; at < end && this.reserve(1);) {
+      const copied = Math.min(end - at, this.chunkBytes - this.used);
+      copyBytes(bytes, at, this.chunk, this.used, copied);
+      this.used += copied;
+      at += copied;
+    }
   }
 
   private addPiece(piece: Buffer, chunk: Buffer | null): void {
@@ -307,55 +312,17 @@ export class OutputBuffer implements ReplySink {
   }
 
   private lineEnd(): void {
-    const chunk = this.chunk!;
-    chunk[this.used] = CARRIAGE_RETURN;
-    chunk[this.used + 1] = LINE_FEED;
-    this.used += 2;
+    if (this.reserve(2)) this.used = writeLineEnd(this.chunk, this.used);
   }
 
   private line(type: number, text: string): void {
-    if (this.isMuted) return;
-    this.reserve(text.length + 3);
-    this.chunk![this.used++] = type;
-    this.used = writeLatin1(this.chunk!, this.used, text);
+    if (!this.reserve(1)) return;
+    this.chunk[this.used++] = type;
+    this.raw(text);
     this.lineEnd();
   }
 
   private header(type: number, value: number): void {
-    if (this.isMuted) return;
-    this.reserve(24);
-    this.used = writeHeader(this.chunk!, this.used, type, value);
+    if (this.reserve(LONGEST_HEADER_BYTES)) this.used = writeHeader(this.chunk, this.used, type, value);
   }
-}
-
-/** Writes `type`, a decimal integer and CRLF. Returns the position after them. The target needs 24 free bytes. */
-export function writeHeader(target: Buffer, position: number, type: number, value: number): number {
-  let at = position;
-  target[at++] = type;
-  if (value >= 0 && value < 10) {
-    target[at++] = 48 + value;
-  } else if (value >= 0 && value < 2147483648) {
-    let digits = 1;
-    for (let bound = 10; bound <= value; bound *= 10) digits++;
-    let rest = value;
-    for (let i = at + digits - 1; i >= at; i--) {
-      const next = (rest / 10) | 0;
-      target[i] = 48 + rest - next * 10;
-      rest = next;
-    }
-    at += digits;
-  } else {
-    at = writeLatin1(target, at, String(value));
-  }
-  target[at] = CARRIAGE_RETURN;
-  target[at + 1] = LINE_FEED;
-  return at + 2;
-}
-
-/** Writes a byte string. Returns the position after it. The target needs enough room. */
-export function writeLatin1(target: Buffer, position: number, bytes: string): number {
-  const length = bytes.length;
-  if (length > SHORT_STRING_LENGTH) return position + target.latin1Write(bytes, position, length);
-  for (let i = 0; i < length; i++) target[position + i] = bytes.charCodeAt(i);
-  return position + length;
 }

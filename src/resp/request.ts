@@ -1,150 +1,198 @@
 /**
- * A command as ranges of bytes. Frequent commands read their arguments where these lie, and make strings only of those
- * that they need as text. The ranges are valid until the command has been executed.
+ * A command as ranges of bytes. Handlers read their arguments where these lie, and make strings only of those that they need
+ * as text. The buffer always has the whole command in canonical RESP, so its bytes can go unchanged to the log and the replicas.
+ *
+ * A request is valid while its command is executed. Code that needs it for longer calls {@link Request.keep}.
  */
-import { allocateBytes, viewOf } from './byte-ranges.js';
-import { parseDouble, SAFE_DIGITS } from './numbers.js';
-import { writeLatin1 } from './output-buffer.js';
+import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from './byte-ranges.js';
+import { doubleIn, integerIn, LONGEST_INTEGER } from './number-bytes.js';
+import { parseInt64 } from './numbers.js';
 import { sliceBytes } from './short-bytes.js';
+import { LONGEST_STRING_BYTES } from './string-limits.js';
 
-/** The most arguments of a command that {@link Request.locate} finds. */
-const MOST_RANGES = 64;
-/** Longer arguments are not located, because they are stored as strings anyway. */
-const LONGEST_LOCATED_BYTES = 8 * 1024;
 const SHORTEST_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
+const ASTERISK = 42;
+const DOLLAR = 36;
+const ZERO = 48;
+const UPPER_A = 65;
+const UPPER_Z = 90;
 /** A line end as a little-endian word. */
 const CRLF = 0x0a0d;
-
-/** A larger buffer for arguments that came as strings is not kept for the next command. */
-const MOST_KEPT_BYTES = 4 * 1024 * 1024;
-const NO_BYTES = allocateBytes(0);
+/** Redis allows 2^31 - 1. An array of more than about 10^8 elements makes V8 end the process. */
+export const MOST_ARGUMENTS = 32 * 1024 * 1024;
+/** The positions of more arguments are not kept for the next command. */
+const MOST_KEPT_ARGUMENTS = 1024;
+/** One for each bit of a positive small integer. */
+export const MOST_HASHED_ARGUMENTS = 30;
 
 export class Request {
   buffer = NO_BYTES;
+  /** The number of arguments, including the name of the command. */
   count = 0;
-  /** Argument `i` lies from `starts[i]` up to but not including `ends[i]`. */
-  starts = new Int32Array(MOST_RANGES);
-  ends = new Int32Array(MOST_RANGES);
-  /** The range of the whole command in RESP; empty if it was made of strings. */
+  /** The range of the whole command. */
   start = 0;
   end = 0;
-  /** The arguments as strings, if they exist. */
-  private strings: string[] | null = null;
-
-  /** The bytes of the command in RESP, exactly as an encoder writes it. */
-  get encoded(): Buffer {
-    return this.buffer.subarray(this.start, this.end);
-  }
+  /** The request has its own copy of the bytes. */
+  isKept = false;
+  /** Bit `i` is set if `keyHashes[i]` has the hash of argument `i` as a key. Prefetching computes them. */
+  hashedKeys = 0;
+  keyHashes: Int32Array | null = null;
+  /** The start and the end of each argument. */
+  private bounds: number[] = [];
 
   /**
-   * Finds the arguments of the command that begins at `start`. Returns false if it is incomplete or has an unusual form.
-   * Every line end is checked, because the bytes of the command go unchanged to the log and the replicas.
+   * Finds the arguments of the command that begins at `start`. Returns false if the command does not end before `limit`, or if
+   * it is not canonical RESP. The request is then invalid.
    */
-  locate(buffer: Buffer, start: number): boolean {
+  locate(buffer: Buffer, start: number, limit: number, longestBytes = LONGEST_STRING_BYTES): boolean {
+    if (limit - start < SHORTEST_COMMAND_BYTES) return false;
     const view = viewOf(buffer);
-    const end = view.byteLength;
-    if (end - start < SHORTEST_COMMAND_BYTES) return false;
-    const { starts, ends } = this;
-    let count = view.getUint8(start + 1) - 48;
+    const { bounds } = this;
+    let count = view.getUint8(start + 1) - ZERO;
+    if (view.getUint8(start) !== ASTERISK || count < 1 || count > 9) return false;
     let at = start + 2;
-    if (view.getUint8(start) !== 42 || count < 1 || count > 9) return false;
-    if (view.getUint16(at, true) !== CRLF) {
-      const digit = view.getUint8(at++) - 48;
+    for (let pair = view.getUint16(at, true); pair !== CRLF; pair = view.getUint16(at, true)) {
+      const digit = (pair & 0xff) - ZERO;
       count = count * 10 + digit;
-      if (digit < 0 || digit > 9 || count > MOST_RANGES || view.getUint16(at, true) !== CRLF) return false;
+      if (digit < 0 || digit > 9 || count > MOST_ARGUMENTS || ++at + 2 > limit) return false;
     }
     at += 2;
-    for (let i = 0; i < count; i++) {
-      if (at + 4 > end || view.getUint8(at) !== 36) return false;
-      let length = view.getUint8(at + 1) - 48;
-      if (length < 0 || length > 9) return false;
+    for (let i = 0; i < 2 * count; i += 2) {
+      if (at + 6 > limit) return false;
+      const head = view.getInt32(at, true);
+      let length = ((head >> 8) & 0xff) - ZERO;
+      if ((head & 0xff) !== DOLLAR || length < 0 || length > 9) return false;
       at += 2;
-      for (let pair = view.getUint16(at, true); pair !== CRLF; pair = view.getUint16(at, true)) {
-        const digit = (pair & 0xff) - 48;
+      for (let pair = head >>> 16; pair !== CRLF; pair = view.getUint16(at, true)) {
+        const digit = (pair & 0xff) - ZERO;
         if (digit < 0 || digit > 9 || length === 0) return false;
         length = length * 10 + digit;
-        if (length > LONGEST_LOCATED_BYTES || ++at + 2 > end) return false;
+        if (length > longestBytes || ++at + 2 > limit) return false;
       }
-      starts[i] = at + 2;
-      ends[i] = at += 2 + length;
-      if (at + 2 > end || view.getUint16(at, true) !== CRLF) return false;
+      bounds[i] = at + 2;
+      bounds[i + 1] = at += 2 + length;
+      if (at + 2 > limit || view.getUint16(at, true) !== CRLF) return false;
       at += 2;
     }
     if (buffer !== this.buffer) this.buffer = buffer;
     this.count = count;
     this.start = start;
     this.end = at;
-    this.strings = null;
+    this.hashedKeys = 0;
     return true;
   }
 
-  /** Takes arguments that exist as strings, for a command that reads ranges. */
-  take(args: string[]): this {
-    const count = args.length;
-    if (count > this.starts.length) {
-      this.starts = new Int32Array(count * 2);
-      this.ends = new Int32Array(count * 2);
-    }
-    let bytes = 0;
-    for (let i = 0; i < count; i++) bytes += args[i].length;
-    if (bytes > this.buffer.length)
-      this.buffer = allocateBytes(Math.max(bytes, Math.min(bytes * 2, MOST_KEPT_BYTES)));
-    let at = 0;
-    for (let i = 0; i < count; i++) {
-      this.starts[i] = at;
-      this.ends[i] = at = writeLatin1(this.buffer, at, args[i]);
-    }
-    this.count = count;
-    this.strings = args;
-    return this;
+  /** Empties the request, so that it keeps no large buffer in memory. */
+  clear(): void {
+    this.buffer = NO_BYTES;
+    this.count = this.start = this.end = 0;
+    if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = [];
   }
 
-  /** Ends the use of the arguments of {@link take}, so that large ones do not stay in memory. */
-  release(): void {
-    this.strings = null;
-    if (this.buffer.length > MOST_KEPT_BYTES) this.buffer = NO_BYTES;
+  /** A request with the same arguments that stays valid. */
+  keep(): Request {
+    if (this.isKept) return this;
+    const kept = new Request();
+    const sizeBytes = this.end - this.start;
+    const buffer = allocateBytes(sizeBytes);
+    copyBytes(this.buffer, this.start, buffer, 0, sizeBytes);
+    kept.locate(buffer, 0, sizeBytes);
+    kept.isKept = true;
+    return kept;
+  }
+
+  /** Argument `index` lies in the buffer from here up to but not including {@link endOf}. */
+  startOf(index: number): number {
+    return this.bounds[2 * index];
+  }
+
+  endOf(index: number): number {
+    return this.bounds[2 * index + 1];
+  }
+
+  lengthOf(index: number): number {
+    return this.endOf(index) - this.startOf(index);
+  }
+
+  /** The bytes of all arguments. */
+  get argumentBytes(): number {
+    let bytes = 0;
+    for (let i = 0; i < this.count; i++) bytes += this.lengthOf(i);
+    return bytes;
   }
 
   text(index: number): string {
-    if (this.strings !== null) return this.strings[index];
-    const start = this.starts[index];
-    return sliceBytes(this.buffer, start, this.ends[index] - start);
+    return sliceBytes(this.buffer, this.startOf(index), this.lengthOf(index));
   }
 
-  /** An argument as {@link parseDouble} reads it. A few digits need no string. */
+  /** The arguments from an index on as strings. */
+  texts(from = 0): string[] {
+    const texts: string[] = [];
+    for (let i = from; i < this.count; i++) texts.push(this.text(i));
+    return texts;
+  }
+
+  /** A canonical integer in the safe range; NaN for any other argument. */
+  safeInteger(index: number): number {
+    return integerIn(this.buffer, this.startOf(index), this.endOf(index));
+  }
+
+  /** A canonical signed 64-bit integer; null for any other argument. */
+  int64(index: number): bigint | null {
+    return this.lengthOf(index) > LONGEST_INTEGER ? null : parseInt64(this.text(index));
+  }
+
+  /**
+   * A signed 64-bit integer for counts, indexes and times: exact while it is safe, otherwise the nearest double, which keeps the
+   * order. NaN for any other argument.
+   */
+  integer(index: number): number {
+    const exact = this.safeInteger(index);
+    return Number.isNaN(exact) ? Number(this.int64(index) ?? NaN) : exact;
+  }
+
+  /** NaN if the argument is no number, or `nan`. */
   double(index: number): number {
-    const value = this.digits(index);
-    return value >= 0 ? value : parseDouble(this.text(index));
+    return doubleIn(this.buffer, this.startOf(index), this.endOf(index));
   }
 
-  /** The value of an argument that consists of up to 15 digits, with or without leading zeros; otherwise -1. */
-  digits(index: number): number {
-    const start = this.starts[index];
-    const end = this.ends[index];
-    let value = end > start && end - start <= SAFE_DIGITS ? 0 : -1;
-    for (let at = start; at < end && value >= 0; at++) {
-      const digit = this.buffer[at] - 48;
-      value = digit < 0 || digit > 9 ? -1 : value * 10 + digit;
+  /** Whether an argument is this word. The case of A-Z in the argument does not matter. */
+  isWord(index: number, lowerCaseWord: string): boolean {
+    const { length } = lowerCaseWord;
+    if (this.lengthOf(index) !== length) return false;
+    const { buffer } = this;
+    const start = this.startOf(index);
+    for (let i = 0; i < length; i++) {
+      const code = buffer[start + i];
+      if ((code >= UPPER_A && code <= UPPER_Z ? code + 32 : code) !== lowerCaseWord.charCodeAt(i))
+        return false;
     }
-    return value;
+    return true;
   }
 
-  /** All arguments as strings. */
-  texts(): string[] {
-    if (this.strings === null) {
-      const texts: string[] = [];
-      for (let i = 0; i < this.count; i++) texts.push(this.text(i));
-      this.strings = texts;
-    }
-    return this.strings;
+  /** Whether an argument begins with exactly these characters. */
+  startsWith(index: number, text: string): boolean {
+    if (this.lengthOf(index) < text.length) return false;
+    const start = this.startOf(index);
+    for (let i = 0; i < text.length; i++) if (this.buffer[start + i] !== text.charCodeAt(i)) return false;
+    return true;
   }
 
   /** Whether an argument has exactly these characters. */
   is(index: number, text: string): boolean {
-    const start = this.starts[index];
-    const { length } = text;
-    if (this.ends[index] - start !== length) return false;
-    for (let i = 0; i < length; i++) if (this.buffer[start + i] !== text.charCodeAt(i)) return false;
-    return true;
+    return this.lengthOf(index) === text.length && this.startsWith(index, text);
+  }
+
+  /** Whether two arguments have the same bytes. */
+  areEqual(first: number, second: number): boolean {
+    const { buffer } = this;
+    const length = this.lengthOf(first);
+    return (
+      length === this.lengthOf(second) &&
+      equalBytes(buffer, this.startOf(first), buffer, this.startOf(second), length)
+    );
   }
 }
+
+/** The request of a client that executes nothing. */
+export const NO_REQUEST = new Request();

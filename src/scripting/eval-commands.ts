@@ -29,12 +29,13 @@ const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 export function evalCommands(scripting: Scripting): CommandSpec[] {
   const common = { group: 'scripting', complexity: 'Depends on the script', arity: -3 };
   const keys = [keysCountedAt(2, 'RW', 'access', 'update')];
-  const bySource: CommandSpec['findEffectiveCommand'] = (args, called) => {
-    const declaration = readDeclaration(args[1]);
+  const bySource: CommandSpec['findEffectiveCommand'] = (request, called) => {
+    if (!request.startsWith(1, '#!')) return called;
+    const declaration = readDeclaration(request.text(1));
     return scripting.declaredFlags.apply(called, declaration.kind === 'declared' ? declaration.flags : null);
   };
-  const bySha: CommandSpec['findEffectiveCommand'] = (args, called) => {
-    const found = cached(scripting, args[1]);
+  const bySha: CommandSpec['findEffectiveCommand'] = (request, called) => {
+    const found = cached(scripting, request.text(1));
     return scripting.declaredFlags.apply(called, typeof found === 'string' ? null : found.flags);
   };
   const readKeys = [keysCountedAt(2, 'RO', 'access')];
@@ -48,7 +49,8 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: FLAGS,
       keys,
       findEffectiveCommand: bySource,
-      handler: (client, args) => evaluate(scripting, client, args, scripting.cache.load(args[1]), false),
+      handler: (client, request) =>
+        evaluate(scripting, client, request.texts(), scripting.cache.load(request.text(1)), false),
     },
     {
       ...common,
@@ -59,7 +61,8 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: READ_ONLY_FLAGS,
       keys: readKeys,
       findEffectiveCommand: bySource,
-      handler: (client, args) => evaluate(scripting, client, args, scripting.cache.load(args[1]), true),
+      handler: (client, request) =>
+        evaluate(scripting, client, request.texts(), scripting.cache.load(request.text(1)), true),
     },
     {
       ...common,
@@ -70,7 +73,8 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: FLAGS,
       keys,
       findEffectiveCommand: bySha,
-      handler: (client, args) => evaluate(scripting, client, args, cached(scripting, args[1]), false),
+      handler: (client, request) =>
+        evaluate(scripting, client, request.texts(), cached(scripting, request.text(1)), false),
     },
     {
       ...common,
@@ -81,7 +85,8 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: READ_ONLY_FLAGS,
       keys: readKeys,
       findEffectiveCommand: bySha,
-      handler: (client, args) => evaluate(scripting, client, args, cached(scripting, args[1]), true),
+      handler: (client, request) =>
+        evaluate(scripting, client, request.texts(), cached(scripting, request.text(1)), true),
     },
   ];
 }

@@ -2,6 +2,8 @@
  * The client that runs the commands of scripts. It has no connection, and its replies become Lua values. It takes the
  * user, the database and the permissions from the client that called the script.
  */
+import { Request } from '../resp/request.js';
+import { CommandWriter } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
@@ -17,6 +19,8 @@ const STALE = 'ERR Can not execute the command on a stale replica.';
 export class ScriptClient {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
+  private readonly writer = new CommandWriter();
+  private readonly request = new Request();
 
   constructor(
     private readonly server: Server,
@@ -52,6 +56,8 @@ export class ScriptClient {
   /** Clears the state of the script that has ended. */
   end(): void {
     this.collector.clear();
+    this.writer.clear();
+    this.request.clear();
     this.client.transaction = null;
     this.client.caller = null;
     this.client.tracking = null;
@@ -60,8 +66,9 @@ export class ScriptClient {
   /** Runs a command of a script and returns its reply, which may be an error. */
   call(run: ScriptRun, words: string[]): LuaValue {
     const { client, collector, server } = this;
-    const command = server.commands.findCalled(words);
-    const refusal = this.refusal(run, command, words);
+    const request = this.writer.clear().words(words).locate(this.request);
+    const command = server.commands.findCalled(request);
+    const refusal = this.refusal(run, command, request);
     if (refusal !== null || command === undefined) {
       if (command !== undefined) command.rejectedCalls++;
       const text = refusal ?? 'ERR Unknown Redis command called from script';
@@ -71,16 +78,16 @@ export class ScriptClient {
       return collector.takeValue();
     }
     if (command.isWrite) run.hasWritten = true;
-    server.dispatcher.execute(client, command, words);
+    server.dispatcher.execute(client, command, request);
     if (client.blocked !== null) server.blocking.forget(client);
     run.client.lastWriteOffset = server.replicationOffset;
     return collector.takeValue();
   }
 
   /** The error of the first check that refuses the command, in Redis's order, or null. */
-  private refusal(run: ScriptRun, command: Command | undefined, words: string[]): string | null {
+  private refusal(run: ScriptRun, command: Command | undefined, request: Request): string | null {
     if (command === undefined) return 'ERR Unknown Redis command called from script';
-    if (!command.isCallable || !command.acceptsArgumentCount(words.length)) {
+    if (!command.isCallable || !command.acceptsArgumentCount(request.count)) {
       return 'ERR Wrong number of args calling Redis command from script';
     }
     if (command.deniedInScripts && !this.allowsDeniedCommands()) {
@@ -89,24 +96,24 @@ export class ScriptClient {
     const { server } = this;
     const caller = run.client;
     if (!caller.user.allowsEverything && !caller.isTrusted) {
-      const denial = server.acl.denialFor(caller, command, words, 'lua');
+      const denial = server.acl.denialFor(caller, command, request, 'lua');
       if (denial !== null) return denial.replace(/^NOPERM /, 'NOPERM ACL failure in script: ');
     }
     if ((command.isWrite || command.mayReplicate) && run.parts.isReadOnly) {
       return 'ERR Write commands are not allowed from read-only scripts.';
     }
     if (!server.gates.isEmpty && !caller.isTrusted) {
-      const refused = this.gateRefusal(run, command, words);
+      const refused = this.gateRefusal(run, command, request);
       if (refused !== null) return refused;
     }
-    return server.slotRules?.scriptRefusal(caller, command, words, run) ?? null;
+    return server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
   }
 
-  private gateRefusal(run: ScriptRun, command: Command, words: string[]): string | null {
+  private gateRefusal(run: ScriptRun, command: Command, request: Request): string | null {
     const { client, server } = this;
     const { flags, isOutOfMemory } = run.parts;
     const writes = command.isWrite || command.mayReplicate;
-    return server.gates.refusalInScript(client, command, words, writes, (rank) => {
+    return server.gates.refusalInScript(client, command, request, writes, (rank) => {
       switch (rank) {
         // The call of the script has passed these gates. The slot rules check the keys of each command.
         case GateRank.Cluster:

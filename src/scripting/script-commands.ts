@@ -1,5 +1,6 @@
 /** SCRIPT: manages the cache of scripts and ends a script that runs too long. */
 import { writeHelp } from '../commands/help.js';
+import type { Request } from '../resp/request.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
@@ -25,8 +26,8 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         arity: 3,
         flags: ['noscript', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: ({ reply }, args) => {
-          const script = scripting.cache.load(args[2]);
+        handler: ({ reply }, request) => {
+          const script = scripting.cache.load(request.text(2));
           if (typeof script === 'string') reply.error(script);
           else reply.bulk(script.sha);
         },
@@ -41,7 +42,8 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         arity: -3,
         flags: ['noscript'],
         tips: ['request_policy:all_shards', 'response_policy:agg_logical_and'],
-        handler: ({ reply }, args) => {
+        handler: ({ reply }, request) => {
+          const args = request.texts();
           reply.arrayHeader(args.length - 2);
           for (let i = 2; i < args.length; i++) {
             reply.integer(scripting.cache.find(toLowerAscii(args[i])) === undefined ? 0 : 1);
@@ -59,7 +61,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         arity: -2,
         flags: ['noscript'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: (client, args) => flush(scripting, client, args),
+        handler: (client, request) => flush(scripting, client, request.texts()),
       },
       {
         name: 'kill',
@@ -116,10 +118,10 @@ function flush({ cache }: Scripting, { reply }: Client, args: readonly string[])
 }
 
 /** Accepts the debug modes, so that programs that set them work, but there is no debugger. */
-function setDebugMode({ reply, server }: Client, args: readonly string[]): void {
-  if (isWord(args[2], 'yes') || isWord(args[2], 'sync')) {
+function setDebugMode({ reply, server }: Client, request: Request): void {
+  if (isWord(request.text(2), 'yes') || isWord(request.text(2), 'sync')) {
     server.log.warning('SCRIPT DEBUG: there is no Lua debugger, scripts run without stopping');
     reply.ok();
-  } else if (isWord(args[2], 'no')) reply.ok();
+  } else if (isWord(request.text(2), 'no')) reply.ok();
   else reply.error('ERR Use SCRIPT DEBUG YES/SYNC/NO');
 }

@@ -3,18 +3,18 @@
  * `busy-reply-threshold` is suspended and goes on in slices. Between the slices other clients get -BUSY and can kill
  * the script.
  */
+import { requestOf } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
-import type { Command } from '../server/dispatch/command.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptSlots } from '../server/dispatch/slot-rules.js';
-import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import type { LuaFunction } from './lua/function.js';
+import { plainText } from './lua/library/base.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { writeResult } from './result-writer.js';
-import { plainText } from './lua/library/base.js';
+import type { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
 
 /** The work between two readings of the clock. It takes about a millisecond. */
@@ -48,15 +48,14 @@ export class ScriptRun implements ScriptSlots {
   isSuspended = false;
   /** In cluster mode the slot of the keys that the script has used; -1 before the first key. */
   slot = -1;
-  /** The command that called the script. */
-  readonly args: readonly string[];
+  /** The command that called the script. It is known from the first suspension on. */
+  args: readonly string[] = [];
   private readonly startedMonotonicMs: number;
   private protocol: ProtocolVersion = 2;
   private work = 0;
 
   constructor(readonly parts: ScriptRunParts) {
     const { platform } = parts.client.server;
-    this.args = parts.client.args;
     this.startedMonotonicMs = platform.clock.monotonicMs();
   }
 
@@ -99,9 +98,10 @@ export class ScriptRun implements ScriptSlots {
   /** redis.acl_check_cmd: whether the user may run the command, or null for an unknown command. */
   mayCall(words: string[]): boolean | null {
     const { server, user } = this.client;
-    const command: Command | undefined = server.commands.findCalled(words);
+    const request = requestOf(words);
+    const command = server.commands.findCalled(request);
     if (command === undefined) return null;
-    return server.acl.check(user, command, words) === null;
+    return server.acl.check(user, command, request) === null;
   }
 
   setProtocol(version: ProtocolVersion): void {
@@ -174,6 +174,7 @@ export class ScriptRun implements ScriptSlots {
   }
 
   private suspend(): void {
+    this.args = this.client.request.texts();
     const { client, name, killCommand } = this.parts;
     const { server } = client;
     this.isSuspended = true;

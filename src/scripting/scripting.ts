@@ -2,9 +2,10 @@
  * The scripts and functions of a server: registers their commands and runs them. The engines are created when the first
  * script arrives, so a server without scripts uses no memory for them.
  */
+import { requestOf } from '../resp/command-writer.js';
 import type { Client } from '../server/clients/client.js';
-import type { ScriptMemory } from '../server/function-libraries.js';
 import { GateRank } from '../server/dispatch/gates.js';
+import type { ScriptMemory } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { DeclaredFlags } from './declared-flags.js';
 import { evalCommands } from './eval-commands.js';
@@ -13,7 +14,7 @@ import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
 import { Heap } from './lua/heap.js';
 import type { LuaValue } from './lua/value.js';
-import { redisLibrary, type ScriptLogLevel, type ScriptHost } from './redis-api.js';
+import { redisLibrary, type ScriptHost, type ScriptLogLevel } from './redis-api.js';
 import { ScriptCache } from './script-cache.js';
 import { ScriptClient } from './script-client.js';
 import { scriptCommand } from './script-commands.js';
@@ -44,6 +45,8 @@ export interface Invocation {
   readonly args: readonly LuaValue[];
 }
 
+const ANY_WRITE = requestOf(['set', '', '']);
+
 export class Scripting implements ScriptHost {
   /** The script that is running or suspended. */
   running: ScriptRun | null = null;
@@ -58,8 +61,8 @@ export class Scripting implements ScriptHost {
     server.functions = this.functions;
     server.scriptMemory = () => this.memory();
     server.commands.register([...evalCommands(this), scriptCommand(this), ...functionCommands(this)]);
-    server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, args) => {
-      this.allowsDeniedCommands = args[2] === '1';
+    server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, request) => {
+      this.allowsDeniedCommands = request.text(2) === '1';
       reply.ok();
     });
   }
@@ -169,7 +172,7 @@ export class Scripting implements ScriptHost {
     const { gates, commands } = this.server;
     const write = gates.has(rank) ? commands.find('set') : undefined;
     if (client.isTrusted || write === undefined) return null;
-    return gates.refusalInScript(client, write, ['set', '', ''], true, (other) =>
+    return gates.refusalInScript(client, write, ANY_WRITE, true, (other) =>
       other === rank ? null : 'ignore',
     );
   }

@@ -9,50 +9,51 @@ import type { ServerConfig } from '../config/server-config.js';
 import { AccessFrequency } from '../keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../keyspace/keyspace.js';
 import type { Logger } from '../log/logger.js';
+import type { Request } from '../resp/request.js';
 import type { Listener, Platform, Timer } from '../platform/platform.js';
 import { SteadyClock } from '../platform/steady-clock.js';
 import { ChunkPool } from '../resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import { ActiveExpiry } from './memory/active-expiry.js';
 import { BeforeReplies } from './before-replies.js';
-import { Blocking } from './keys/blocking.js';
 import type { Client } from './clients/client.js';
-import type { ClusterMessaging } from './cluster-messaging.js';
 import { addressOf, Clients } from './clients/clients.js';
-import type { Command, CommandHandler } from './dispatch/command.js';
+import { HeldReplies } from './clients/held-replies.js';
+import type { ClusterMessaging } from './cluster-messaging.js';
 import { CommandTable } from './dispatch/command-table.js';
+import type { Command, CommandHandler } from './dispatch/command.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { Gates } from './dispatch/gates.js';
-import { HeldReplies } from './clients/held-replies.js';
-import { Info } from './info.js';
 import { LongArguments } from './dispatch/long-arguments.js';
-import { EventClass, Notifications } from './keys/notifications.js';
 import { Pause } from './dispatch/pause.js';
 import { Propagation } from './dispatch/propagation.js';
-import { PubSub } from './pubsub.js';
-import { Shutdown } from './shutdown.js';
-import { KeyHolds } from './keys/key-holds.js';
-import { LatencyMonitor } from './statistics/latency-monitor.js';
-import { MemoryUsage } from './memory/memory-usage.js';
-import { PersistenceStatus } from './persistence-status.js';
-import { SlotDeletion } from './memory/slot-deletion.js';
+import type { SlotRules } from './dispatch/slot-rules.js';
+import { Suspension } from './dispatch/suspension.js';
 import {
   NO_SCRIPT_MEMORY,
   type FunctionLibraries,
   type FunctionPayloads,
   type ScriptMemory,
 } from './function-libraries.js';
-import { formatForMonitor } from './statistics/shown-arguments.js';
-import { SlowLog } from './statistics/slow-log.js';
-import type { SlotRules } from './dispatch/slot-rules.js';
+import { Info } from './info.js';
+import { Blocking } from './keys/blocking.js';
+import { KeyHolds } from './keys/key-holds.js';
+import { EventClass, Notifications } from './keys/notifications.js';
 import type { TargetCopies } from './keys/target-copies.js';
-import { Statistics } from './statistics/statistics.js';
-import { Suspension } from './dispatch/suspension.js';
-import { ServerTls } from './tls/server-tls.js';
-import { encodingLimitsOf } from './memory/encoding-limits.js';
-import { wallMicroseconds } from './statistics/wall-clock.js';
 import { Tracking } from './keys/tracking.js';
 import { Watching } from './keys/watching.js';
+import { ActiveExpiry } from './memory/active-expiry.js';
+import { encodingLimitsOf } from './memory/encoding-limits.js';
+import { MemoryUsage } from './memory/memory-usage.js';
+import { SlotDeletion } from './memory/slot-deletion.js';
+import { PersistenceStatus } from './persistence-status.js';
+import { PubSub } from './pubsub.js';
+import { Shutdown } from './shutdown.js';
+import { LatencyMonitor } from './statistics/latency-monitor.js';
+import { formatForMonitor } from './statistics/shown-arguments.js';
+import { SlowLog } from './statistics/slow-log.js';
+import { Statistics } from './statistics/statistics.js';
+import { wallMicroseconds } from './statistics/wall-clock.js';
+import { ServerTls } from './tls/server-tls.js';
 
 /** Memory of the replication stream. The server has one copy of it for all replicas. */
 export interface ReplicationMemory {
@@ -354,13 +355,13 @@ export class Server {
   }
 
   /** Records a slow command for SLOWLOG and LATENCY. */
-  recordSlow(client: Client, command: Command, args: readonly string[], elapsedMs: number): void {
+  recordSlow(client: Client, command: Command, request: Request, elapsedMs: number): void {
     const { values } = this.config;
     this.latencyMonitor.note(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
     const slowerThan = values['slowlog-log-slower-than'];
     if (command.skipsSlowLog || slowerThan < 0 || elapsedMs * 1000 < slowerThan) return;
     this.slowLog.add(
-      client.withoutSecrets(args),
+      client.withoutSecrets(request),
       elapsedMs * 1000,
       Math.floor(this.nowMs / 1000),
       { address: addressOf(client.connection, 'remote'), name: client.name },

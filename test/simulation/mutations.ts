@@ -412,8 +412,9 @@ export const mutations: readonly Mutation[] = [
         AppendLog,
         'append',
         (original) =>
-          function (this: AppendLog, databaseIndex, encoded) {
-            if (!encoded.includes('\r\nHDEL\r\n')) original.call(this, databaseIndex, encoded);
+          function (this: AppendLog, databaseIndex, bytes, start, end) {
+            if (!bytes.subarray(start, end).includes('\r\nHDEL\r\n'))
+              original.call(this, databaseIndex, bytes, start, end);
           },
       ),
     plan: (seed) =>
@@ -453,7 +454,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'replicas repeat the random choices of a command',
-    apply: () => patch(Dispatcher, 'propagateAs', () => () => undefined),
+    apply: () => patch(Dispatcher, 'propagateAs', () => () => null),
     plan: (seed) => amidChanges(replicationScenario(seed, [])),
     seeds: 3,
     rules: ['stream-prefix'],

@@ -5,6 +5,7 @@
 import type { Connection, ConnectionHandler } from '../../src/platform/platform.js';
 import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
 import { Decoded, RequestDecoder } from '../../src/resp/request-decoder.js';
+import { Request } from '../../src/resp/request.js';
 
 /** A received command. */
 export interface Received {
@@ -62,6 +63,7 @@ export class ScriptedInstance {
   private accept(connection: Connection): void {
     const number = this.connections.push(connection) - 1;
     const decoder = new RequestDecoder();
+    const request = new Request();
     const handler: ConnectionHandler = {
       onConnect: () => undefined,
       onDrain: () => undefined,
@@ -69,7 +71,7 @@ export class ScriptedInstance {
       onClose: () => undefined,
       onData: (chunk) => {
         decoder.feed(chunk);
-        while (decoder.next() === Decoded.Command) this.take(connection, number, decoder.args);
+        while (decoder.next(request) === Decoded.Command) this.take(connection, number, request.texts());
         decoder.retain();
       },
     };

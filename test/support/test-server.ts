@@ -54,7 +54,8 @@ export class TestServer implements ServerUnderTest {
     addServerSections(this.server);
     this.server.propagation.addSink({
       destination: 'replicas',
-      append: (_databaseIndex, encoded) => this.propagated.push(showCommand(encoded)),
+      append: (_databaseIndex, bytes, start, end) =>
+        this.propagated.push(showCommand(bytes.subarray(start, end))),
     });
     this.server.start();
   }

@@ -15,7 +15,7 @@ export const clientModeCommands: readonly CommandSpec[] = [
     categories: ['connection'],
     handler: (client) => {
       client.isAsking = true;
-      client.askingFor = null;
+      client.hasUsedAsking = false;
       client.reply.ok();
     },
   },

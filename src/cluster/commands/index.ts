@@ -61,7 +61,8 @@ export function clusterCommands(context: SubcommandContext | null): CommandSpec[
         handler:
           context === null
             ? refuse
-            : (client, args) => replyingWhenSaved(client, context, () => run(client, args, context)),
+            : (client, request) =>
+                replyingWhenSaved(client, context, () => run(client, request.texts(), context)),
       })),
     },
     ...clientModeCommands.map((command) => (context === null ? { ...command, handler: refuse } : command)),

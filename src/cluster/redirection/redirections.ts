@@ -3,23 +3,22 @@
  * CLUSTERDOWN.
  *
  * The order of the rules is that of Redis, because clients and tools rely on it. Every request passes this gate. So
- * the usual one, with a single key in a slot that this node owns and is not migrating, costs only a checksum and a
+ * the usual one, with the keys in one slot that this node owns and is not migrating, costs only checksums and a
  * look-up.
  */
-import { keySlot } from '../../resp/key-slot.js';
+import { slotOfRange } from '../../resp/key-slot.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Command } from '../../server/dispatch/command.js';
 import { GateRank, type Gate } from '../../server/dispatch/gates.js';
-import type { Server } from '../../server/server.js';
 import type { ScriptSlots, SlotRules } from '../../server/dispatch/slot-rules.js';
+import type { Server } from '../../server/server.js';
 import { redirectionHost } from '../endpoint.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import { clientPort } from '../view/ports.js';
 import type { Slot } from '../view/slots.js';
-import { eachRoutingKey, isShardPubSub, routingKeysOf, type RoutingKeys } from './routing-keys.js';
 import { SlotInquiry } from './slot-inquiry.js';
 
 export const CLUSTER_DOWN = 'CLUSTERDOWN The cluster is down';
@@ -67,8 +66,6 @@ interface RequestNature {
 
 export class Redirections implements Gate, SlotRules {
   readonly rank = GateRank.Cluster;
-  /** Indexed by command id. */
-  private readonly routing: (RoutingKeys | undefined)[] = [];
   private readonly inquiry: SlotInquiry;
 
   constructor(
@@ -87,39 +84,21 @@ export class Redirections implements Gate, SlotRules {
     this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
   }
 
-  refusal(client: Client, command: Command, args: readonly string[]): string | null {
+  refusal(client: Client, command: Command, request: Request): string | null {
     if (client.isAsking) {
       if (client.isImportingSlots) return null;
-      this.followAsking(client, command, args);
+      this.followAsking(client, command, request);
     }
     if (command.name === 'exec') return this.refusalForTransaction(client);
     if (command.name === 'restore-asking' && isReplacedSender(this.view, client.name)) return REPLACED_SENDER;
-    const routing = this.routingOf(command);
-    if (routing.kind === 'none') return null;
-    if (routing.kind === 'range' && routing.first === routing.last && this.isServedHere(args[routing.first]))
-      return null;
-    const verdict = this.judge(client, command, args);
+    if (this.isServedHere(command, request)) return null;
+    const verdict = this.judge(client, command, request);
     return verdict.kind === 'here' ? null : verdict.text;
   }
 
-  admits(client: Client, command: Command, request: Request): boolean {
-    if (client.isAsking) return client.isImportingSlots;
-    const routing = this.routingOf(command);
-    return (
-      routing.kind === 'range' &&
-      routing.first === routing.last &&
-      this.isServedHere(request.text(routing.first))
-    );
-  }
-
-  scriptRefusal(
-    caller: Client,
-    command: Command,
-    args: readonly string[],
-    script: ScriptSlots,
-  ): string | null {
-    if (caller.isTrusted) return null;
-    const verdict = this.judge(caller, command, args);
+  scriptRefusal(caller: Client, command: Command, request: Request, script: ScriptSlots): string | null {
+    if (caller.isTrusted || (script.allowsCrossSlotKeys && this.isServedHere(command, request))) return null;
+    const verdict = this.judge(caller, command, request);
     if (verdict.kind !== 'here') return SCRIPT_ERRORS[verdict.kind];
     if (verdict.slot === null || script.allowsCrossSlotKeys) return null;
     const { slot } = verdict;
@@ -128,17 +107,17 @@ export class Redirections implements Gate, SlotRules {
   }
 
   /** The slot of the keys in the EVAL or FCALL command; null: it has none. */
-  private declaredSlot({ command, args }: Client): Slot | null {
+  private declaredSlot({ command, request }: Client): Slot | null {
     if (command === null) return null;
     this.inquiry.begin();
-    this.inquire(command, args);
+    this.inquire(command, request);
     return this.inquiry.slot;
   }
 
-  private judge(client: Client, command: Command, args: readonly string[]): Verdict {
+  private judge(client: Client, command: Command, request: Request): Verdict {
     const { inquiry } = this;
     inquiry.begin();
-    this.inquire(command, args);
+    this.inquire(command, request);
     return this.verdict(client, natureOf(client, command));
   }
 
@@ -149,12 +128,12 @@ export class Redirections implements Gate, SlotRules {
 
   /**
    * ASKING is valid for one command, or for one transaction if that command is MULTI. A command that a pause of
-   * writes has delayed comes here twice. Its arguments are the same object then.
+   * writes has delayed comes here twice. Its request is a kept one then.
    */
-  private followAsking(client: Client, command: Command, args: readonly string[]): void {
-    if (command.name === 'asking' || client.transaction !== null) return;
-    if (client.askingFor === null) client.askingFor = args;
-    else if (client.askingFor !== args) client.isAsking = false;
+  private followAsking(client: Client, command: Command, request: Request): void {
+    if (command.name === 'asking' || client.transaction !== null || request.isKept) return;
+    if (client.hasUsedAsking) client.isAsking = false;
+    client.hasUsedAsking = true;
   }
 
   /** Applies the rules to all queued commands together. An error ends the transaction. */
@@ -163,11 +142,10 @@ export class Redirections implements Gate, SlotRules {
     if (transaction === null) return null;
     const { inquiry } = this;
     inquiry.begin();
-    for (const { command, args } of transaction.queue) {
-      if (!this.inquire(command, args)) break;
-    }
+    const { commands } = transaction;
+    for (let i = 0; i < commands.length; i++) if (!this.inquire(commands[i], transaction.requestAt(i))) break;
     const verdict = this.verdict(client, {
-      writes: transaction.queue.some(({ command }) => command.isWrite),
+      writes: commands.some(({ isWrite }) => isWrite),
       isShardPubSub: false,
       isMigrate: false,
       isAsking: client.isAsking,
@@ -177,24 +155,24 @@ export class Redirections implements Gate, SlotRules {
     return verdict.text;
   }
 
-  private isServedHere(key: string): boolean {
+  /** Whether the command has no keys, or only keys of one slot that this node owns and is not migrating. */
+  private isServedHere(command: Command, request: Request): boolean {
     const { view } = this;
-    if (!view.isServing) return false;
-    const slot = keySlot(key) as Slot;
-    if (view.ownerOf(slot) !== view.myself || view.slotsInDoubt !== null) return false;
-    return view.migratingTo.size === 0 || !view.migratingTo.has(slot);
-  }
-
-  private routingOf(command: Command): RoutingKeys {
-    return (this.routing[command.id] ??= routingKeysOf(command));
+    const { positions, count } = command.routingKeys.find(request);
+    if (count === 0) return true;
+    if (!view.isServing || view.slotsInDoubt !== null) return false;
+    const slot = slotOfArgument(request, positions[0]);
+    for (let i = 1; i < count; i++) if (slotOfArgument(request, positions[i]) !== slot) return false;
+    return view.ownerOf(slot) === view.myself && (view.migratingTo.size === 0 || !view.migratingTo.has(slot));
   }
 
   /** Adds the keys of a command to the inquiry. Returns false if further keys cannot change the verdict. */
-  private inquire(command: Command, args: readonly string[]): boolean {
+  private inquire(command: Command, request: Request): boolean {
     const { inquiry } = this;
     // This node serves MIGRATE for a migrating slot whether or not it has the keys.
-    const take = isShardPubSub(command) || isMigrate(command) ? inquiry.takeChannel : inquiry.takeKey;
-    eachRoutingKey(this.routingOf(command), command, args, take);
+    const take = command.isShardPubSub || isMigrate(command) ? inquiry.takeChannel : inquiry.takeKey;
+    const { positions, count } = command.routingKeys.find(request);
+    for (let i = 0; i < count; i++) if (!take(request.text(positions[i]))) break;
     return !inquiry.isCrossSlot && (inquiry.slot === null || inquiry.owner !== null);
   }
 
@@ -238,10 +216,14 @@ export class Redirections implements Gate, SlotRules {
 function natureOf(client: Client, command: Command): RequestNature {
   return {
     writes: command.isWrite,
-    isShardPubSub: isShardPubSub(command),
+    isShardPubSub: command.isShardPubSub,
     isMigrate: isMigrate(command),
     isAsking: client.isAsking || command.spec.flags.includes('asking'),
   };
+}
+
+function slotOfArgument(request: Request, index: number): Slot {
+  return slotOfRange(request.buffer, request.startOf(index), request.endOf(index)) as Slot;
 }
 
 function isMigrate({ name }: Command): boolean {

@@ -4,14 +4,13 @@
  */
 import type { StoredValue } from '../../keyspace/store/packed-collections.js';
 import type { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
-import { writeHeader, writeLatin1 } from '../../resp/output-buffer.js';
-import { encodeCommand } from '../../server/dispatch/propagation.js';
+import { writeLatin1 } from '../../resp/byte-ranges.js';
+import { encodeCommands } from '../../resp/command-writer.js';
+import { writeHeader } from '../../resp/number-bytes.js';
 
 const BATCH_BYTES = 128 * 1024;
 /** Upper limit for the bytes of a command besides its key and its value. */
 const FRAME_BYTES = 160;
-/** Upper limit for the bytes that the encoding adds to an argument. */
-const ARGUMENT_FRAME_BYTES = 26;
 const BULK = 36;
 const RESTORE_END = '\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n';
 
@@ -25,10 +24,7 @@ export class CommandBatch {
   constructor(private readonly onFull: (bytes: Buffer) => boolean) {}
 
   add(args: readonly string[]): void {
-    let bound = ARGUMENT_FRAME_BYTES;
-    for (const arg of args) bound += arg.length + ARGUMENT_FRAME_BYTES;
-    this.reserve(bound);
-    this.advance(encodeCommand(this.buffer, this.used, args));
+    this.raw(encodeCommands([args]));
   }
 
   /** @param expireAtMs 0: the key does not expire */

@@ -10,7 +10,6 @@
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
  */
 import type { Database } from '../../keyspace/database.js';
-import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import type { SlotIndex } from '../../keyspace/slot-index.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { Packed } from '../../keyspace/store/packed-collections.js';
@@ -19,10 +18,10 @@ import { LargePayload } from '../../migration/large-payload.js';
 import { DumpEncoder, type DumpOptions } from '../../persistence/rdb/dump-payload.js';
 import { isStored } from '../../persistence/rdb/stored-encoder.js';
 import { smallValueOf } from '../../persistence/rdb/value-encoder.js';
+import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { Request } from '../../resp/request.js';
-import type { PropagationSink } from '../../server/dispatch/propagation.js';
+import { NO_DATABASE, type PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
-import { KeyFinder } from './key-finder.js';
 import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
 import { UnsentKeys } from './unsent-keys.js';
@@ -57,7 +56,7 @@ export class SlotStream implements PropagationSink {
   private readonly batch: CommandBatch;
   private readonly dumps: DumpEncoder;
   private readonly dumpOptions: DumpOptions;
-  private readonly finder: KeyFinder;
+  private readonly request = new Request();
 
   /** The keys of the current slot that the target still needs; null between two slots. */
   private current: UnsentKeys | null = null;
@@ -92,7 +91,6 @@ export class SlotStream implements PropagationSink {
     // Both sides are usually in the same network, where compression costs more time than it saves.
     this.dumpOptions = { compression: false, listMaxListpackSize: values['list-max-listpack-size'] };
     this.dumps = new DumpEncoder(this.dumpOptions);
-    this.finder = new KeyFinder(server.commands);
     this.waiting = [...slots].values();
     for (const slot of slots) this.phases[slot] = WAITING;
     server.propagation.addSink(this);
@@ -132,27 +130,28 @@ export class SlotStream implements PropagationSink {
     this.batch.flush();
   }
 
-  append(_databaseIndex: number, encoded: Buffer, args: readonly string[] | Request | null): void {
-    if (args === null) {
+  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void {
+    if (databaseIndex === NO_DATABASE) {
       this.isUnitOpen = !this.isUnitOpen;
       if (!this.isUnitOpen) this.endUnit();
       return;
     }
-    const keys = this.finder.keysOf(args instanceof Request ? args.texts() : args);
-    if (keys.length === 0) return;
-    const slot = keySlot(keys[0]);
+    const { request } = this;
+    if (!request.locate(bytes, start, end)) throw new Error('slot stream: a propagated command is invalid');
+    const keys = this.server.commands.findCalled(request)?.keys.find(request);
+    if (keys === undefined || keys.count === 0) return;
+    const slot = slotOfRange(bytes, request.startOf(keys.positions[0]), request.endOf(keys.positions[0]));
     switch (this.phases[slot]) {
       case ELSEWHERE:
       case WAITING:
         return;
       case SENT:
-        this.sendChange(encoded);
+        this.sendChange(bytes.subarray(start, end));
         this.onChange();
         return;
     }
-    this.unitCommands.push(Buffer.from(encoded));
-    // A command can have more keys than a call can have arguments.
-    for (const key of keys) this.unitKeys.push(key);
+    this.unitCommands.push(Buffer.from(bytes.subarray(start, end)));
+    for (let i = 0; i < keys.count; i++) this.unitKeys.push(request.text(keys.positions[i]));
     if (!this.isUnitOpen) this.endUnit();
   }
 

@@ -1,5 +1,5 @@
 /** The declarations of the bitmap commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, keyRange, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { bitField, bitFieldKeyFlags, bitFieldReadOnly } from './bitfield.js';
 import { combineBits, countBits, findBit, getBit, setBit } from './bits.js';
 
@@ -14,7 +14,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: setBit,
+    handler: withTexts(setBit),
   },
   {
     name: 'getbit',
@@ -26,7 +26,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: getBit,
+    handler: withTexts(getBit),
   },
   {
     name: 'bitcount',
@@ -39,7 +39,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: countBits,
+    handler: withTexts(countBits),
   },
   {
     name: 'bitpos',
@@ -52,7 +52,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: findBit,
+    handler: withTexts(findBit),
   },
   {
     name: 'bitop',
@@ -64,7 +64,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom'],
     keys: [keyAt(2, 'OW', 'update'), keyRange(3, -1, 1, 'RO', 'access')],
-    handler: combineBits,
+    handler: withTexts(combineBits),
   },
   {
     name: 'bitfield',
@@ -77,8 +77,8 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'access', 'update', 'variable_flags')],
-    keyFlags: bitFieldKeyFlags,
-    handler: bitField,
+    keyFlags: (request) => bitFieldKeyFlags(request.texts()),
+    handler: withTexts(bitField),
   },
   {
     name: 'bitfield_ro',
@@ -90,6 +90,6 @@ export const bitmapCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: bitFieldReadOnly,
+    handler: withTexts(bitFieldReadOnly),
   },
 ];

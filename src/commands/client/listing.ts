@@ -1,4 +1,5 @@
 /** CLIENT LIST, INFO and KILL: shows and closes connections. */
+import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
 import { addressOf } from '../../server/clients/clients.js';
@@ -6,8 +7,8 @@ import { parseInteger } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { clientKindOf, readKillOptions, unknownClientType } from './filters.js';
 
-export function listClients(client: Client, args: string[]): void {
-  const selected = selectedClients(client, args);
+export function listClients(client: Client, request: Request): void {
+  const selected = selectedClients(client, request.texts());
   if (typeof selected === 'string') {
     client.reply.error(selected);
     return;
@@ -42,7 +43,8 @@ export function showClient(client: Client): void {
   client.reply.verbatim('txt', `${client.server.clients.describe(client)}\n`);
 }
 
-export function killClients(client: Client, args: string[]): void {
+export function killClients(client: Client, request: Request): void {
+  const args = request.texts();
   if (args.length === 3) {
     killByAddress(client, args[2]);
     return;

@@ -2,6 +2,7 @@
  * The CLIENT subcommands that change state: settings of the sender's connection, pauses, and the end of
  * another client's wait.
  */
+import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
 import { integerArgument, timeoutMsArgument } from '../arguments.js';
@@ -11,13 +12,13 @@ import { wrongSubcommandUse } from '../subcommand-use.js';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
-export function setName(client: Client, args: string[]): void {
-  const problem = nameProblem('Client names', args[2]);
+export function setName(client: Client, request: Request): void {
+  const problem = nameProblem('Client names', request.text(2));
   if (problem !== null) {
     client.reply.error(problem);
     return;
   }
-  client.name = args[2];
+  client.name = request.text(2);
   client.reply.ok();
 }
 
@@ -27,8 +28,8 @@ export function getName(client: Client): void {
 }
 
 /** CLIENT SETINFO: stores the name or version of the client library. */
-export function setInfo(client: Client, args: string[]): void {
-  const [, , attribute, value] = args;
+export function setInfo(client: Client, request: Request): void {
+  const [, , attribute, value] = request.texts();
   const isName = isWord(attribute, 'lib-name');
   if (!isName && !isWord(attribute, 'lib-ver')) {
     client.reply.error(`ERR Unrecognized option '${attribute}'`);
@@ -45,13 +46,13 @@ export function setInfo(client: Client, args: string[]): void {
 }
 
 /** CLIENT REPLY; only ON gets a reply. */
-export function setReplyMode(client: Client, args: string[]): void {
-  if (isWord(args[2], 'on')) {
+export function setReplyMode(client: Client, request: Request): void {
+  if (isWord(request.text(2), 'on')) {
     client.replyMode = 'on';
     client.reply.ok();
-  } else if (isWord(args[2], 'off')) {
+  } else if (isWord(request.text(2), 'off')) {
     client.replyMode = 'off';
-  } else if (isWord(args[2], 'skip')) {
+  } else if (isWord(request.text(2), 'skip')) {
     if (client.replyMode !== 'off') client.replyMode = 'skip-next';
   } else {
     client.reply.error(SYNTAX_ERROR);
@@ -66,21 +67,22 @@ function readSwitch(client: Client, word: string): boolean | null {
   return null;
 }
 
-export function setNoEvict(client: Client, args: string[]): void {
-  const enabled = readSwitch(client, args[2]);
+export function setNoEvict(client: Client, request: Request): void {
+  const enabled = readSwitch(client, request.text(2));
   if (enabled === null) return;
   client.noEvict = enabled;
   client.reply.ok();
 }
 
-export function setNoTouch(client: Client, args: string[]): void {
-  const enabled = readSwitch(client, args[2]);
+export function setNoTouch(client: Client, request: Request): void {
+  const enabled = readSwitch(client, request.text(2));
   if (enabled === null) return;
   client.noTouch = enabled;
   client.reply.ok();
 }
 
-export function pauseClients(client: Client, args: string[]): void {
+export function pauseClients(client: Client, request: Request): void {
+  const args = request.texts();
   const { server, reply } = client;
   const [, , timeout, mode] = args;
   const writesOnly = mode !== undefined && isWord(mode, 'write');
@@ -103,7 +105,8 @@ export function unpauseClients(client: Client): void {
   client.reply.ok();
 }
 
-export function unblockClient(client: Client, args: string[]): void {
+export function unblockClient(client: Client, request: Request): void {
+  const args = request.texts();
   const { server, reply } = client;
   const [, , idText, reason] = args;
   const withError = reason !== undefined && isWord(reason, 'error');

@@ -1,11 +1,12 @@
 /** CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: a client's settings for client-side caching. */
 import { isWord } from '../../resp/ascii.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { TrackingMode, TrackingState } from '../../server/keys/tracking.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 
-interface Request {
+interface Wanted {
   broadcast: boolean;
   optIn: boolean;
   optOut: boolean;
@@ -14,10 +15,11 @@ interface Request {
   readonly prefixes: string[];
 }
 
-export function setTracking(client: Client, args: string[]): void {
+export function setTracking(client: Client, request: Request): void {
+  const args = request.texts();
   const { server, reply } = client;
-  const request = readRequest(client, args);
-  if (request === null) return;
+  const wanted = readWanted(client, args);
+  if (wanted === null) return;
   if (isWord(args[2], 'off')) {
     server.tracking.disable(client);
     reply.ok();
@@ -27,18 +29,18 @@ export function setTracking(client: Client, args: string[]): void {
     reply.error(SYNTAX_ERROR);
     return;
   }
-  const problem = problemOf(request, client.tracking);
+  const problem = problemOf(wanted, client.tracking);
   if (problem !== null) {
     reply.error(problem);
     return;
   }
-  const { noLoop, redirectTo, prefixes } = request;
-  server.tracking.enable(client, { mode: modeOf(request), noLoop, redirectTo }, prefixes);
+  const { noLoop, redirectTo, prefixes } = wanted;
+  server.tracking.enable(client, { mode: modeOf(wanted), noLoop, redirectTo }, prefixes);
   reply.ok();
 }
 
-function readRequest(client: Client, args: readonly string[]): Request | null {
-  const request: Request = {
+function readWanted(client: Client, args: readonly string[]): Wanted | null {
+  const wanted: Wanted = {
     broadcast: false,
     optIn: false,
     optOut: false,
@@ -49,40 +51,40 @@ function readRequest(client: Client, args: readonly string[]): Request | null {
   for (let i = 3; i < args.length; i++) {
     const hasMore = i + 1 < args.length;
     if (isWord(args[i], 'redirect') && hasMore) {
-      if (request.redirectTo !== 0) {
+      if (wanted.redirectTo !== 0) {
         client.reply.error('ERR A client can only redirect to a single other client');
         return null;
       }
-      request.redirectTo = integerArgument(client, args[++i]);
-      if (Number.isNaN(request.redirectTo)) return null;
-      if (client.server.clients.find(request.redirectTo) === undefined) {
+      wanted.redirectTo = integerArgument(client, args[++i]);
+      if (Number.isNaN(wanted.redirectTo)) return null;
+      if (client.server.clients.find(wanted.redirectTo) === undefined) {
         client.reply.error('ERR The client ID you want redirect to does not exist');
         return null;
       }
     } else if (isWord(args[i], 'bcast')) {
-      request.broadcast = true;
+      wanted.broadcast = true;
     } else if (isWord(args[i], 'optin')) {
-      request.optIn = true;
+      wanted.optIn = true;
     } else if (isWord(args[i], 'optout')) {
-      request.optOut = true;
+      wanted.optOut = true;
     } else if (isWord(args[i], 'noloop')) {
-      request.noLoop = true;
+      wanted.noLoop = true;
     } else if (isWord(args[i], 'prefix') && hasMore) {
-      request.prefixes.push(args[++i]);
+      wanted.prefixes.push(args[++i]);
     } else {
       client.reply.error(SYNTAX_ERROR);
       return null;
     }
   }
-  return request;
+  return wanted;
 }
 
 /**
  * The error when the options conflict with each other or with the current tracking mode; null when they are
  * valid.
  */
-function problemOf(request: Request, current: TrackingState | null): string | null {
-  const { broadcast, optIn, optOut, prefixes } = request;
+function problemOf(wanted: Wanted, current: TrackingState | null): string | null {
+  const { broadcast, optIn, optOut, prefixes } = wanted;
   const mode = current?.options.mode;
   if (!broadcast && prefixes.length > 0) return 'ERR PREFIX option requires BCAST mode to be enabled';
   if (mode !== undefined && (mode === 'broadcast') !== broadcast) {
@@ -124,19 +126,19 @@ function overlap(a: string, b: string): boolean {
   return a.startsWith(b) || b.startsWith(a);
 }
 
-function modeOf({ broadcast, optIn, optOut }: Request): TrackingMode {
+function modeOf({ broadcast, optIn, optOut }: Wanted): TrackingMode {
   return broadcast ? 'broadcast' : optIn ? 'opt-in' : optOut ? 'opt-out' : 'default';
 }
 
 /** CLIENT CACHING: says whether the keys that the next command reads are tracked. */
-export function setCaching(client: Client, args: string[]): void {
+export function setCaching(client: Client, request: Request): void {
   const { tracking, reply } = client;
-  const wanted = isWord(args[2], 'yes');
+  const wanted = isWord(request.text(2), 'yes');
   if (tracking === null) {
     reply.error(
       'ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled',
     );
-  } else if (!wanted && !isWord(args[2], 'no')) {
+  } else if (!wanted && !isWord(request.text(2), 'no')) {
     reply.error(SYNTAX_ERROR);
   } else if (wanted && tracking.options.mode !== 'opt-in') {
     reply.error('ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.');

@@ -6,6 +6,7 @@
  */
 import { encodingOf } from '../../keyspace/values/string-value.js';
 import { isStringValue, memoryOf } from '../../keyspace/values/value.js';
+import type { Request } from '../../resp/request.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseDouble } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
@@ -31,8 +32,8 @@ interface Subcommand {
   readonly handler: CommandHandler;
 }
 
-function sleep(client: Client, args: string[]): void {
-  const seconds = parseDouble(args[2]);
+function sleep(client: Client, request: Request): void {
+  const seconds = parseDouble(request.text(2));
   client.server.platform.processes.blockingSleep(Number.isNaN(seconds) ? 0 : seconds * 1000);
   client.reply.ok();
 }
@@ -41,15 +42,15 @@ function digest({ reply, server }: Client): void {
   reply.simple(digestOfDatabases(server.keyspace.databases, server.platform.hash));
 }
 
-function digestValues({ reply, server, database }: Client, args: string[]): void {
-  const keys = args.slice(2);
+function digestValues({ reply, server, database }: Client, request: Request): void {
+  const keys = request.texts(2);
   reply.arrayHeader(keys.length);
   for (const key of keys) reply.simple(digestOfEntry(database.peek(key), server.platform.hash));
 }
 
-function describeObject({ reply, server, database }: Client, args: string[]): void {
+function describeObject({ reply, server, database }: Client, request: Request): void {
   // An expired key is shown too, because a replica keeps it until its master deletes it.
-  const entry = database.entries.get(args[2]);
+  const entry = database.entries.get(request.text(2));
   if (entry === undefined) {
     reply.error(NO_SUCH_KEY);
     return;
@@ -62,7 +63,8 @@ function describeObject({ reply, server, database }: Client, args: string[]): vo
 }
 
 /** Creates string keys without propagating them to replicas. Existing keys stay unchanged. */
-function populate(client: Client, args: string[]): void {
+function populate(client: Client, request: Request): void {
+  const args = request.texts();
   const { database, reply } = client;
   const count = integerArgument(client, args[2]);
   const prefix = args[3] ?? 'key';
@@ -82,14 +84,14 @@ function populate(client: Client, args: string[]): void {
   reply.ok();
 }
 
-function protocol({ reply }: Client, args: string[]): void {
-  if (writeExample(reply, toLowerAscii(args[2]))) return;
+function protocol({ reply }: Client, request: Request): void {
+  if (writeExample(reply, toLowerAscii(request.text(2)))) return;
   reply.error(`ERR Wrong protocol type name. Please use one of the following: ${EXAMPLE_TYPES.join('|')}`);
 }
 
-function hashTableStatistics(client: Client, args: string[]): void {
+function hashTableStatistics(client: Client, request: Request): void {
   const { server, reply } = client;
-  const index = integerArgument(client, args[2]);
+  const index = integerArgument(client, request.text(2));
   if (Number.isNaN(index)) return;
   const database = server.keyspace.databases[index];
   if (database === undefined) {
@@ -104,8 +106,8 @@ function hashTableStatistics(client: Client, args: string[]): void {
   );
 }
 
-function hashTableStatisticsOfKey({ reply, database }: Client, args: string[]): void {
-  const entry = database.peek(args[2]);
+function hashTableStatisticsOfKey({ reply, database }: Client, request: Request): void {
+  const entry = database.peek(request.text(2));
   if (entry === undefined) {
     reply.error(NO_SUCH_KEY);
     return;
@@ -123,15 +125,15 @@ function hashTableStatisticsOfKey({ reply, database }: Client, args: string[]): 
   );
 }
 
-function writeToLog({ reply, server }: Client, args: string[]): void {
-  server.log.warning(`DEBUG LOG: ${args[2]}`);
+function writeToLog({ reply, server }: Client, request: Request): void {
+  server.log.warning(`DEBUG LOG: ${request.text(2)}`);
   reply.ok();
 }
 
 /** A switch that is 0 or 1. */
 function switching(set: (client: Client, enabled: boolean) => void): CommandHandler {
-  return (client, args) => {
-    set(client, args[2] !== '0');
+  return (client, request) => {
+    set(client, request.text(2) !== '0');
     client.reply.ok();
   };
 }
@@ -166,7 +168,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map<string, Subcommand>
       to: 1,
       usage: 'ERROR <text>',
       effect: 'Answer with an error.',
-      handler: (client, args) => client.reply.error(args[2]),
+      handler: (client, request) => client.reply.error(request.text(2)),
     },
   ],
   [
@@ -281,7 +283,8 @@ function isAllowed({ server, connection }: Client): boolean {
   return permission === 'yes' || (permission === 'local' && connection !== null && isLocal(connection));
 }
 
-function debug(client: Client, args: string[]): void {
+function debug(client: Client, request: Request): void {
+  const args = request.texts();
   const { reply, server } = client;
   if (!isAllowed(client)) {
     reply.error(NOT_ALLOWED);
@@ -294,7 +297,7 @@ function debug(client: Client, args: string[]): void {
   const name = toLowerAscii(args[1]);
   const registered = server.debugSubcommands.get(name);
   if (registered !== undefined) {
-    registered(client, args);
+    registered(client, request);
     return;
   }
   const subcommand = SUBCOMMANDS.get(name);
@@ -302,7 +305,7 @@ function debug(client: Client, args: string[]): void {
   if (subcommand === undefined || given < subcommand.from || given > subcommand.to) {
     reply.error(wrongSubcommandUse('debug', args[1]));
   } else {
-    subcommand.handler(client, args);
+    subcommand.handler(client, request);
   }
 }
 

@@ -78,6 +78,6 @@ function flush(client: Client, databases: readonly Database[]): void {
  * not.
  */
 function finishFlush(client: Client, args: readonly string[]): void {
-  client.server.dispatcher.propagateAs(client, args);
+  client.server.dispatcher.propagateTexts(client, args);
   client.reply.ok();
 }

@@ -1,12 +1,11 @@
 /** The declarations of the commands about keys and databases. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, keyRange, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { MS_FROM_NOW, SECONDS_FROM_NOW, UNIX_MS, UNIX_SECONDS } from '../expire-time.js';
 import { databaseSize, flushAll, flushDatabase, swapDatabases } from './databases.js';
 import { expire, persist, timeToLive } from './expiry.js';
 import {
   copy,
   deleteKeys,
-  unlinkKeys,
   exists,
   keys,
   move,
@@ -15,6 +14,7 @@ import {
   renameIfMissing,
   touch,
   type,
+  unlinkKeys,
 } from './keys.js';
 import { objectEncoding, objectFrequency, objectHelp, objectIdleTime, objectReferences } from './object.js';
 import { scan } from './scan.js';
@@ -32,7 +32,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['write'],
     keys: [keyRange(1, -1, 1, 'RM', 'delete')],
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
-    handler: deleteKeys,
+    handler: withTexts(deleteKeys),
   },
   {
     name: 'unlink',
@@ -45,7 +45,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: [keyRange(1, -1, 1, 'RM', 'delete')],
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
-    handler: unlinkKeys,
+    handler: withTexts(unlinkKeys),
   },
   {
     name: 'exists',
@@ -59,7 +59,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['readonly', 'fast'],
     keys: [keyRange(1, -1, 1, 'RO')],
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
-    handler: exists,
+    handler: withTexts(exists),
   },
   {
     name: 'touch',
@@ -72,7 +72,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['readonly', 'fast'],
     keys: [keyRange(1, -1, 1, 'RO')],
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
-    handler: touch,
+    handler: withTexts(touch),
   },
   {
     name: 'type',
@@ -84,7 +84,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: type,
+    handler: withTexts(type),
   },
   {
     name: 'rename',
@@ -96,7 +96,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'OW', 'update')],
-    handler: rename,
+    handler: withTexts(rename),
   },
   {
     name: 'renamenx',
@@ -109,7 +109,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'OW', 'insert')],
-    handler: renameIfMissing,
+    handler: withTexts(renameIfMissing),
   },
   {
     name: 'move',
@@ -121,7 +121,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: move,
+    handler: withTexts(move),
   },
   {
     name: 'copy',
@@ -133,7 +133,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RO', 'access'), keyAt(2, 'OW', 'update')],
-    handler: copy,
+    handler: withTexts(copy),
   },
   {
     name: 'keys',
@@ -146,7 +146,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     categories: ['dangerous'],
     tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
-    handler: keys,
+    handler: withTexts(keys),
   },
   {
     name: 'randomkey',
@@ -170,7 +170,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'touches_arbitrary_keys'],
     tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
-    handler: scan,
+    handler: withTexts(scan),
   },
   {
     name: 'expire',
@@ -183,7 +183,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: expire(SECONDS_FROM_NOW),
+    handler: withTexts(expire(SECONDS_FROM_NOW)),
   },
   {
     name: 'pexpire',
@@ -196,7 +196,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: expire(MS_FROM_NOW),
+    handler: withTexts(expire(MS_FROM_NOW)),
   },
   {
     name: 'expireat',
@@ -209,7 +209,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: expire(UNIX_SECONDS),
+    handler: withTexts(expire(UNIX_SECONDS)),
   },
   {
     name: 'pexpireat',
@@ -222,7 +222,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: expire(UNIX_MS),
+    handler: withTexts(expire(UNIX_MS)),
   },
   {
     name: 'ttl',
@@ -236,7 +236,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: timeToLive(SECONDS_FROM_NOW),
+    handler: withTexts(timeToLive(SECONDS_FROM_NOW)),
   },
   {
     name: 'pttl',
@@ -250,7 +250,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: timeToLive(MS_FROM_NOW),
+    handler: withTexts(timeToLive(MS_FROM_NOW)),
   },
   {
     name: 'expiretime',
@@ -262,7 +262,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: timeToLive(UNIX_SECONDS),
+    handler: withTexts(timeToLive(UNIX_SECONDS)),
   },
   {
     name: 'pexpiretime',
@@ -274,7 +274,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: timeToLive(UNIX_MS),
+    handler: withTexts(timeToLive(UNIX_MS)),
   },
   {
     name: 'persist',
@@ -286,7 +286,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: persist,
+    handler: withTexts(persist),
   },
   {
     name: 'sort',
@@ -305,9 +305,9 @@ export const genericCommands: readonly CommandSpec[] = [
       { flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' },
       { flags: ['OW', 'update'], begin: 'unknown', find: 'unknown' },
     ],
-    findKeys: sortKeyPositions,
-    keyFlags: (_args, position) => (position === 1 ? ['RO', 'access'] : ['OW', 'update']),
-    handler: sort,
+    findKeys: (request) => sortKeyPositions(request.texts()),
+    keyFlags: (_request, position) => (position === 1 ? ['RO', 'access'] : ['OW', 'update']),
+    handler: withTexts(sort),
   },
   {
     name: 'sort_ro',
@@ -323,7 +323,7 @@ export const genericCommands: readonly CommandSpec[] = [
     groupCategory: null,
     keys: [keyAt(1, 'RO', 'access'), { flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' }],
     findKeys: () => [1],
-    handler: sortReadOnly,
+    handler: withTexts(sortReadOnly),
   },
   {
     name: 'object',
@@ -345,7 +345,7 @@ export const genericCommands: readonly CommandSpec[] = [
         flags: ['readonly'],
         keys: [keyAt(2, 'RO')],
         tips: ['nondeterministic_output'],
-        handler: objectEncoding,
+        handler: withTexts(objectEncoding),
       },
       {
         name: 'freq',
@@ -358,7 +358,7 @@ export const genericCommands: readonly CommandSpec[] = [
         flags: ['readonly'],
         keys: [keyAt(2, 'RO')],
         tips: ['nondeterministic_output'],
-        handler: objectFrequency,
+        handler: withTexts(objectFrequency),
       },
       {
         name: 'idletime',
@@ -371,7 +371,7 @@ export const genericCommands: readonly CommandSpec[] = [
         flags: ['readonly'],
         keys: [keyAt(2, 'RO')],
         tips: ['nondeterministic_output'],
-        handler: objectIdleTime,
+        handler: withTexts(objectIdleTime),
       },
       {
         name: 'refcount',
@@ -384,7 +384,7 @@ export const genericCommands: readonly CommandSpec[] = [
         flags: ['readonly'],
         keys: [keyAt(2, 'RO')],
         tips: ['nondeterministic_output'],
-        handler: objectReferences,
+        handler: withTexts(objectReferences),
       },
       {
         name: 'help',
@@ -420,7 +420,7 @@ export const genericCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'fast'],
     categories: ['keyspace', 'dangerous'],
-    handler: swapDatabases,
+    handler: withTexts(swapDatabases),
   },
   {
     name: 'flushdb',
@@ -434,7 +434,7 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['write'],
     categories: ['keyspace', 'dangerous'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-    handler: flushDatabase,
+    handler: withTexts(flushDatabase),
   },
   {
     name: 'flushall',
@@ -448,6 +448,6 @@ export const genericCommands: readonly CommandSpec[] = [
     flags: ['write'],
     categories: ['keyspace', 'dangerous'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-    handler: flushAll,
+    handler: withTexts(flushAll),
   },
 ];

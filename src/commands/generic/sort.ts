@@ -117,8 +117,8 @@ function mayReadOtherKeys(client: Client, option: 'BY' | 'GET'): boolean {
     client.reply.error(`ERR ${option} option of SORT denied in Cluster mode.`);
     return false;
   }
-  const { command, args, server } = client;
-  if (client.isTrusted || (command !== null && server.acl.mayReadEveryKey(client, command, args)))
+  const { command, server } = client;
+  if (client.isTrusted || (command !== null && server.acl.mayReadEveryKey(client, command, client.request)))
     return true;
   client.reply.error(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
   return false;

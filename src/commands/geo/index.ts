@@ -1,5 +1,5 @@
 /** The declarations of the geo commands. */
-import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { addPositions, distance, geohashes, positions } from './positions.js';
 import { searchWith } from './search-commands.js';
 
@@ -16,7 +16,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -5,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: addPositions,
+    handler: withTexts(addPositions),
   },
   {
     name: 'geopos',
@@ -28,7 +28,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: positions,
+    handler: withTexts(positions),
   },
   {
     name: 'geohash',
@@ -40,7 +40,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: geohashes,
+    handler: withTexts(geohashes),
   },
   {
     name: 'geodist',
@@ -52,7 +52,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: distance,
+    handler: withTexts(distance),
   },
   {
     name: 'geosearch',
@@ -66,7 +66,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -7,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: searchWith({ center: 'options', store: 'never' }),
+    handler: withTexts(searchWith({ center: 'options', store: 'never' })),
   },
   {
     name: 'geosearchstore',
@@ -80,7 +80,7 @@ export const geoCommands: readonly CommandSpec[] = [
     arity: -8,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'OW', 'update'), keyAt(2, 'RO', 'access')],
-    handler: searchWith({ center: 'options', store: 'always' }),
+    handler: withTexts(searchWith({ center: 'options', store: 'always' })),
   },
   {
     name: 'georadius',
@@ -108,7 +108,7 @@ export const geoCommands: readonly CommandSpec[] = [
     ],
     deprecatedSince: '6.2.0',
     replacedBy: '`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument',
-    handler: searchWith({ center: 'position', store: 'option' }),
+    handler: withTexts(searchWith({ center: 'position', store: 'option' })),
   },
   {
     name: 'georadius_ro',
@@ -124,7 +124,7 @@ export const geoCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`GEOSEARCH` with the `BYRADIUS` argument',
-    handler: searchWith({ center: 'position', store: 'never' }),
+    handler: withTexts(searchWith({ center: 'position', store: 'never' })),
   },
   {
     name: 'georadiusbymember',
@@ -152,7 +152,7 @@ export const geoCommands: readonly CommandSpec[] = [
     ],
     deprecatedSince: '6.2.0',
     replacedBy: '`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments',
-    handler: searchWith({ center: 'member', store: 'option' }),
+    handler: withTexts(searchWith({ center: 'member', store: 'option' })),
   },
   {
     name: 'georadiusbymember_ro',
@@ -167,6 +167,6 @@ export const geoCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments',
-    handler: searchWith({ center: 'member', store: 'never' }),
+    handler: withTexts(searchWith({ center: 'member', store: 'never' })),
   },
 ];

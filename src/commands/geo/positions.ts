@@ -28,8 +28,10 @@ export function addPositions(client: Client, args: string[]): void {
     if (position === null) return;
     translated.push(String(scoreOf(position)), args[i + 2]);
   }
-  client.args = translated;
+  const { keyspace, dispatcher } = client.server;
+  const dirtyBefore = keyspace.dirty;
   addTexts(client, translated, false);
+  if (keyspace.dirty !== dirtyBefore) dispatcher.propagateTexts(client, translated);
 }
 
 /** Visits the positions of the members from `args[2]` on; null for members that do not exist. */

@@ -27,30 +27,40 @@ export function setFieldsReplyOk(client: Client, request: Request): void {
 }
 
 function setInPlace(database: Database, request: Request): number {
-  const { buffer, starts, ends, count } = request;
+  const { buffer, count } = request;
   if (count % 2 === 1) return USE_STRINGS;
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return USE_STRINGS;
   const hash = address === 0 ? null : database.entries.records.object(address);
   if (hash === null) return setPackedFields(database, address, request);
   if (!(hash instanceof HashValue)) return USE_STRINGS;
   let created = 0;
   for (let i = 2; i < count; i += 2) {
-    if (hash.setBytes(buffer, starts[i], ends[i], starts[i + 1], ends[i + 1])) created++;
+    if (
+      hash.setBytes(
+        buffer,
+        request.startOf(i),
+        request.endOf(i),
+        request.startOf(i + 1),
+        request.endOf(i + 1),
+      )
+    )
+      created++;
   }
   database.changedQuietly(address, (count - 2) / 2);
   return created;
 }
 
-export function getField({ database, reply }: Client, { buffer, starts, ends }: Request): void {
-  const address = database.findBytes(buffer, starts[1], ends[1]);
+export function getField({ database, reply }: Client, request: Request): void {
+  const { buffer } = request;
+  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
   const { records } = database.entries;
   if (address === 0) {
     reply.nullBulk();
     return;
   }
   if (records.packedKind(address) === Packed.Hash) {
-    const at = findField(database, address, buffer, starts[2], ends[2]);
+    const at = findField(database, address, buffer, request.startOf(2), request.endOf(2));
     const bytes = records.bytes(address);
     const start = records.valueStart(address) + at;
     if (at === -1) reply.nullBulk();
@@ -58,12 +68,13 @@ export function getField({ database, reply }: Client, { buffer, starts, ends }: 
     return;
   }
   const hash = records.object(address);
-  if (hash instanceof HashValue) hash.writeValue(reply, buffer, starts[2], ends[2]);
+  if (hash instanceof HashValue) hash.writeValue(reply, buffer, request.startOf(2), request.endOf(2));
   else reply.error(WRONG_TYPE);
 }
 
-export function getAll({ database, reply }: Client, { buffer, starts, ends }: Request): void {
-  const address = database.findBytes(buffer, starts[1], ends[1]);
+export function getAll({ database, reply }: Client, request: Request): void {
+  const { buffer } = request;
+  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
   const { records } = database.entries;
   if (address === 0) return reply.mapHeader(0);
   if (records.packedKind(address) === Packed.Hash) {

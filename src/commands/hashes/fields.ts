@@ -145,5 +145,5 @@ export function incrementFieldByFloat(client: Client, args: string[]): void {
   reply.bulk(text);
   client.database.modified(key);
   notify(client, EventClass.Hash, 'hincrbyfloat', key);
-  client.server.dispatcher.propagateAs(client, ['HSET', key, field, text]);
+  client.server.dispatcher.propagateTexts(client, ['HSET', key, field, text]);
 }

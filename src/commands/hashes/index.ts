@@ -1,6 +1,6 @@
 /** The declarations of the hash commands. */
-import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
-import { getField, setFields, setFieldsReplyOk, getAll } from './bytes.js';
+import { keyAt, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
+import { getAll, getField, setFields, setFieldsReplyOk } from './bytes.js';
 import {
   deleteFields,
   fieldLength,
@@ -24,7 +24,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    requestHandler: setFields,
+    handler: setFields,
   },
   {
     name: 'hmset',
@@ -38,7 +38,7 @@ export const hashCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RW', 'update')],
     deprecatedSince: '4.0.0',
     replacedBy: '`HSET` with multiple field-value pairs',
-    requestHandler: setFieldsReplyOk,
+    handler: setFieldsReplyOk,
   },
   {
     name: 'hsetnx',
@@ -50,7 +50,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: setFieldIfMissing,
+    handler: withTexts(setFieldIfMissing),
   },
   {
     name: 'hget',
@@ -62,7 +62,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    requestHandler: getField,
+    handler: getField,
   },
   {
     name: 'hmget',
@@ -74,7 +74,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: getFields,
+    handler: withTexts(getFields),
   },
   {
     name: 'hgetall',
@@ -87,7 +87,7 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    requestHandler: getAll,
+    handler: getAll,
   },
   {
     name: 'hkeys',
@@ -100,7 +100,7 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: fieldNames,
+    handler: withTexts(fieldNames),
   },
   {
     name: 'hvals',
@@ -113,7 +113,7 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: fieldValues,
+    handler: withTexts(fieldValues),
   },
   {
     name: 'hlen',
@@ -125,7 +125,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: hashLength,
+    handler: withTexts(hashLength),
   },
   {
     name: 'hexists',
@@ -137,7 +137,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: hasField,
+    handler: withTexts(hasField),
   },
   {
     name: 'hstrlen',
@@ -149,7 +149,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: fieldLength,
+    handler: withTexts(fieldLength),
   },
   {
     name: 'hdel',
@@ -162,7 +162,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: deleteFields,
+    handler: withTexts(deleteFields),
   },
   {
     name: 'hincrby',
@@ -174,7 +174,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: incrementField,
+    handler: withTexts(incrementField),
   },
   {
     name: 'hincrbyfloat',
@@ -186,7 +186,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: incrementFieldByFloat,
+    handler: withTexts(incrementFieldByFloat),
   },
   {
     name: 'hrandfield',
@@ -199,7 +199,7 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: randomFields,
+    handler: withTexts(randomFields),
   },
   {
     name: 'hscan',
@@ -212,6 +212,6 @@ export const hashCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: scanFields,
+    handler: withTexts(scanFields),
   },
 ];

@@ -1,5 +1,5 @@
 /** The declarations of the HyperLogLog commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, keyRange, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { addElements, count, debug, merge, selfTest } from './commands.js';
 
 export const hyperLogLogCommands: readonly CommandSpec[] = [
@@ -13,7 +13,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: addElements,
+    handler: withTexts(addElements),
   },
   {
     name: 'pfcount',
@@ -25,7 +25,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'may_replicate'],
     keys: [keyRange(1, -1, 1, 'RW', 'access')],
-    handler: count,
+    handler: withTexts(count),
   },
   {
     name: 'pfmerge',
@@ -37,7 +37,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'access', 'insert'), keyRange(2, -1, 1, 'RO', 'access')],
-    handler: merge,
+    handler: withTexts(merge),
   },
   {
     name: 'pfdebug',
@@ -49,7 +49,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'denyoom', 'admin'],
     keys: [keyAt(2, 'RW', 'access')],
-    handler: debug,
+    handler: withTexts(debug),
   },
   {
     name: 'pfselftest',

@@ -35,8 +35,8 @@ export const infoCommand: CommandSpec = {
   flags: ['loading', 'stale'],
   categories: ['dangerous'],
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-  handler: (client, args) => {
-    client.reply.verbatim('txt', client.server.info.render(args.slice(1).map(toLowerAscii)));
+  handler: (client, request) => {
+    client.reply.verbatim('txt', client.server.info.render(request.texts(1).map(toLowerAscii)));
   },
 };
 

@@ -23,13 +23,13 @@ export function push(end: ListEnd): (client: Client, request: Request) => void {
 }
 
 function pushInPlace(database: Database, request: Request, toHead: boolean): number {
-  const { buffer, starts, ends, count } = request;
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+  const { buffer, count } = request;
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return USE_STRINGS;
   const list = address === 0 ? null : database.entries.records.object(address);
   if (list === null) return pushPacked(database, address, request, toHead);
   if (!(list instanceof ListValue)) return USE_STRINGS;
-  for (let i = 2; i < count; i++) list.pushBytes(toHead, buffer, starts[i], ends[i]);
+  for (let i = 2; i < count; i++) list.pushBytes(toHead, buffer, request.startOf(i), request.endOf(i));
   database.changedQuietly(address, count - 2);
   return list.length;
 }
@@ -42,12 +42,9 @@ export function pop(end: ListEnd): (client: Client, request: Request) => void {
   };
 }
 
-function popInPlace(
-  { database, reply }: Client,
-  { buffer, starts, ends }: Request,
-  fromHead: boolean,
-): boolean {
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+function popInPlace({ database, reply }: Client, request: Request, fromHead: boolean): boolean {
+  const { buffer } = request;
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return false;
   if (address === 0) {
     reply.nullBulk();
@@ -73,7 +70,7 @@ export function elementRange(client: Client, request: Request): void {
   if (Number.isNaN(start)) return;
   const stop = integerArgument(client, request.text(3));
   if (Number.isNaN(stop)) return;
-  const address = database.findBytes(request.buffer, request.starts[1], request.ends[1]);
+  const address = database.findBytes(request.buffer, request.startOf(1), request.endOf(1));
   const { records } = database.entries;
   if (address === 0) {
     reply.arrayHeader(0);

@@ -1,5 +1,11 @@
 /** The declarations of the list commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
+import {
+  keyAt,
+  keyRange,
+  keysCountedAt,
+  withTexts,
+  type CommandSpec,
+} from '../../server/dispatch/command.js';
 import { elementRange, pop, push } from './bytes.js';
 import {
   elementAt,
@@ -33,7 +39,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    requestHandler: push(HEAD),
+    handler: push(HEAD),
   },
   {
     name: 'rpush',
@@ -46,7 +52,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    requestHandler: push(TAIL),
+    handler: push(TAIL),
   },
   {
     name: 'lpushx',
@@ -59,7 +65,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: pushToExisting(HEAD),
+    handler: withTexts(pushToExisting(HEAD)),
   },
   {
     name: 'rpushx',
@@ -72,7 +78,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: pushToExisting(TAIL),
+    handler: withTexts(pushToExisting(TAIL)),
   },
   {
     name: 'lpop',
@@ -85,7 +91,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
-    requestHandler: pop(HEAD),
+    handler: pop(HEAD),
   },
   {
     name: 'rpop',
@@ -98,7 +104,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
-    requestHandler: pop(TAIL),
+    handler: pop(TAIL),
   },
   {
     name: 'llen',
@@ -110,7 +116,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: listLength,
+    handler: withTexts(listLength),
   },
   {
     name: 'lindex',
@@ -122,7 +128,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: elementAt,
+    handler: withTexts(elementAt),
   },
   {
     name: 'lrange',
@@ -134,7 +140,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    requestHandler: elementRange,
+    handler: elementRange,
   },
   {
     name: 'lset',
@@ -146,7 +152,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: setElement,
+    handler: withTexts(setElement),
   },
   {
     name: 'linsert',
@@ -158,7 +164,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 5,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: insertElement,
+    handler: withTexts(insertElement),
   },
   {
     name: 'lrem',
@@ -170,7 +176,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeElements,
+    handler: withTexts(removeElements),
   },
   {
     name: 'ltrim',
@@ -182,7 +188,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: trimList,
+    handler: withTexts(trimList),
   },
   {
     name: 'lpos',
@@ -194,7 +200,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: findPositions,
+    handler: withTexts(findPositions),
   },
   {
     name: 'lmove',
@@ -206,7 +212,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 5,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'RW', 'insert')],
-    handler: moveBetweenEnds,
+    handler: withTexts(moveBetweenEnds),
   },
   {
     name: 'rpoplpush',
@@ -220,7 +226,7 @@ export const listCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'RW', 'insert')],
     deprecatedSince: '6.2.0',
     replacedBy: '`LMOVE` with the `RIGHT` and `LEFT` arguments',
-    handler: popTailPushHead,
+    handler: withTexts(popTailPushHead),
   },
   {
     name: 'lmpop',
@@ -232,7 +238,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'movablekeys'],
     keys: [keysCountedAt(1, 'RW', 'access', 'delete')],
-    handler: popFromFirst,
+    handler: withTexts(popFromFirst),
   },
   {
     name: 'blpop',
@@ -245,7 +251,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'blocking'],
     keys: [keyRange(1, -2, 1, 'RW', 'access', 'delete')],
-    handler: blockingPop(HEAD),
+    handler: withTexts(blockingPop(HEAD)),
   },
   {
     name: 'brpop',
@@ -258,7 +264,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'blocking'],
     keys: [keyRange(1, -2, 1, 'RW', 'access', 'delete')],
-    handler: blockingPop(TAIL),
+    handler: withTexts(blockingPop(TAIL)),
   },
   {
     name: 'blmove',
@@ -270,7 +276,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 6,
     flags: ['write', 'denyoom', 'blocking'],
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'RW', 'insert')],
-    handler: blockingMoveBetweenEnds,
+    handler: withTexts(blockingMoveBetweenEnds),
   },
   {
     name: 'brpoplpush',
@@ -285,7 +291,7 @@ export const listCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'RW', 'insert')],
     deprecatedSince: '6.2.0',
     replacedBy: '`BLMOVE` with the `RIGHT` and `LEFT` arguments',
-    handler: blockingPopTailPushHead,
+    handler: withTexts(blockingPopTailPushHead),
   },
   {
     name: 'blmpop',
@@ -297,6 +303,6 @@ export const listCommands: readonly CommandSpec[] = [
     arity: -5,
     flags: ['write', 'blocking', 'movablekeys'],
     keys: [keysCountedAt(2, 'RW', 'access', 'delete')],
-    handler: blockingPopFromFirst,
+    handler: withTexts(blockingPopFromFirst),
   },
 ];

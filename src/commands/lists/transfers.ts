@@ -77,7 +77,7 @@ function blockingMove(
   const { keyspace, dispatcher } = client.server;
   const dirtyBefore = keyspace.dirty;
   if (tryMove(client, args, from, to)) {
-    if (keyspace.dirty !== dirtyBefore) dispatcher.propagateAs(client, propagated);
+    if (keyspace.dirty !== dirtyBefore) dispatcher.propagateTexts(client, propagated);
     return;
   }
   waitForList(client, [args[1]], timeoutMs, nullBulk);
@@ -97,7 +97,7 @@ export function blockingPop(end: ListEnd): (client: Client, args: string[]) => v
       reply.arrayHeader(2);
       reply.bulk(key);
       reply.bulk(popOne(client, key, list, end));
-      client.server.dispatcher.propagateAs(client, [end.popCommand, key]);
+      client.server.dispatcher.propagateTexts(client, [end.popCommand, key]);
       return;
     }
     waitForList(client, keys, timeoutMs, nullArray);
@@ -127,7 +127,7 @@ function tryPopFromFirst(client: Client, { keys, end, count }: PopRequest): bool
     client.reply.arrayHeader(2);
     client.reply.bulk(key);
     writeBulks(client.reply, elements);
-    client.server.dispatcher.propagateAs(client, [end.popCommand, key, String(elements.length)]);
+    client.server.dispatcher.propagateTexts(client, [end.popCommand, key, String(elements.length)]);
     return true;
   }
   return false;

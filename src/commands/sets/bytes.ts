@@ -19,25 +19,26 @@ export function addMembers(client: Client, request: Request): void {
 }
 
 function addInPlace(database: Database, request: Request): number {
-  const { buffer, starts, ends, count } = request;
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+  const { buffer, count } = request;
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return USE_STRINGS;
   const set = address === 0 ? null : database.entries.records.object(address);
   if (set === null) return addPackedMembers(database, address, request);
   if (!(set instanceof SetValue)) return USE_STRINGS;
   let added = 0;
-  for (let i = 2; i < count; i++) if (set.addBytes(buffer, starts[i], ends[i])) added++;
+  for (let i = 2; i < count; i++) if (set.addBytes(buffer, request.startOf(i), request.endOf(i))) added++;
   if (added > 0) database.changedQuietly(address, added);
   return added;
 }
 
 export function isMember({ database, reply }: Client, request: Request): void {
-  const { buffer, starts, ends } = request;
-  const address = database.findBytes(buffer, starts[1], ends[1]);
+  const { buffer } = request;
+  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
   if (address === 0) return reply.integer(0);
   const kind = database.entries.records.packedKind(address);
   const set = database.entries.records.object(address);
-  if (kind === Packed.Set) reply.integer(hasMember(database, address, buffer, starts[2], ends[2]) ? 1 : 0);
+  if (kind === Packed.Set)
+    reply.integer(hasMember(database, address, buffer, request.startOf(2), request.endOf(2)) ? 1 : 0);
   else if (kind === Packed.IntegerSet) reply.integer(hasInteger(database, address, request) ? 1 : 0);
   else if (set instanceof SetValue) reply.integer(set.has(request.text(2)) ? 1 : 0);
   else reply.error(WRONG_TYPE);

@@ -1,5 +1,11 @@
 /** The declarations of the set commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
+import {
+  keyAt,
+  keyRange,
+  keysCountedAt,
+  withTexts,
+  type CommandSpec,
+} from '../../server/dispatch/command.js';
 import { addMembers, isMember } from './bytes.js';
 import { areMembers, members, moveMember, removeMembers, scanMembers, setSize } from './members.js';
 import { countIntersection, difference, intersection, reply, store, union } from './operations.js';
@@ -17,7 +23,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    requestHandler: addMembers,
+    handler: addMembers,
   },
   {
     name: 'srem',
@@ -30,7 +36,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeMembers,
+    handler: withTexts(removeMembers),
   },
   {
     name: 'smove',
@@ -42,7 +48,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'RW', 'insert')],
-    handler: moveMember,
+    handler: withTexts(moveMember),
   },
   {
     name: 'sismember',
@@ -54,7 +60,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    requestHandler: isMember,
+    handler: isMember,
   },
   {
     name: 'smismember',
@@ -66,7 +72,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: areMembers,
+    handler: withTexts(areMembers),
   },
   {
     name: 'scard',
@@ -78,7 +84,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: setSize,
+    handler: withTexts(setSize),
   },
   {
     name: 'smembers',
@@ -91,7 +97,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: members,
+    handler: withTexts(members),
   },
   {
     name: 'spop',
@@ -105,7 +111,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
     tips: ['nondeterministic_output'],
-    requestHandler: popMembers,
+    handler: popMembers,
   },
   {
     name: 'srandmember',
@@ -119,7 +125,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: randomMembers,
+    handler: withTexts(randomMembers),
   },
   {
     name: 'sscan',
@@ -132,7 +138,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: scanMembers,
+    handler: withTexts(scanMembers),
   },
   {
     name: 'sinter',
@@ -145,7 +151,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyRange(1, -1, 1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: reply(intersection),
+    handler: withTexts(reply(intersection)),
   },
   {
     name: 'sintercard',
@@ -157,7 +163,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'movablekeys'],
     keys: [keysCountedAt(1, 'RO', 'access')],
-    handler: countIntersection,
+    handler: withTexts(countIntersection),
   },
   {
     name: 'sinterstore',
@@ -169,7 +175,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'update'), keyRange(2, -1, 1, 'RO', 'access')],
-    handler: store(intersection, 'sinterstore'),
+    handler: withTexts(store(intersection, 'sinterstore')),
   },
   {
     name: 'sunion',
@@ -182,7 +188,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyRange(1, -1, 1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: reply(union),
+    handler: withTexts(reply(union)),
   },
   {
     name: 'sunionstore',
@@ -194,7 +200,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'OW', 'update'), keyRange(2, -1, 1, 'RO', 'access')],
-    handler: store(union, 'sunionstore'),
+    handler: withTexts(store(union, 'sunionstore')),
   },
   {
     name: 'sdiff',
@@ -207,7 +213,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyRange(1, -1, 1, 'RO', 'access')],
     tips: ['nondeterministic_output_order'],
-    handler: reply(difference),
+    handler: withTexts(reply(difference)),
   },
   {
     name: 'sdiffstore',
@@ -219,6 +225,6 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'OW', 'update'), keyRange(2, -1, 1, 'RO', 'access')],
-    handler: store(difference, 'sdiffstore'),
+    handler: withTexts(store(difference, 'sdiffstore')),
   },
 ];

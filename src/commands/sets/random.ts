@@ -24,7 +24,7 @@ export function popMembers(client: Client, request: Request): void {
 
 function popOneInPlace(client: Client, request: Request): boolean {
   const { database, reply, server } = client;
-  const address = database.findQuiet(request.buffer, request.starts[1], request.ends[1]);
+  const address = database.findQuiet(request.buffer, request.startOf(1), request.endOf(1));
   if (address === 0) {
     reply.nullBulk();
     return true;
@@ -35,7 +35,8 @@ function popOneInPlace(client: Client, request: Request): boolean {
   set.delete(member);
   reply.bulk(member);
   database.changedQuietly(address, 1);
-  if (server.propagation.isActive) server.dispatcher.propagateAs(client, ['SREM', request.text(1), member]);
+  if (server.propagation.isActive)
+    server.dispatcher.propagateTexts(client, ['SREM', request.text(1), member]);
   if (set.size === 0) database.removeQuietly(address);
   return true;
 }
@@ -64,7 +65,7 @@ function popOne(client: Client, key: string, set: SetValue | undefined): void {
   }
   set.delete(member);
   notify(client, EventClass.Set, 'spop', key);
-  client.server.dispatcher.propagateAs(client, ['SREM', key, member]);
+  client.server.dispatcher.propagateTexts(client, ['SREM', key, member]);
   client.reply.bulk(member);
   if (set.size === 0) deleteEmptied(client, key);
   client.database.modified(key);
@@ -76,7 +77,7 @@ function popAll(client: Client, key: string, set: SetValue): void {
   writeSet(client, set);
   deleteEmptied(client, key);
   const word = server.config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
-  server.dispatcher.propagateAs(client, [word, key]);
+  server.dispatcher.propagateTexts(client, [word, key]);
   client.database.modified(key, set.size);
 }
 
@@ -88,7 +89,7 @@ function popSome(client: Client, key: string, set: SetValue, count: number): voi
   reply.setHeader(popped.length);
   for (const member of popped) reply.bulk(member);
   for (let i = 0; i < popped.length; i += MEMBERS_PER_SREM) {
-    server.dispatcher.propagateAs(client, ['SREM', key, ...popped.slice(i, i + MEMBERS_PER_SREM)]);
+    server.dispatcher.propagateTexts(client, ['SREM', key, ...popped.slice(i, i + MEMBERS_PER_SREM)]);
   }
   client.database.modified(key, popped.length);
 }

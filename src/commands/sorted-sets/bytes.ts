@@ -21,15 +21,15 @@ export function addMembers(client: Client, request: Request): void {
 }
 
 function addInPlace(database: Database, request: Request): number {
-  const { buffer, starts, ends } = request;
+  const { buffer } = request;
   const score = request.double(2);
   if (Number.isNaN(score)) return USE_STRINGS;
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return USE_STRINGS;
   const set = address === 0 ? null : database.entries.records.object(address);
   if (set === null) return setPackedScore(database, address, request, score);
   if (!(set instanceof SortedSetValue)) return USE_STRINGS;
-  const change = set.setBytes(buffer, starts[3], ends[3], score);
+  const change = set.setBytes(buffer, request.startOf(3), request.endOf(3), score);
   if (change !== 'unchanged') database.changedQuietly(address, 1);
   return change === 'added' ? 1 : 0;
 }
@@ -38,8 +38,9 @@ export function popMinimum(client: Client, request: Request): void {
   if (request.count !== 2 || !popInPlace(client, request)) popTexts(client, request.texts(), MINIMUM);
 }
 
-function popInPlace({ database, reply }: Client, { buffer, starts, ends }: Request): boolean {
-  const address = database.findQuiet(buffer, starts[1], ends[1]);
+function popInPlace({ database, reply }: Client, request: Request): boolean {
+  const { buffer } = request;
+  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
   if (address === USE_STRINGS) return false;
   if (address === 0) {
     reply.arrayHeader(0);
@@ -64,12 +65,12 @@ function popInPlace({ database, reply }: Client, { buffer, starts, ends }: Reque
 }
 
 export function memberScore({ database, reply }: Client, request: Request): void {
-  const { buffer, starts, ends } = request;
-  const address = database.findBytes(buffer, starts[1], ends[1]);
+  const { buffer } = request;
+  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
   const { records } = database.entries;
   if (address === 0) return reply.nullBulk();
   if (records.packedKind(address) === Packed.SortedSet) {
-    const at = findField(database, address, buffer, starts[2], ends[2]);
+    const at = findField(database, address, buffer, request.startOf(2), request.endOf(2));
     if (at === -1) reply.nullBulk();
     else reply.double(scoreAt(records.bytes(address), records.valueStart(address) + at));
     return;

@@ -1,6 +1,12 @@
 /** The declarations of the sorted set commands. */
-import { keyAt, keyRange, keysCountedAt, type CommandSpec } from '../../server/dispatch/command.js';
-import { addMembers, popMinimum, memberScore } from './bytes.js';
+import {
+  keyAt,
+  keyRange,
+  keysCountedAt,
+  withTexts,
+  type CommandSpec,
+} from '../../server/dispatch/command.js';
+import { addMembers, memberScore, popMinimum } from './bytes.js';
 import {
   incrementMember,
   memberCount,
@@ -31,7 +37,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    requestHandler: addMembers,
+    handler: addMembers,
   },
   {
     name: 'zincrby',
@@ -43,7 +49,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: incrementMember,
+    handler: withTexts(incrementMember),
   },
   {
     name: 'zrem',
@@ -56,7 +62,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeMembers,
+    handler: withTexts(removeMembers),
   },
   {
     name: 'zcard',
@@ -68,7 +74,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: memberCount,
+    handler: withTexts(memberCount),
   },
   {
     name: 'zscore',
@@ -80,7 +86,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    requestHandler: memberScore,
+    handler: memberScore,
   },
   {
     name: 'zmscore',
@@ -92,7 +98,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: memberScores,
+    handler: withTexts(memberScores),
   },
   {
     name: 'zrank',
@@ -105,7 +111,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: memberRank(false),
+    handler: withTexts(memberRank(false)),
   },
   {
     name: 'zrevrank',
@@ -118,7 +124,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: memberRank(true),
+    handler: withTexts(memberRank(true)),
   },
   {
     name: 'zscan',
@@ -131,7 +137,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: scanMembers,
+    handler: withTexts(scanMembers),
   },
   {
     name: 'zrange',
@@ -145,7 +151,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: readRange(null),
+    handler: withTexts(readRange(null)),
   },
   {
     name: 'zrangebyscore',
@@ -160,7 +166,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`ZRANGE` with the `BYSCORE` argument',
-    handler: readRange({ kind: 'score', reverse: false }),
+    handler: withTexts(readRange({ kind: 'score', reverse: false })),
   },
   {
     name: 'zrangebylex',
@@ -174,7 +180,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`ZRANGE` with the `BYLEX` argument',
-    handler: readRange({ kind: 'member', reverse: false }),
+    handler: withTexts(readRange({ kind: 'member', reverse: false })),
   },
   {
     name: 'zrevrange',
@@ -188,7 +194,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`ZRANGE` with the `REV` argument',
-    handler: readRange({ kind: 'rank', reverse: true }),
+    handler: withTexts(readRange({ kind: 'rank', reverse: true })),
   },
   {
     name: 'zrevrangebyscore',
@@ -203,7 +209,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`ZRANGE` with the `REV` and `BYSCORE` arguments',
-    handler: readRange({ kind: 'score', reverse: true }),
+    handler: withTexts(readRange({ kind: 'score', reverse: true })),
   },
   {
     name: 'zrevrangebylex',
@@ -217,7 +223,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '6.2.0',
     replacedBy: '`ZRANGE` with the `REV` and `BYLEX` arguments',
-    handler: readRange({ kind: 'member', reverse: true }),
+    handler: withTexts(readRange({ kind: 'member', reverse: true })),
   },
   {
     name: 'zrangestore',
@@ -229,7 +235,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -5,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'OW', 'update'), keyAt(2, 'RO', 'access')],
-    handler: storeRange,
+    handler: withTexts(storeRange),
   },
   {
     name: 'zcount',
@@ -241,7 +247,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: countRange('score'),
+    handler: withTexts(countRange('score')),
   },
   {
     name: 'zlexcount',
@@ -253,7 +259,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: countRange('member'),
+    handler: withTexts(countRange('member')),
   },
   {
     name: 'zremrangebyrank',
@@ -265,7 +271,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeRange('rank', 'zremrangebyrank'),
+    handler: withTexts(removeRange('rank', 'zremrangebyrank')),
   },
   {
     name: 'zremrangebyscore',
@@ -277,7 +283,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeRange('score', 'zremrangebyscore'),
+    handler: withTexts(removeRange('score', 'zremrangebyscore')),
   },
   {
     name: 'zremrangebylex',
@@ -289,7 +295,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: removeRange('member', 'zremrangebylex'),
+    handler: withTexts(removeRange('member', 'zremrangebylex')),
   },
   {
     name: 'zpopmin',
@@ -301,7 +307,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
-    requestHandler: popMinimum,
+    handler: popMinimum,
   },
   {
     name: 'zpopmax',
@@ -313,7 +319,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
-    handler: popMaximum,
+    handler: withTexts(popMaximum),
   },
   {
     name: 'zmpop',
@@ -325,7 +331,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'movablekeys'],
     keys: [keysCountedAt(1, 'RW', 'access', 'delete')],
-    handler: popFromFirst,
+    handler: withTexts(popFromFirst),
   },
   {
     name: 'bzpopmin',
@@ -338,7 +344,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'blocking', 'fast'],
     keys: [keyRange(1, -2, 1, 'RW', 'access', 'delete')],
-    handler: blockingPop(MINIMUM),
+    handler: withTexts(blockingPop(MINIMUM)),
   },
   {
     name: 'bzpopmax',
@@ -351,7 +357,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'blocking', 'fast'],
     keys: [keyRange(1, -2, 1, 'RW', 'access', 'delete')],
-    handler: blockingPop(MAXIMUM),
+    handler: withTexts(blockingPop(MAXIMUM)),
   },
   {
     name: 'bzmpop',
@@ -363,7 +369,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -5,
     flags: ['write', 'blocking', 'movablekeys'],
     keys: [keysCountedAt(2, 'RW', 'access', 'delete')],
-    handler: blockingPopFromFirst,
+    handler: withTexts(blockingPopFromFirst),
   },
   {
     name: 'zrandmember',
@@ -376,7 +382,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: randomMembers,
+    handler: withTexts(randomMembers),
   },
   {
     name: 'zunion',
@@ -389,7 +395,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'movablekeys'],
     keys: [keysCountedAt(1, 'RO', 'access')],
-    handler: reply('union'),
+    handler: withTexts(reply('union')),
   },
   {
     name: 'zunionstore',
@@ -402,7 +408,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: [keyAt(1, 'OW', 'update'), keysCountedAt(2, 'RO', 'access')],
-    handler: store('union', 'zunionstore'),
+    handler: withTexts(store('union', 'zunionstore')),
   },
   {
     name: 'zinter',
@@ -415,7 +421,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'movablekeys'],
     keys: [keysCountedAt(1, 'RO', 'access')],
-    handler: reply('intersection'),
+    handler: withTexts(reply('intersection')),
   },
   {
     name: 'zinterstore',
@@ -428,7 +434,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: [keyAt(1, 'OW', 'update'), keysCountedAt(2, 'RO', 'access')],
-    handler: store('intersection', 'zinterstore'),
+    handler: withTexts(store('intersection', 'zinterstore')),
   },
   {
     name: 'zintercard',
@@ -440,7 +446,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'movablekeys'],
     keys: [keysCountedAt(1, 'RO', 'access')],
-    handler: countIntersection,
+    handler: withTexts(countIntersection),
   },
   {
     name: 'zdiff',
@@ -452,7 +458,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly', 'movablekeys'],
     keys: [keysCountedAt(1, 'RO', 'access')],
-    handler: reply('difference'),
+    handler: withTexts(reply('difference')),
   },
   {
     name: 'zdiffstore',
@@ -464,6 +470,6 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: [keyAt(1, 'OW', 'update'), keysCountedAt(2, 'RO', 'access')],
-    handler: store('difference', 'zdiffstore'),
+    handler: withTexts(store('difference', 'zdiffstore')),
   },
 ];

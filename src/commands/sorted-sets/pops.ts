@@ -88,7 +88,7 @@ export function blockingPop(end: SortedSetEnd): (client: Client, args: string[])
       client.reply.arrayHeader(3);
       client.reply.bulk(key);
       writePopped(client, popped, false);
-      client.server.dispatcher.propagateAs(client, [end.command, key]);
+      client.server.dispatcher.propagateTexts(client, [end.command, key]);
       return;
     }
     waitForSortedSet(client, keys, timeoutMs);
@@ -143,7 +143,7 @@ function tryPopFromFirst(client: Client, { keys, end, count }: PopRequest): bool
     reply.bulk(key);
     reply.arrayHeader(popped.length);
     writePopped(client, popped, true);
-    server.dispatcher.propagateAs(client, [end.command, key, String(popped.length)]);
+    server.dispatcher.propagateTexts(client, [end.command, key, String(popped.length)]);
     return true;
   }
   return false;

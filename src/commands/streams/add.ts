@@ -69,7 +69,7 @@ export function addEntry(client: Client, args: string[]): void {
     rewriteTrim(propagated, stream, trimming);
   }
   propagated[idIndex] = formatStreamId(id);
-  client.args = propagated;
+  client.server.dispatcher.propagateTexts(client, propagated);
   database.ready(key);
 }
 
@@ -147,7 +147,7 @@ export function trimStream(client: Client, args: string[]): void {
     notify(client, EventClass.Stream, 'xtrim', key);
     const propagated = [...args];
     rewriteTrim(propagated, stream, options.trimming);
-    client.args = propagated;
+    client.server.dispatcher.propagateTexts(client, propagated);
     client.database.modified(key, removed);
   }
   client.reply.integer(removed);

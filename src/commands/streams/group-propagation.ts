@@ -8,7 +8,7 @@ import type { Client } from '../../server/clients/client.js';
 
 /** Propagates the state of a pending entry that was delivered, claimed or dropped. */
 export function propagateClaim(client: Client, key: string, group: StreamGroup, pending: PendingEntry): void {
-  client.server.dispatcher.propagateAs(client, [
+  client.server.dispatcher.propagateTexts(client, [
     'XCLAIM',
     key,
     group.name,
@@ -28,7 +28,7 @@ export function propagateClaim(client: Client, key: string, group: StreamGroup, 
 
 /** Propagates the position of a group that has read entries without making them pending. */
 export function propagateGroupPosition(client: Client, key: string, group: StreamGroup): void {
-  client.server.dispatcher.propagateAs(client, [
+  client.server.dispatcher.propagateTexts(client, [
     'XGROUP',
     'SETID',
     key,
@@ -45,5 +45,11 @@ export function propagateConsumer(
   group: StreamGroup,
   consumerName: string,
 ): void {
-  client.server.dispatcher.propagateAs(client, ['XGROUP', 'CREATECONSUMER', key, group.name, consumerName]);
+  client.server.dispatcher.propagateTexts(client, [
+    'XGROUP',
+    'CREATECONSUMER',
+    key,
+    group.name,
+    consumerName,
+  ]);
 }

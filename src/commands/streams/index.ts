@@ -1,5 +1,5 @@
 /** The declarations of the stream commands. */
-import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { addEntry, deleteEntries, setLastId, streamLength, trimStream } from './add.js';
 import { autoClaim, claim } from './claim.js';
 import {
@@ -29,7 +29,7 @@ export const streamCommands: readonly CommandSpec[] = [
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
     tips: ['nondeterministic_output'],
-    handler: addEntry,
+    handler: withTexts(addEntry),
   },
   {
     name: 'xtrim',
@@ -44,7 +44,7 @@ export const streamCommands: readonly CommandSpec[] = [
     flags: ['write'],
     keys: [keyAt(1, 'RW', 'delete')],
     tips: ['nondeterministic_output'],
-    handler: trimStream,
+    handler: withTexts(trimStream),
   },
   {
     name: 'xdel',
@@ -56,7 +56,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'delete')],
-    handler: deleteEntries,
+    handler: withTexts(deleteEntries),
   },
   {
     name: 'xlen',
@@ -68,7 +68,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: streamLength,
+    handler: withTexts(streamLength),
   },
   {
     name: 'xsetid',
@@ -81,7 +81,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: setLastId,
+    handler: withTexts(setLastId),
   },
   {
     name: 'xrange',
@@ -94,7 +94,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: entryRange(false),
+    handler: withTexts(entryRange(false)),
   },
   {
     name: 'xrevrange',
@@ -107,7 +107,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: entryRange(true),
+    handler: withTexts(entryRange(true)),
   },
   {
     name: 'xread',
@@ -125,7 +125,7 @@ export const streamCommands: readonly CommandSpec[] = [
         find: { lastKey: -1, step: 1, limit: 2 },
       },
     ],
-    handler: read,
+    handler: withTexts(read),
   },
   {
     name: 'xreadgroup',
@@ -144,7 +144,7 @@ export const streamCommands: readonly CommandSpec[] = [
         find: { lastKey: -1, step: 1, limit: 2 },
       },
     ],
-    handler: readGroup,
+    handler: withTexts(readGroup),
   },
   {
     name: 'xack',
@@ -156,7 +156,7 @@ export const streamCommands: readonly CommandSpec[] = [
     arity: -4,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: acknowledge,
+    handler: withTexts(acknowledge),
   },
   {
     name: 'xpending',
@@ -170,7 +170,7 @@ export const streamCommands: readonly CommandSpec[] = [
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
     tips: ['nondeterministic_output'],
-    handler: listPending,
+    handler: withTexts(listPending),
   },
   {
     name: 'xclaim',
@@ -184,7 +184,7 @@ export const streamCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'update')],
     tips: ['nondeterministic_output'],
-    handler: claim,
+    handler: withTexts(claim),
   },
   {
     name: 'xautoclaim',
@@ -198,7 +198,7 @@ export const streamCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'delete')],
     tips: ['nondeterministic_output'],
-    handler: autoClaim,
+    handler: withTexts(autoClaim),
   },
   {
     name: 'xgroup',
@@ -220,7 +220,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: -5,
         flags: ['write', 'denyoom'],
         keys: [keyAt(2, 'RW', 'insert')],
-        handler: createGroup,
+        handler: withTexts(createGroup),
       },
       {
         name: 'setid',
@@ -233,7 +233,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: -5,
         flags: ['write'],
         keys: [keyAt(2, 'RW', 'update')],
-        handler: setGroupPosition,
+        handler: withTexts(setGroupPosition),
       },
       {
         name: 'destroy',
@@ -245,7 +245,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: 4,
         flags: ['write'],
         keys: [keyAt(2, 'RW', 'delete')],
-        handler: destroyGroup,
+        handler: withTexts(destroyGroup),
       },
       {
         name: 'createconsumer',
@@ -257,7 +257,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: 5,
         flags: ['write', 'denyoom'],
         keys: [keyAt(2, 'RW', 'insert')],
-        handler: createConsumer,
+        handler: withTexts(createConsumer),
       },
       {
         name: 'delconsumer',
@@ -269,7 +269,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: 5,
         flags: ['write'],
         keys: [keyAt(2, 'RW', 'delete')],
-        handler: deleteConsumer,
+        handler: withTexts(deleteConsumer),
       },
       {
         name: 'help',
@@ -306,7 +306,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: -3,
         flags: ['readonly'],
         keys: [keyAt(2, 'RO', 'access')],
-        handler: streamInfo,
+        handler: withTexts(streamInfo),
       },
       {
         name: 'groups',
@@ -319,7 +319,7 @@ export const streamCommands: readonly CommandSpec[] = [
         arity: 3,
         flags: ['readonly'],
         keys: [keyAt(2, 'RO', 'access')],
-        handler: groupsInfo,
+        handler: withTexts(groupsInfo),
       },
       {
         name: 'consumers',
@@ -332,7 +332,7 @@ export const streamCommands: readonly CommandSpec[] = [
         flags: ['readonly'],
         keys: [keyAt(2, 'RO', 'access')],
         tips: ['nondeterministic_output'],
-        handler: consumersInfo,
+        handler: withTexts(consumersInfo),
       },
       {
         name: 'help',

@@ -10,6 +10,7 @@ import {
 import type { StreamEntry } from '../../keyspace/values/stream-node.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
 import { isWord } from '../../resp/ascii.js';
+import { requestOf } from '../../resp/command-writer.js';
 import type { Client } from '../../server/clients/client.js';
 import { integerArgument, timeoutMsArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
@@ -67,8 +68,8 @@ function run(client: Client, args: string[], forGroup: boolean): void {
     client.reply.nullArray();
     return;
   }
-  client.args = withoutDollars(args, request, sources);
   blocking.blockOnKeys(client, {
+    request: requestOf(withoutDollars(args, request, sources)),
     keys: sources.map(({ key }) => key),
     type: 'stream',
     timeoutMs: request.timeoutMs,

@@ -33,7 +33,7 @@ function replyWithValue(client: Client, key: string): boolean {
 
 export function get(client: Client, request: Request): void {
   const { database, reply } = client;
-  const address = database.findBytes(request.buffer, request.starts[1], request.ends[1]);
+  const address = database.findBytes(request.buffer, request.startOf(1), request.endOf(1));
   const { records } = database.entries;
   if (address === 0) {
     reply.nullBulk();
@@ -63,7 +63,7 @@ export function getAndDelete(client: Client, args: string[]): void {
   const { database } = client;
   if (!database.delete(key)) return;
   database.modified(key);
-  client.server.dispatcher.propagateAs(client, ['DEL', key]);
+  client.server.dispatcher.propagateTexts(client, ['DEL', key]);
   notify(client, EventClass.Generic, 'del', key);
 }
 
@@ -96,7 +96,7 @@ export function getAndExpire(client: Client, args: string[]): void {
   const entry = client.database.entryForWrite(key);
   if (entry === undefined) return;
   if (form !== null) applyExpiry(client, entry, atMs);
-  else if (clearExpiry(client, entry)) client.server.dispatcher.propagateAs(client, ['PERSIST', key]);
+  else if (clearExpiry(client, entry)) client.server.dispatcher.propagateTexts(client, ['PERSIST', key]);
 }
 
 export function stringLength(client: Client, args: string[]): void {

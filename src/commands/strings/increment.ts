@@ -31,8 +31,8 @@ export function decrement(client: Client, request: Request): void {
 }
 
 function addToRequested(client: Client, request: Request, amount: number): void {
-  const { buffer, starts, ends } = request;
-  const sum = client.database.addToInteger(buffer, starts[1], ends[1], amount);
+  const { buffer } = request;
+  const sum = client.database.addToInteger(buffer, request.startOf(1), request.endOf(1), amount);
   if (Number.isNaN(sum)) addTo(client, request.text(1), amount);
   else client.reply.integer(sum);
 }
@@ -147,6 +147,6 @@ export function incrementByFloat(client: Client, args: string[]): void {
   else entry.value = text;
   database.modified(key);
   notify(client, EventClass.String, 'incrbyfloat', key);
-  client.server.dispatcher.propagateAs(client, ['SET', key, text, 'KEEPTTL']);
+  client.server.dispatcher.propagateTexts(client, ['SET', key, text, 'KEEPTTL']);
   reply.bulk(text);
 }

@@ -1,5 +1,5 @@
 /** The declarations of the string commands. */
-import { keyAt, keyRange, type CommandSpec } from '../../server/dispatch/command.js';
+import { keyAt, keyRange, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
 import { MS_FROM_NOW, SECONDS_FROM_NOW } from '../expire-time.js';
 import { append, setRange } from './change.js';
 import { get, getAndDelete, getAndExpire, getMany, getRange, stringLength } from './get.js';
@@ -25,8 +25,8 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'access', 'update', 'variable_flags')],
-    keyFlags: setKeyFlags,
-    requestHandler: set,
+    keyFlags: (request) => setKeyFlags(request.texts()),
+    handler: set,
   },
   {
     name: 'get',
@@ -38,7 +38,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO', 'access')],
-    requestHandler: get,
+    handler: get,
   },
   {
     name: 'setnx',
@@ -52,7 +52,7 @@ export const stringCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'OW', 'insert')],
     deprecatedSince: '2.6.12',
     replacedBy: '`SET` with the `NX` argument',
-    handler: setIfMissing,
+    handler: withTexts(setIfMissing),
   },
   {
     name: 'setex',
@@ -66,7 +66,7 @@ export const stringCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'OW', 'update')],
     deprecatedSince: '2.6.12',
     replacedBy: '`SET` with the `EX` argument',
-    handler: setExpiring(SECONDS_FROM_NOW),
+    handler: withTexts(setExpiring(SECONDS_FROM_NOW)),
   },
   {
     name: 'psetex',
@@ -80,7 +80,7 @@ export const stringCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'OW', 'update')],
     deprecatedSince: '2.6.12',
     replacedBy: '`SET` with the `PX` argument',
-    handler: setExpiring(MS_FROM_NOW),
+    handler: withTexts(setExpiring(MS_FROM_NOW)),
   },
   {
     name: 'getset',
@@ -94,7 +94,7 @@ export const stringCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RW', 'access', 'update')],
     deprecatedSince: '6.2.0',
     replacedBy: '`SET` with the `!GET` argument',
-    handler: getSet,
+    handler: withTexts(getSet),
   },
   {
     name: 'mset',
@@ -107,7 +107,7 @@ export const stringCommands: readonly CommandSpec[] = [
     flags: ['write', 'denyoom'],
     keys: [keyRange(1, -1, 2, 'OW', 'update')],
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
-    requestHandler: setMany,
+    handler: setMany,
   },
   {
     name: 'msetnx',
@@ -119,7 +119,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: [keyRange(1, -1, 2, 'OW', 'insert')],
-    handler: setManyIfAllMissing,
+    handler: withTexts(setManyIfAllMissing),
   },
   {
     name: 'mget',
@@ -132,7 +132,7 @@ export const stringCommands: readonly CommandSpec[] = [
     flags: ['readonly', 'fast'],
     keys: [keyRange(1, -1, 1, 'RO', 'access')],
     tips: ['request_policy:multi_shard'],
-    handler: getMany,
+    handler: withTexts(getMany),
   },
   {
     name: 'getdel',
@@ -144,7 +144,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'delete')],
-    handler: getAndDelete,
+    handler: withTexts(getAndDelete),
   },
   {
     name: 'getex',
@@ -157,7 +157,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: getAndExpire,
+    handler: withTexts(getAndExpire),
   },
   {
     name: 'strlen',
@@ -169,7 +169,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: stringLength,
+    handler: withTexts(stringLength),
   },
   {
     name: 'getrange',
@@ -181,7 +181,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly'],
     keys: [keyAt(1, 'RO', 'access')],
-    handler: getRange,
+    handler: withTexts(getRange),
   },
   {
     name: 'substr',
@@ -195,7 +195,7 @@ export const stringCommands: readonly CommandSpec[] = [
     keys: [keyAt(1, 'RO', 'access')],
     deprecatedSince: '2.0.0',
     replacedBy: '`GETRANGE`',
-    handler: getRange,
+    handler: withTexts(getRange),
   },
   {
     name: 'setrange',
@@ -207,7 +207,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom'],
     keys: [keyAt(1, 'RW', 'update')],
-    handler: setRange,
+    handler: withTexts(setRange),
   },
   {
     name: 'append',
@@ -219,7 +219,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'insert')],
-    handler: append,
+    handler: withTexts(append),
   },
   {
     name: 'incr',
@@ -231,7 +231,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    requestHandler: increment,
+    handler: increment,
   },
   {
     name: 'decr',
@@ -243,7 +243,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    requestHandler: decrement,
+    handler: decrement,
   },
   {
     name: 'incrby',
@@ -255,7 +255,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: incrementBy,
+    handler: withTexts(incrementBy),
   },
   {
     name: 'decrby',
@@ -267,7 +267,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: decrementBy,
+    handler: withTexts(decrementBy),
   },
   {
     name: 'incrbyfloat',
@@ -279,7 +279,7 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
     keys: [keyAt(1, 'RW', 'access', 'update')],
-    handler: incrementByFloat,
+    handler: withTexts(incrementByFloat),
   },
   {
     name: 'lcs',
@@ -291,6 +291,6 @@ export const stringCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['readonly'],
     keys: [keyRange(1, 2, 1, 'RO', 'access')],
-    handler: longestCommonSubsequence,
+    handler: withTexts(longestCommonSubsequence),
   },
 ];

@@ -20,12 +20,20 @@ interface SetOptions {
 }
 
 export function set(client: Client, request: Request): void {
-  const { buffer, starts, ends } = request;
+  const { buffer } = request;
   if (request.count > 3) {
     setWithOptions(client, request.texts());
     return;
   }
-  if (!client.database.setBytes(buffer, starts[1], ends[1], starts[2], ends[2])) {
+  if (
+    !client.database.setBytes(
+      buffer,
+      request.startOf(1),
+      request.endOf(1),
+      request.startOf(2),
+      request.endOf(2),
+    )
+  ) {
     store(client, request.text(1), request.text(2));
   }
   client.reply.ok();
@@ -48,7 +56,7 @@ function setWithOptions(client: Client, args: string[]): void {
   }
   if (form === null) {
     store(client, key, args[2], keepTtl ? 'keep' : null);
-    if (get) client.server.dispatcher.propagateAs(client, withoutGet(args));
+    if (get) client.server.dispatcher.propagateTexts(client, withoutGet(args));
   } else {
     storeExpiring(client, key, args[2], atMs, form === UNIX_MS ? args : undefined);
   }
@@ -124,7 +132,7 @@ function storeExpiring(
   propagated: readonly string[] = ['SET', key, text, 'PXAT', String(atMs)],
 ): void {
   store(client, key, text, atMs);
-  client.server.dispatcher.propagateAs(client, propagated);
+  client.server.dispatcher.propagateTexts(client, propagated);
   notify(client, EventClass.Generic, 'expire', key);
 }
 
@@ -150,17 +158,25 @@ export function setExpiring(form: ExpireForm): (client: Client, args: string[]) 
 export function getSet(client: Client, args: string[]): void {
   if (!replyWithOldValue(client, args[1])) return;
   store(client, args[1], args[2]);
-  client.server.dispatcher.propagateAs(client, ['SET', args[1], args[2]]);
+  client.server.dispatcher.propagateTexts(client, ['SET', args[1], args[2]]);
 }
 
 export function setMany(client: Client, request: Request): void {
-  const { buffer, starts, ends, count } = request;
+  const { buffer, count } = request;
   if (count % 2 === 0) {
     client.reply.error(wrongArgumentCount('mset'));
     return;
   }
   for (let i = 1; i < count; i += 2) {
-    if (!client.database.setBytes(buffer, starts[i], ends[i], starts[i + 1], ends[i + 1])) {
+    if (
+      !client.database.setBytes(
+        buffer,
+        request.startOf(i),
+        request.endOf(i),
+        request.startOf(i + 1),
+        request.endOf(i + 1),
+      )
+    ) {
       store(client, request.text(i), request.text(i + 1));
     }
   }

@@ -17,10 +17,11 @@ import {
 } from '../store/packed-elements.js';
 
 /** The size of arguments as packed elements; infinite if one is longer than the limit. */
-export function sizeOfArguments({ starts, ends, count }: Request, from: number, longest: number): number {
+export function sizeOfArguments(request: Request, from: number, longest: number): number {
+  const { count } = request;
   let sizeBytes = 0;
   for (let i = from; i < count; i++) {
-    const length = ends[i] - starts[i];
+    const length = request.endOf(i) - request.startOf(i);
     if (length > longest) return Infinity;
     sizeBytes += packedElementBytes(length);
   }
@@ -73,26 +74,27 @@ export function findField(
 }
 
 export function add(database: Database, request: Request, kind: Packed, length: number): number {
-  const { buffer, starts, ends } = request;
-  return database.addEmpty(buffer, starts[1], ends[1], kind, length);
+  const { buffer } = request;
+  return database.addEmpty(buffer, request.startOf(1), request.endOf(1), kind, length);
 }
 
 /** Adds an argument at the end. */
-export function append(
-  database: Database,
-  address: number,
-  { buffer, starts, ends }: Request,
-  index: number,
-): number {
+export function append(database: Database, address: number, request: Request, index: number): number {
+  const { buffer } = request;
   const { entries } = database;
   const at = entries.records.valueLength(address);
-  const record = entries.splicePacked(address, at, 0, packedElementBytes(ends[index] - starts[index]));
+  const record = entries.splicePacked(
+    address,
+    at,
+    0,
+    packedElementBytes(request.endOf(index) - request.startOf(index)),
+  );
   writeElement(
     bytesOf(database, record),
     valueStart(database, record) + at,
     buffer,
-    starts[index],
-    ends[index],
+    request.startOf(index),
+    request.endOf(index),
   );
   return record;
 }

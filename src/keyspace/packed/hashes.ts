@@ -7,7 +7,7 @@ import { add, append, bytesOf, findField, mayHold, sizeOfArguments, valueStart }
 
 /** Sets the fields of HSET, from argument 2 on. Returns the number of new ones. */
 export function setPackedFields(database: Database, address: number, request: Request): number {
-  const { buffer, starts, ends, count } = request;
+  const { buffer, count } = request;
   const { hashMaxListpackEntries, hashMaxListpackValue } = database.keyspace.limits;
   const addedBytes = sizeOfArguments(request, 2, hashMaxListpackValue);
   const most = 2 * hashMaxListpackEntries;
@@ -15,8 +15,8 @@ export function setPackedFields(database: Database, address: number, request: Re
   let record = address === 0 ? add(database, request, Packed.Hash, addedBytes) : address;
   let created = 0;
   for (let i = 2; i < count; i += 2) {
-    const at = findField(database, record, buffer, starts[i], ends[i]);
-    const length = packedElementBytes(ends[i + 1] - starts[i + 1]);
+    const at = findField(database, record, buffer, request.startOf(i), request.endOf(i));
+    const length = packedElementBytes(request.endOf(i + 1) - request.startOf(i + 1));
     if (at === -1) {
       created++;
       record = append(database, record, request, i);
@@ -27,8 +27,8 @@ export function setPackedFields(database: Database, address: number, request: Re
         bytesOf(database, record),
         valueStart(database, record) + at,
         buffer,
-        starts[i + 1],
-        ends[i + 1],
+        request.startOf(i + 1),
+        request.endOf(i + 1),
       );
     }
   }

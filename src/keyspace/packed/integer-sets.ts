@@ -11,10 +11,8 @@ import {
   writeIntsetHeader,
   writeMember,
 } from '../store/packed-integers.js';
-import { parseIntegerMember, type IntegerMember } from '../values/integer-set.js';
+import type { IntegerMember } from '../values/integer-set.js';
 import { add, bytesOf, valueStart } from './changes.js';
-
-const ZERO = 48;
 
 /** SADD with one member. Returns 1 if it is new, otherwise 0. */
 export function addPackedInteger(database: Database, address: number, request: Request): number {
@@ -46,8 +44,8 @@ export function hasInteger(database: Database, address: number, request: Request
 
 /** The argument after the key as an integer, or null. Most integers need no string. */
 function memberOf(request: Request): IntegerMember | null {
-  const value = request.buffer[request.starts[2]] === ZERO ? -1 : request.digits(2);
-  return value >= 0 ? value : parseIntegerMember(request.text(2));
+  const value = request.safeInteger(2);
+  return Number.isNaN(value) ? request.int64(2) : value;
 }
 
 function addEmptySet(database: Database, request: Request, width: number): number {

@@ -19,7 +19,7 @@ import {
 
 /** Adds the elements of LPUSH or RPUSH, from argument 2 on. Returns the length of the list. */
 export function pushPacked(database: Database, address: number, request: Request, toHead: boolean): number {
-  const { buffer, starts, ends, count } = request;
+  const { buffer, count } = request;
   const limit = database.keyspace.limits.listMaxListpackSize;
   const addedBytes = sizeOfArguments(request, 2, MOST_PACKED_BYTES);
   // In a listpack an element takes at most twice the bytes that it takes here.
@@ -30,8 +30,19 @@ export function pushPacked(database: Database, address: number, request: Request
   let record = address === 0 ? add(database, request, Packed.List, addedBytes) : address;
   for (let i = 2; i < count; i++) {
     if (toHead) {
-      record = database.entries.splicePacked(record, 0, 0, packedElementBytes(ends[i] - starts[i]));
-      writeElement(bytesOf(database, record), valueStart(database, record), buffer, starts[i], ends[i]);
+      record = database.entries.splicePacked(
+        record,
+        0,
+        0,
+        packedElementBytes(request.endOf(i) - request.startOf(i)),
+      );
+      writeElement(
+        bytesOf(database, record),
+        valueStart(database, record),
+        buffer,
+        request.startOf(i),
+        request.endOf(i),
+      );
     } else {
       record = append(database, record, request, i);
     }

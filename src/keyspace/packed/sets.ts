@@ -12,12 +12,12 @@ const NINE = 57;
 
 /** Adds the members of SADD, from argument 2 on. Returns the number of new ones. */
 export function addPackedMembers(database: Database, address: number, request: Request): number {
-  const { buffer, starts, ends, count } = request;
+  const { buffer, count } = request;
   const { setMaxListpackEntries, setMaxListpackValue } = database.keyspace.limits;
   // A set that begins with an integer has another form.
   const hasIntegers =
     address === 0
-      ? looksLikeInteger(buffer, starts[2], ends[2])
+      ? looksLikeInteger(buffer, request.startOf(2), request.endOf(2))
       : database.entries.records.packedKind(address) === Packed.IntegerSet;
   if (hasIntegers) return count === 3 ? addPackedInteger(database, address, request) : USE_STRINGS;
   const addedBytes = sizeOfArguments(request, 2, setMaxListpackValue);
@@ -26,7 +26,7 @@ export function addPackedMembers(database: Database, address: number, request: R
   let record = address === 0 ? add(database, request, Packed.Set, addedBytes) : address;
   let added = 0;
   for (let i = 2; i < count; i++) {
-    if (hasMember(database, record, buffer, starts[i], ends[i])) continue;
+    if (hasMember(database, record, buffer, request.startOf(i), request.endOf(i))) continue;
     record = append(database, record, request, i);
     added++;
   }

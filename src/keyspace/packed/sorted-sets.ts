@@ -19,17 +19,17 @@ import { add, bytesOf, findField, mayHold, removeElement, valueStart } from './c
  * @returns 1 if the member is new, otherwise 0
  */
 export function setPackedScore(database: Database, address: number, request: Request, score: number): number {
-  const { buffer, starts, ends } = request;
+  const { buffer } = request;
   const { zsetMaxListpackEntries, zsetMaxListpackValue } = database.keyspace.limits;
-  const memberBytes = packedElementBytes(ends[3] - starts[3]);
+  const memberBytes = packedElementBytes(request.endOf(3) - request.startOf(3));
   // A listpack stores a whole number as an integer, which has no negative zero.
   const stored = score + 0;
   const addedBytes = memberBytes + packedScoreBytes(stored);
-  if (ends[3] - starts[3] > zsetMaxListpackValue) return USE_STRINGS;
+  if (request.endOf(3) - request.startOf(3) > zsetMaxListpackValue) return USE_STRINGS;
   if (!mayHold(database, address, Packed.SortedSet, addedBytes, 2, 2 * zsetMaxListpackEntries))
     return USE_STRINGS;
   let record = address === 0 ? add(database, request, Packed.SortedSet, addedBytes) : address;
-  const known = findField(database, record, buffer, starts[3], ends[3]);
+  const known = findField(database, record, buffer, request.startOf(3), request.endOf(3));
   if (known !== -1) {
     const former = scoreAt(bytesOf(database, record), valueStart(database, record) + known);
     if (former === score) return 0;
@@ -40,12 +40,12 @@ export function setPackedScore(database: Database, address: number, request: Req
       0,
     );
   }
-  const at = placeOf(database, record, score, buffer, starts[3], ends[3]);
+  const at = placeOf(database, record, score, buffer, request.startOf(3), request.endOf(3));
   record = database.entries.splicePacked(record, at, 0, addedBytes);
   const bytes = bytesOf(database, record);
   writeScore(
     bytes,
-    writeElement(bytes, valueStart(database, record) + at, buffer, starts[3], ends[3]),
+    writeElement(bytes, valueStart(database, record) + at, buffer, request.startOf(3), request.endOf(3)),
     stored,
   );
   database.changedQuietly(record, 1);

@@ -9,7 +9,7 @@
  *
  * A view for a snapshot shares the segments. A segment is copied before its first change in place after that.
  */
-import { allocateBytes, compareBytes, copyBytes } from '../../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, equalBytes } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { touchWords } from './prefetchable.js';
 
@@ -74,7 +74,7 @@ export class EntryBytes {
     if (words[word] !== keyLength) return false;
     const bytes = this.bytes[address >>> SEGMENT_BITS];
     const start = (word << 2) + HEADER_BYTES;
-    return compareBytes(bytes, start, keyBytes, keyStart, keyLength) === 0;
+    return equalBytes(bytes, start, keyBytes, keyStart, keyLength);
   }
 }
 

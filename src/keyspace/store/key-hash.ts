@@ -5,26 +5,11 @@
  * The SipHash family has this property (stock Redis uses SipHash-1-2). The half-width form computes with
  * 32-bit words, which JavaScript handles fast; it costs about as much as FNV.
  */
-import { allocateBytes, viewOf } from '../../resp/byte-ranges.js';
-
-/** Up to this length a loop over characters is faster than a call into C++. */
-const SHORT_KEY_LENGTH = 32;
-
-let scratch = allocateBytes(1024);
-
-/** The bytes of a key, from position 0 on in a buffer that the next call overwrites. */
-export function bytesOfKey(key: string): Buffer {
-  const { length } = key;
-  if (length > scratch.length) scratch = allocateBytes(length * 2);
-  const bytes = scratch;
-  if (length > SHORT_KEY_LENGTH) bytes.latin1Write(key, 0, length);
-  else for (let i = 0; i < length; i++) bytes[i] = key.charCodeAt(i);
-  return bytes;
-}
+import { scratchBytesOf, viewOf } from '../../resp/byte-ranges.js';
 
 /** As {@link hashBytes}, for a byte string. */
 export function hashKey(key: string, seed: number): number {
-  return hashBytes(bytesOfKey(key), 0, key.length, seed);
+  return hashBytes(scratchBytesOf(key), 0, key.length, seed);
 }
 
 /**

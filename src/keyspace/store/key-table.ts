@@ -5,14 +5,15 @@
  * there is no such key. {@link Entry} is for code that needs more comfort than speed.
  */
 import type { Randomness } from '../../platform/platform.js';
-import { HashIndex } from './hash-index.js';
-import { bytesOfKey, hashBytes } from './key-hash.js';
-import type { Prefetchable } from './prefetchable.js';
+import { scratchBytesOf } from '../../resp/byte-ranges.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { memoryOf, type Value } from '../values/value.js';
 import { Entry } from './entry.js';
 import { ExpiringRecords } from './expiring-records.js';
+import { HashIndex } from './hash-index.js';
+import { hashBytes } from './key-hash.js';
 import type { Packed } from './packed-collections.js';
+import type { Prefetchable } from './prefetchable.js';
 import { Records } from './records.js';
 import { SlotLists } from './slot-lists.js';
 
@@ -69,7 +70,7 @@ export class KeyTable implements Prefetchable {
   }
 
   find(key: string): number {
-    return this.findBytes(bytesOfKey(key), 0, key.length);
+    return this.findBytes(scratchBytesOf(key), 0, key.length);
   }
 
   findBytes(bytes: Buffer, start: number, end: number): number {
@@ -93,6 +94,12 @@ export class KeyTable implements Prefetchable {
     for (let i = 0; i < count; i++) if (hashes[i] !== 0) this.records.touch(hashes[i]);
   }
 
+  membersOf(bytes: Buffer, start: number, end: number): Prefetchable | null {
+    const address = this.findBytes(bytes, start, end);
+    const value = address === 0 ? null : this.records.object(address);
+    return typeof value === 'object' && value !== null && 'table' in value ? value.table : null;
+  }
+
   get(key: string): Entry | undefined {
     const address = this.find(key);
     return address === 0 ? undefined : new Entry(this, key, address);
@@ -100,7 +107,7 @@ export class KeyTable implements Prefetchable {
 
   /** Adds a key, which must not exist. */
   add(key: string, value: Value, access: number, snapshotNumber: number, expiresAtMs: number | null): number {
-    const bytes = bytesOfKey(key);
+    const bytes = scratchBytesOf(key);
     const { length } = key;
     const expires = expiresAtMs !== null;
     const address = this.records.create(bytes, 0, length, value, access, snapshotNumber, expires);

@@ -3,8 +3,7 @@
  * and four bytes. In a sorted set each member is followed by an element with its score: a double, or a whole number in up
  * to six bytes.
  */
-import { compareBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
-import { writeLatin1 } from '../../resp/output-buffer.js';
+import { copyBytes, equalBytes, viewOf, writeLatin1 } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 
 const LONG = 255;
@@ -51,7 +50,7 @@ export function isElement(bytes: Buffer, at: number, other: Buffer, start: numbe
   if (bytes[at] !== (length < LONG ? length : LONG)) return false;
   const position = elementStart(bytes, at);
   if (elementEnd(bytes, at) - position !== length) return false;
-  return compareBytes(bytes, position, other, start, length) === 0;
+  return equalBytes(bytes, position, other, start, length);
 }
 
 /** Writes a string as an element. Returns the position after it. */

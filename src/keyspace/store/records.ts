@@ -12,13 +12,13 @@
  *
  * The bytes of the key and of the value follow. An integer is stored as its decimal digits.
  */
-import { compareBytes, copyBytes } from '../../resp/byte-ranges.js';
+import { copyBytes, equalBytes } from '../../resp/byte-ranges.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { touchWords } from './prefetchable.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
 import { isStringValue, type Value } from '../values/value.js';
 import { pack, unpack, type Packed, type StoredValue } from './packed-collections.js';
+import { touchWords } from './prefetchable.js';
 import { CHUNK_BITS, CHUNK_MASK, LARGEST_SHARED_BYTES, SlabMemory } from './slab-memory.js';
 import { ValueObjects, type ValueObject } from './value-objects.js';
 
@@ -204,7 +204,7 @@ export class Records {
     const bytes = this.memory.bytes[address >>> CHUNK_BITS];
     const start =
       (at << 2) + ((words[at + MARKS] & HAS_EXPIRY) === 0 ? this.expiryAt : this.expiryAt + EXPIRY_BYTES);
-    return compareBytes(bytes, start, keyBytes, keyStart, keyLength) === 0;
+    return equalBytes(bytes, start, keyBytes, keyStart, keyLength);
   }
 
   value(address: number): Value {

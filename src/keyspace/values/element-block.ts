@@ -4,8 +4,9 @@
  * There can be free bytes on both sides of the elements, so adding and removing at the ends moves nothing. Everywhere else
  * it moves the elements behind.
  */
-import { allocateBytes } from '../../resp/byte-ranges.js';
-import { writeHeader, writeLatin1, type OutputBuffer } from '../../resp/output-buffer.js';
+import { allocateBytes, writeLatin1 } from '../../resp/byte-ranges.js';
+import { writeHeader } from '../../resp/number-bytes.js';
+import type { OutputBuffer } from '../../resp/output-buffer.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 
 const DOLLAR = 36;

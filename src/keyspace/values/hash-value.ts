@@ -6,12 +6,11 @@
  * The owner must remove a hash without fields from the keyspace.
  */
 
-import { copyBytes } from '../../resp/byte-ranges.js';
-import { writeLatin1, type OutputBuffer } from '../../resp/output-buffer.js';
+import { copyBytes, scratchBytesOf, writeLatin1 } from '../../resp/byte-ranges.js';
+import type { OutputBuffer } from '../../resp/output-buffer.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../store/key-hash.js';
-import type { Prefetchable } from '../store/prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
+import type { Prefetchable } from '../store/prefetchable.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { ELEMENTS_BYTES, OBJECT_BYTES, REFERENCE_BYTES, stringMemory } from './memory-estimate.js';
 
@@ -75,7 +74,7 @@ export class HashValue {
   get(field: string): string | undefined {
     if (this.flat === null) {
       const { large } = this;
-      const address = large.find(bytesOfKey(field), 0, field.length);
+      const address = large.find(scratchBytesOf(field), 0, field.length);
       return address === NO_ENTRY ? undefined : large.entries.value(address);
     }
     const index = this.flatIndexOf(field);
@@ -84,7 +83,7 @@ export class HashValue {
 
   has(field: string): boolean {
     if (this.flat !== null) return this.flatIndexOf(field) !== -1;
-    return this.large.find(bytesOfKey(field), 0, field.length) !== NO_ENTRY;
+    return this.large.find(scratchBytesOf(field), 0, field.length) !== NO_ENTRY;
   }
 
   /** Sets a field. Returns true when it is new. */
@@ -128,7 +127,7 @@ export class HashValue {
 
   /** Removes a field. Returns false when there is none. */
   delete(field: string): boolean {
-    if (this.flat === null) return this.large.remove(bytesOfKey(field), 0, field.length);
+    if (this.flat === null) return this.large.remove(scratchBytesOf(field), 0, field.length);
     const index = this.flatIndexOf(field);
     if (index === -1) return false;
     const flat = this.writableFlat();
@@ -242,7 +241,7 @@ export class HashValue {
 
   private setLarge(field: string, value: string): boolean {
     const { large } = this;
-    const address = large.place(bytesOfKey(field), 0, field.length, value.length);
+    const address = large.place(scratchBytesOf(field), 0, field.length, value.length);
     writeLatin1(large.entries.bytesOf(address), large.entries.valueStart(address), value);
     return large.isNew;
   }

@@ -9,7 +9,7 @@
  * The tree holds scores and the addresses of the members' entries, and reads a member only to compare equal scores. In a
  * branch, the bound of child i is its first member. The bound of the first child is never read. Only the root may be empty.
  */
-import { compareBytes } from '../../resp/byte-ranges.js';
+import { compareRanges } from '../../resp/byte-ranges.js';
 import type { EntryBytes } from '../store/entry-segments.js';
 
 /** The greatest number of entries in a leaf, or of children in a branch. One more is there before the node is split. */
@@ -288,7 +288,14 @@ export class RankedTree {
     const otherStart = entries.keyStart(other);
     const length = entries.keyLength(address);
     const otherLength = entries.keyLength(other);
-    const difference = compareBytes(bytes, start, otherBytes, otherStart, Math.min(length, otherLength));
+    const difference = compareRanges(
+      bytes,
+      start,
+      start + length,
+      otherBytes,
+      otherStart,
+      otherStart + otherLength,
+    );
     return difference === 0 ? length > otherLength : difference > 0;
   }
 }

@@ -2,8 +2,7 @@
  * The members of a large sorted set: a dictionary with the score as the value of each member, and a tree of their order.
  * Members are given as bytes.
  */
-import { viewOf } from '../../resp/byte-ranges.js';
-import { bytesOfKey } from '../store/key-hash.js';
+import { scratchBytesOf, viewOf } from '../../resp/byte-ranges.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EntryBytes } from '../store/entry-segments.js';
 import { RankedTree } from './ranked-tree.js';
@@ -76,7 +75,7 @@ export class ScoredMembers {
 
   countBelowMember(bound: string, orEqual: boolean): number {
     const { entries } = this.members;
-    const bytes = bytesOfKey(bound);
+    const bytes = scratchBytesOf(bound);
     return this.order.countBefore((_score, address) => {
       const start = entries.keyStart(address);
       const end = start + entries.keyLength(address);

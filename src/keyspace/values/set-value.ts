@@ -6,10 +6,10 @@
  */
 
 import type { Randomness } from '../../platform/platform.js';
+import { scratchBytesOf } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../store/key-hash.js';
-import type { Prefetchable } from '../store/prefetchable.js';
 import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
+import type { Prefetchable } from '../store/prefetchable.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { IntegerSet, parseIntegerMember, type IntegerMember } from './integer-set.js';
 import { ELEMENTS_BYTES, OBJECT_BYTES, REFERENCE_BYTES, stringMemory } from './memory-estimate.js';
@@ -113,7 +113,7 @@ export class SetValue {
       case 'listpack':
         return this.content.members.includes(member);
       case 'hashtable':
-        return this.content.members.find(bytesOfKey(member), 0, member.length) !== NO_ENTRY;
+        return this.content.members.find(scratchBytesOf(member), 0, member.length) !== NO_ENTRY;
     }
   }
 
@@ -135,7 +135,7 @@ export class SetValue {
         this.textBytes += stringMemory(member);
         return true;
       case 'hashtable':
-        this.content.members.place(bytesOfKey(member), 0, member.length, 0);
+        this.content.members.place(scratchBytesOf(member), 0, member.length, 0);
         return this.content.members.isNew;
     }
   }
@@ -162,7 +162,7 @@ export class SetValue {
         return true;
       }
       case 'hashtable':
-        return this.content.members.remove(bytesOfKey(member), 0, member.length);
+        return this.content.members.remove(scratchBytesOf(member), 0, member.length);
     }
   }
 
@@ -284,7 +284,7 @@ export class SetValue {
 
   private becomeHashtable(): void {
     const members = new ByteDictionary(this.limits.hashSeed);
-    this.forEach((member) => members.place(bytesOfKey(member), 0, member.length, 0));
+    this.forEach((member) => members.place(scratchBytesOf(member), 0, member.length, 0));
     this.textBytes = 0;
     this.content = { encoding: 'hashtable', members };
   }

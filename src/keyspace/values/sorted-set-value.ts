@@ -8,8 +8,8 @@
  * sorted set without members from the keyspace.
  */
 
+import { scratchBytesOf } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { bytesOfKey } from '../store/key-hash.js';
 import { NO_ENTRY } from '../store/byte-dictionary.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import {
@@ -97,7 +97,7 @@ export class SortedSetValue {
   /** The score of a member; undefined when the set does not have it. */
   score(member: string): number | undefined {
     if (this.flat !== null) return this.flat.find(({ key }) => key === member)?.score;
-    const address = this.whenLarge.find(bytesOfKey(member), 0, member.length);
+    const address = this.whenLarge.find(scratchBytesOf(member), 0, member.length);
     return address === NO_ENTRY ? undefined : this.whenLarge.scoreOf(address);
   }
 
@@ -107,7 +107,7 @@ export class SortedSetValue {
 
   /** Sets the score of a member, which must not be NaN; adds the member when it is new. */
   set(member: string, score: number): ScoreChange {
-    if (this.flat === null) return this.whenLarge.set(bytesOfKey(member), 0, member.length, score);
+    if (this.flat === null) return this.whenLarge.set(scratchBytesOf(member), 0, member.length, score);
     const known = this.flat.findIndex(({ key }) => key === member);
     if (known !== -1) {
       // -0 and 0 compare equal, so the existing one stays, as in Redis.
@@ -136,7 +136,7 @@ export class SortedSetValue {
 
   /** Removes a member. Returns false when the set does not have it. */
   delete(member: string): boolean {
-    if (this.flat === null) return this.whenLarge.delete(bytesOfKey(member), 0, member.length);
+    if (this.flat === null) return this.whenLarge.delete(scratchBytesOf(member), 0, member.length);
     const known = this.flat.findIndex(({ key }) => key === member);
     if (known === -1) return false;
     this.writableFlat().splice(known, 1);
@@ -153,7 +153,7 @@ export class SortedSetValue {
   /** The rank of a member from 0; -1 when the set does not have it. */
   rank(member: string): number {
     if (this.flat !== null) return this.flat.findIndex((entry) => entry.key === member);
-    return this.whenLarge.rank(bytesOfKey(member), 0, member.length);
+    return this.whenLarge.rank(scratchBytesOf(member), 0, member.length);
   }
 
   /** The number of members with a score below `score`, or not above it with `orEqual`. */
@@ -297,7 +297,7 @@ export class SortedSetValue {
   private enlarge(): void {
     const large = new ScoredMembers(this.limits.hashSeed);
     for (const { key, score } of this.flat as ScoredMember[])
-      large.set(bytesOfKey(key), 0, key.length, score);
+      large.set(scratchBytesOf(key), 0, key.length, score);
     this.flat = null;
     this.large = large;
     this.textBytes = 0;

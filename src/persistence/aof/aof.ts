@@ -44,7 +44,7 @@ export class Aof implements RewrittenLog {
   private flushDelayMs = 0;
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
-    refusal: (_client, command, _args, writes) =>
+    refusal: (_client, command, _request, writes) =>
       this.problem !== null && (writes || command.name === 'ping')
         ? `MISCONF Errors writing to the AOF file: ${this.problem}`
         : null,

@@ -115,11 +115,11 @@ export class AppendLog implements PropagationSink {
     return this.server.config.values.appendfsync;
   }
 
-  append(databaseIndex: number, encoded: Buffer): void {
+  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void {
     const { server, buffer } = this;
     const lengthBefore = buffer.length;
     if (server.config.values['aof-timestamp-enabled']) buffer.addTimestamp(Math.floor(server.nowMs / 1000));
-    buffer.add(databaseIndex, encoded);
+    buffer.add(databaseIndex, bytes, start, end);
     server.logPosition += buffer.length - lengthBefore;
     if (lengthBefore === 0) server.scheduleTurnEnd();
   }

@@ -4,14 +4,14 @@
  */
 import type { EncodingLimits } from '../../keyspace/values/encoding-limits.js';
 import type { Timer, Timers } from '../../platform/platform.js';
-import { encodeCommand } from '../../server/dispatch/propagation.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
-import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
-import type { FileFrame, SnapshotFile } from '../snapshot/snapshot-file.js';
-import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { RdbOutput } from '../../rdb/output.js';
+import { encodeCommands } from '../../resp/command-writer.js';
+import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { writeMagic } from '../rdb/writer.js';
+import type { FileFrame, SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { positionMark } from './position-marks.js';
 import { commandsFor } from './value-commands.js';
@@ -32,7 +32,10 @@ export class CommandFrame implements FileFrame {
 
   header(): Buffer {
     const lines = this.timestamp === null ? NOTHING : Buffer.from(timestampLine(this.timestamp), 'latin1');
-    return Buffer.concat([lines, ...this.functions.map((source) => encoded(['FUNCTION', 'LOAD', source]))]);
+    return Buffer.concat([
+      lines,
+      ...this.functions.map((source) => encodeCommands([['FUNCTION', 'LOAD', source]])),
+    ]);
   }
 
   body(): void {
@@ -151,7 +154,7 @@ export class CommandBase implements SnapshotReceiver, RdbSink {
   }
 
   private add(command: readonly string[]): void {
-    const bytes = encoded(command);
+    const bytes = encodeCommands([command]);
     this.pieces.push(bytes);
     this.pieceBytes += bytes.length;
   }
@@ -173,9 +176,3 @@ export class CommandBase implements SnapshotReceiver, RdbSink {
 }
 
 const NO_OWNER = { recycle: () => undefined };
-
-function encoded(command: readonly string[]): Buffer {
-  const bound = command.reduce((sum, { length }) => sum + length + 26, 24);
-  const bytes = Buffer.allocUnsafe(bound);
-  return bytes.subarray(0, encodeCommand(bytes, 0, command));
-}

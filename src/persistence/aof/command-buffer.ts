@@ -2,18 +2,19 @@
  * Collects commands in the form that they have in the append-only file: with SELECT where the database changes, with
  * timestamps if they are configured, and with marks of the position in the replication stream.
  */
+import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
+import { encodeCommands } from '../../resp/command-writer.js';
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
-import { encodeCommand } from '../../server/dispatch/propagation.js';
+import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { positionMark } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 /** A larger buffer is released after use. */
 const LARGEST_KEPT_BYTES = 1024 * 1024;
-const NO_DATABASE = -1;
 
 export class CommandBuffer {
-  private bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
+  private bytes = allocateBytes(INITIAL_BYTES);
   private used = 0;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
@@ -34,11 +35,9 @@ export class CommandBuffer {
   }
 
   /** @param databaseIndex -1 for MULTI and EXEC, which need no SELECT */
-  add(databaseIndex: number, encoded: Buffer): void {
+  add(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
     if (databaseIndex >= 0 && databaseIndex !== this.selected) this.select(databaseIndex);
-    this.reserve(encoded.length);
-    encoded.copy(this.bytes, this.used);
-    this.used += encoded.length;
+    this.addBytes(bytes, start, end);
     this.endsWithMark = false;
   }
 
@@ -73,7 +72,7 @@ export class CommandBuffer {
 
   clear(): void {
     this.used = 0;
-    if (this.bytes.length > LARGEST_KEPT_BYTES) this.bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
+    if (this.bytes.length > LARGEST_KEPT_BYTES) this.bytes = allocateBytes(INITIAL_BYTES);
   }
 
   private addLine(line: string): void {
@@ -83,15 +82,21 @@ export class CommandBuffer {
 
   private select(databaseIndex: number): void {
     this.selected = databaseIndex;
-    this.reserve(64);
-    this.used = encodeCommand(this.bytes, this.used, ['SELECT', String(databaseIndex)]);
+    const command = encodeCommands([['SELECT', String(databaseIndex)]]);
+    this.addBytes(command, 0, command.length);
+  }
+
+  private addBytes(bytes: Buffer, start: number, end: number): void {
+    this.reserve(end - start);
+    copyBytes(bytes, start, this.bytes, this.used, end - start);
+    this.used += end - start;
   }
 
   private reserve(count: number): void {
     const needed = this.used + count;
     if (needed <= this.bytes.length) return;
     const doubled = Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES);
-    const larger = Buffer.allocUnsafeSlow(Math.max(needed, doubled));
+    const larger = allocateBytes(Math.max(needed, doubled));
     this.bytes.copy(larger, 0, 0, this.used);
     this.bytes = larger;
   }

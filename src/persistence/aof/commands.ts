@@ -25,7 +25,7 @@ export function aofCommands(aof: Aof): CommandSpec[] {
 export function aofDebugSubcommands(aof: Aof): [string, CommandHandler][] {
   return [
     ['loadaof', (client) => loadAgain(aof, client)],
-    ['aof-flush-sleep', (client, args) => setFlushDelay(aof, client, args)],
+    ['aof-flush-sleep', (client, request) => setFlushDelay(aof, client, request.texts())],
   ];
 }
 

@@ -2,6 +2,8 @@
  * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated,
  * and access rules do not apply. Expired keys stay visible until the log deletes them.
  */
+import { CommandWriter } from '../../resp/command-writer.js';
+import { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
@@ -9,6 +11,8 @@ import type { Server } from '../../server/server.js';
 export class Replay {
   private readonly client: Client;
   private readonly watch: ReplayWatch;
+  private readonly writer = new CommandWriter();
+  private readonly request = new Request();
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
@@ -69,7 +73,7 @@ export class Replay {
   execute(args: string[]): void {
     const { server, client } = this;
     this.watch.beginCommand();
-    server.dispatcher.process(client, args);
+    server.dispatcher.process(client, this.writer.clear().words(args).locate(this.request));
     if (this.isSuspended) this.afterwards(() => client.reply.clear());
     else client.reply.clear();
   }

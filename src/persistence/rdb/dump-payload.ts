@@ -10,7 +10,6 @@ import {
   type FrozenValue,
   type Value,
 } from '../../keyspace/values/value.js';
-import { writeLatin1 } from '../../resp/output-buffer.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { MalformedPart } from '../../rdb/errors.js';
 import {
@@ -22,6 +21,7 @@ import {
 } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { RdbOutput } from '../../rdb/output.js';
+import { writeLatin1 } from '../../resp/byte-ranges.js';
 import { isStored } from './stored-encoder.js';
 import { builderFor } from './value-builder.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';

@@ -17,7 +17,7 @@ export function failoverCommand(replication: Replication): CommandSpec {
     complexity: 'O(1)',
     arity: -1,
     flags: ['admin', 'noscript', 'stale'],
-    handler: (client, args) => doFailover(replication, client, args),
+    handler: (client, request) => doFailover(replication, client, request.texts()),
   };
 }
 

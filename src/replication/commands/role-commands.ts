@@ -1,6 +1,7 @@
 /** REPLICAOF, SLAVEOF and ROLE: change and show the role of this server. */
 import { integerInRange } from '../../commands/arguments.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandSpec } from '../../server/dispatch/command.js';
 import type { Replication } from '../replication.js';
@@ -8,7 +9,8 @@ import type { Replication } from '../replication.js';
 const PORT_MAX = 65535;
 
 export function roleCommands(replication: Replication): CommandSpec[] {
-  const replicaof = (client: Client, args: string[]): void => doReplicaOf(replication, client, args);
+  const replicaof = (client: Client, request: Request): void =>
+    doReplicaOf(replication, client, request.texts());
   return [
     {
       name: 'replicaof',

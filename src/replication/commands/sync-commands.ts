@@ -29,7 +29,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
       complexity: 'O(1)',
       arity: -1,
       flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
-      handler: (client, args) => doReplconf(replication, client, args),
+      handler: (client, request) => doReplconf(replication, client, request.texts()),
     },
     {
       name: 'psync',
@@ -39,7 +39,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
       group: 'server',
       arity: -3,
       flags: BETWEEN_SERVERS,
-      handler: (client, args) => doPsync(replication, client, args),
+      handler: (client, request) => doPsync(replication, client, request.texts()),
     },
     {
       name: 'sync',

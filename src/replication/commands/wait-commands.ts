@@ -27,7 +27,7 @@ export function waitCommands(replication: Replication): CommandSpec[] {
       groupCategory: null,
       categories: ['connection'],
       tips: ['request_policy:all_shards', 'response_policy:agg_min'],
-      handler: (client, args) => doWait(replication, client, args),
+      handler: (client, request) => doWait(replication, client, request.texts()),
     },
     {
       name: 'waitaof',
@@ -41,7 +41,7 @@ export function waitCommands(replication: Replication): CommandSpec[] {
       groupCategory: null,
       categories: ['connection'],
       tips: ['request_policy:all_shards', 'response_policy:agg_min'],
-      handler: (client, args) => doWaitAof(replication, client, args),
+      handler: (client, request) => doWaitAof(replication, client, request.texts()),
     },
   ];
 }

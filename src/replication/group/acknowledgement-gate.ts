@@ -34,13 +34,13 @@ export interface GatedGroup {
 export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGroup): Gate {
   return {
     rank: GateRank.NotEnoughReplicas,
-    refusal: (client, command, args) => {
+    refusal: (client, command, request) => {
       const { isIsolated, asksToBeReplaced } = group();
       if (command.name === 'ping') return asksToBeReplaced && isSentinel(client) ? NOREPLICAS_TO_READ : null;
       if ((isIsolated || !members.canConfirmWrites) && writesKeys(client, command)) {
         return refuse(group(), client, command, NOREPLICAS);
       }
-      if ((!isIsolated && members.canConfirmReads) || !tellsOfData(client, command, args)) return null;
+      if ((!isIsolated && members.canConfirmReads) || !tellsOfData(client, command, request)) return null;
       return refuse(group(), client, command, NOREPLICAS_TO_READ);
     },
   };
@@ -50,9 +50,9 @@ export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGrou
 export function notLeadingGate(group: () => GatedGroup): Gate {
   return {
     rank: GateRank.NotLeading,
-    refusal: (client, command, args) => {
+    refusal: (client, command, request) => {
       if (command.name === 'ping') return NOTLEADING;
-      if (command.isAdmin || !tellsOfData(client, command, args)) return null;
+      if (command.isAdmin || !tellsOfData(client, command, request)) return null;
       return refuse(group(), client, command, NOTLEADING);
     },
   };

@@ -33,9 +33,9 @@ export class FormerClients {
   /** A client that has only asked for the role is disconnected at its first data command. */
   private readonly gate: Gate = {
     rank: GateRank.NotLeading,
-    refusal: (client, command, args) => {
+    refusal: (client, command, request) => {
       const isFormer = client.id <= this.lastId && client.id !== this.causeId && client.kind === 'normal';
-      if (!isFormer || !tellsOfData(client, command, args)) return null;
+      if (!isFormer || !tellsOfData(client, command, request)) return null;
       client.closeAfterReply = true;
       return NOTLEADING;
     },

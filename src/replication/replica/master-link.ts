@@ -8,8 +8,8 @@
  */
 import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import { encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
-import { encodeCommands } from '../command-bytes.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../payload-framing.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';

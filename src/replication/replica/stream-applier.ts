@@ -10,6 +10,7 @@ import type { Connection } from '../../platform/platform.js';
 import { Decoded } from '../../resp/request-decoder.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
+import { Pipeline } from '../../server/dispatch/pipeline.js';
 import { ReplayWatch, type ReplayError, type ReplayOwner } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import { advance, type Offset } from '../identity.js';
@@ -149,10 +150,11 @@ export class StreamApplier {
     const expiryModeForClients = keyspace.expiryMode;
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
+    const pipeline = Pipeline.take();
     while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
       if (watch.failure !== null) break;
       watch.beginCommand();
-      if (!this.executeRequest() && !this.executeCommand()) break;
+      if (!this.executeCommand(pipeline)) break;
       reply.clear();
       if (watch.failure !== null) break;
       if (server.suspension.isActive) this.beforeSuspended = this.applied;
@@ -161,6 +163,7 @@ export class StreamApplier {
       }
     }
     client.endInput();
+    pipeline.release();
     // A command of the stream cannot change the role, so the former mode is still right.
     keyspace.expiryMode = expiryModeForClients;
     if (server.suspension.isActive && !this.waitsForSuspended) {
@@ -182,40 +185,18 @@ export class StreamApplier {
     this.owner.onStopped(watch.failure, watch.hasChangedData || this.beforeSuspended !== null);
   }
 
-  /** Executes the next command on its bytes. Returns false, and does nothing, if it needs strings. */
-  private executeRequest(): boolean {
+  /** Executes the postponed command, or else the next one. Returns false if there is none, or if it has to wait. */
+  private executeCommand(pipeline: Pipeline): boolean {
     const { client } = this;
-    const { dispatcher } = this.server;
-    if (client.postponed !== null || this.unpersisted.isDiskFailing || !dispatcher.mayProcessRequests(client))
-      return false;
-    const request = client.decoder.locate();
-    if (request === null || !dispatcher.processRequest(client, request)) return false;
-    client.decoder.skip(request);
-    return true;
-  }
-
-  /** Executes the next command. Returns false if there is none, or if it has to wait. */
-  private executeCommand(): boolean {
-    const { client } = this;
-    const args = this.nextCommand();
-    if (args === null) return false;
-    if (args.length === 0) return true;
-    if (!this.unpersisted.mayApply(client, args)) return false;
-    this.server.dispatcher.process(client, args);
+    const { postponed } = client;
+    client.postponed = null;
+    const decoded = postponed === null ? pipeline.next(client) : Decoded.Command;
+    if (decoded === Decoded.Error) this.owner.onProtocolError(client.decoder.errorText);
+    if (decoded !== Decoded.Command) return decoded === Decoded.Empty;
+    const request = postponed ?? pipeline.request;
+    if (!this.unpersisted.mayApply(client, request)) return false;
+    this.server.dispatcher.process(client, request, postponed === null ? pipeline.command : undefined);
     return client.postponed === null;
-  }
-
-  /** The postponed command, or else the next one; null when no complete command is left. */
-  private nextCommand(): string[] | null {
-    const { client, owner } = this;
-    const { decoder, postponed } = client;
-    if (postponed !== null) {
-      client.postponed = null;
-      return postponed;
-    }
-    const decoded = decoder.next();
-    if (decoded === Decoded.Error) owner.onProtocolError(decoder.errorText);
-    return decoded === Decoded.Command ? decoder.args : null;
   }
 
   /** Appends the first `bytes` of the unapplied bytes to this server's own stream. `chunk` is the last piece of them. */

@@ -2,6 +2,7 @@
  * Decides whether a replica applies its master's writes while it cannot write to its own disk. It would acknowledge writes
  * that a restart loses, so the process ends. With `replica-ignore-disk-write-errors` it applies them and logs a warning.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { GateRank } from '../../server/dispatch/gates.js';
 import type { Server } from '../../server/server.js';
@@ -13,17 +14,16 @@ export class UnpersistedWrites {
 
   constructor(private readonly server: Server) {}
 
-  get isDiskFailing(): boolean {
-    return this.server.gates.has(GateRank.Misconfiguration);
-  }
-
   /** Called before each command of the stream. Returns false when the process is ending. */
-  mayApply(client: Client, args: string[]): boolean {
+  mayApply(client: Client, request: Request): boolean {
     const { gates, commands, config, log, steadyNowMs, platform } = this.server;
-    if (!this.isDiskFailing) return true;
-    const command = commands.findCalled(args);
+    if (!gates.has(GateRank.Misconfiguration)) return true;
+    const command = commands.findCalled(request);
     const writes = command !== undefined && (command.isWrite || command.mayReplicate);
-    if (command === undefined || !gates.refuses(GateRank.Misconfiguration, client, command, args, writes)) {
+    if (
+      command === undefined ||
+      !gates.refuses(GateRank.Misconfiguration, client, command, request, writes)
+    ) {
       return true;
     }
     if (writes && !config.values['replica-ignore-disk-write-errors']) {

@@ -13,8 +13,8 @@ const RESTORE_POLICIES: readonly RestorePolicy[] = ['flush', 'append', 'replace'
 
 export function functionCommands(scripting: Scripting): CommandSpec[] {
   const common = { group: 'scripting', since: '7.0.0', complexity: 'Depends on the function', arity: -3 };
-  const findEffectiveCommand: CommandSpec['findEffectiveCommand'] = (args, called) =>
-    scripting.declaredFlags.apply(called, scripting.functions.find(args[1])?.flags ?? null);
+  const findEffectiveCommand: CommandSpec['findEffectiveCommand'] = (request, called) =>
+    scripting.declaredFlags.apply(called, scripting.functions.find(request.text(1))?.flags ?? null);
   return [
     {
       ...common,
@@ -24,7 +24,7 @@ export function functionCommands(scripting: Scripting): CommandSpec[] {
       flags: ['noscript', 'stale', 'skip_monitor', 'may_replicate', 'no_mandatory_keys', 'movablekeys'],
       keys: [keysCountedAt(2, 'RW', 'access', 'update')],
       findEffectiveCommand,
-      handler: (client, args) => callFunction(scripting, client, args, false),
+      handler: (client, request) => callFunction(scripting, client, request.texts(), false),
     },
     {
       ...common,
@@ -34,7 +34,7 @@ export function functionCommands(scripting: Scripting): CommandSpec[] {
       flags: ['readonly', 'noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'movablekeys'],
       keys: [keysCountedAt(2, 'RO', 'access')],
       findEffectiveCommand,
-      handler: (client, args) => callFunction(scripting, client, args, true),
+      handler: (client, request) => callFunction(scripting, client, request.texts(), true),
     },
     functionCommand(scripting),
   ];
@@ -65,8 +65,8 @@ function functionCommand(scripting: Scripting): CommandSpec {
   const once = ['request_policy:all_shards', 'response_policy:one_succeeded'];
   const bind =
     (run: (owner: Scripting, client: Client, args: string[]) => void): CommandHandler =>
-    (client, args) =>
-      run(scripting, client, args);
+    (client, request) =>
+      run(scripting, client, request.texts());
   return {
     name: 'function',
     summary: 'A container for commands about functions.',

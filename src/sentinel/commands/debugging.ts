@@ -12,7 +12,8 @@ export const debuggingSubcommands: SubcommandGroup = (sentinel) => [
     '[data{parameter value}...]',
     -2,
     'Shows or changes periods and limits in milliseconds.',
-    (client, args) => {
+    (client, request) => {
+      const args = request.texts();
       if (args.length === 2) writePeriods(client, sentinel);
       else setPeriods(client, sentinel, args.slice(2));
     },
@@ -22,7 +23,7 @@ export const debuggingSubcommands: SubcommandGroup = (sentinel) => [
     '[mode<CRASH-AFTER-ELECTION|CRASH-AFTER-PROMOTION|HELP>...]',
     -3,
     'Makes the process die at a moment of the next failover.',
-    (client, args) => simulateFailure(client, sentinel, args.slice(2)),
+    (client, request) => simulateFailure(client, sentinel, request.texts(2)),
   ),
 ];
 

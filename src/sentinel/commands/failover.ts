@@ -29,8 +29,8 @@ export const failoverSubcommands: SubcommandGroup = (sentinel) => [
     'ip port:integer runid',
     5,
     'Takes the announcement of another candidate.',
-    (client, args) => {
-      const [, , host, port, runId] = args;
+    (client, request) => {
+      const [, , host, port, runId] = request.texts();
       const master = sentinel.findMaster(host, parseSafeInteger(port));
       if (master !== null) sentinel.protocol.takeAnnouncement(master, toNodeId(runId));
       client.reply.ok();
@@ -41,7 +41,7 @@ export const failoverSubcommands: SubcommandGroup = (sentinel) => [
     'ip port:integer current-epoch:integer runid',
     6,
     'Takes the report that another sentinel gave up its attempt to lead a failover.',
-    (client, args) => takeStandDown(client, sentinel, args),
+    (client, request) => takeStandDown(client, sentinel, request.texts()),
   ),
   subcommand(
     'failover',
@@ -76,7 +76,7 @@ function readSubject(client: Client, sentinel: Sentinel, args: string[]): Subjec
 
 function questionHandler(sentinel: Sentinel): CommandHandler {
   const replies = new DeferredReplies();
-  return (client, args) => answerQuestion(client, sentinel, replies, args);
+  return (client, request) => answerQuestion(client, sentinel, replies, request.texts());
 }
 
 function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredReplies, args: string[]): void {

@@ -16,7 +16,8 @@ export const globalSettingsSubcommands: SubcommandGroup = (sentinel) => [
     'action<SET=set{parameter value}...|GET=parameter...>',
     -4,
     'Shows or changes settings of the sentinel as a whole.',
-    (client, args) => {
+    (client, request) => {
+      const args = request.texts();
       if (isWord(args[2], 'get') && args.length >= 4) getSettings(client, sentinel, args.slice(3));
       else if (isWord(args[2], 'set') && args.length >= 5) setSettings(client, sentinel, args.slice(3));
       else client.reply.error(USAGE);

@@ -47,12 +47,12 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
       group: 'pubsub',
       arity: 3,
       flags: ['pubsub', 'loading', 'stale', 'fast'],
-      handler: ({ reply }, args) => {
-        if (args[1] !== HELLO_CHANNEL) {
+      handler: ({ reply }, request) => {
+        if (request.text(1) !== HELLO_CHANNEL) {
           reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
           return;
         }
-        sentinel.hellos.take(args[2]);
+        sentinel.hellos.take(request.text(2));
         reply.integer(1);
       },
     },

@@ -42,7 +42,7 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
       'master-name',
       3,
       'Shows the address of a master.',
-      (client, args) => writeMasterAddress(client, sentinel, args[2]),
+      (client, request) => writeMasterAddress(client, sentinel, request.text(2)),
     ),
     subcommand('history', '', 2, 'Shows the steps of the last failovers.', ({ reply }) =>
       writeHistory(reply, sentinel.events.history),
@@ -73,7 +73,7 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
       'nodename...',
       -3,
       'Shows the last INFO of masters and their replicas.',
-      (client, args) => writeInfoCache(client, sentinel, args.slice(2)),
+      (client, request) => writeInfoCache(client, sentinel, request.texts(2)),
     ),
     subcommand('pending-scripts', '', 2, 'Shows scripts that run or wait.', (client) =>
       writeScripts(client, sentinel),

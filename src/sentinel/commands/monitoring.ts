@@ -21,7 +21,7 @@ export const monitoringSubcommands: SubcommandGroup = (sentinel) => [
     'name ip port:integer quorum:integer',
     6,
     'Begins to monitor a master.',
-    (client, args) => monitor(client, sentinel, args),
+    (client, request) => monitor(client, sentinel, request.texts()),
   ),
   subcommand(
     'remove',
@@ -38,7 +38,7 @@ export const monitoringSubcommands: SubcommandGroup = (sentinel) => [
     'pattern:pattern',
     3,
     'Forgets replicas, sentinels and state of matching masters.',
-    ({ reply }, args) => reply.integer(sentinel.reset(args[2])),
+    ({ reply }, request) => reply.integer(sentinel.reset(request.text(2))),
   ),
   subcommand(
     'set',

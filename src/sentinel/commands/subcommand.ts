@@ -26,7 +26,8 @@ export function withMaster(
   sentinel: Sentinel,
   handler: (client: Client, master: MonitoredMaster, args: string[]) => void,
 ): CommandHandler {
-  return (client, args) => {
+  return (client, request) => {
+    const args = request.texts();
     const master = sentinel.masters.get(args[2]);
     if (master === undefined) client.reply.error(NO_SUCH_MASTER);
     else handler(client, master, args);

@@ -5,10 +5,10 @@
  * `requirepass`), from the ACL file, or from ACL SETUSER. The first two are loaded after all commands have been
  * registered, because their rules name commands.
  */
-import type { ConfigLine } from '../../config/errors.js';
-import { ConfigFileError } from '../../config/errors.js';
+import { ConfigFileError, type ConfigLine } from '../../config/errors.js';
 import { textOfFile } from '../../config/file-text.js';
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
+import type { Request } from '../../resp/request.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import type { Client } from '../clients/client.js';
@@ -124,11 +124,11 @@ export class Acl {
   denialFor(
     client: Client,
     command: Command,
-    args: readonly string[],
+    request: Request,
     context: DenialContext = client.transaction === null ? 'toplevel' : 'multi',
   ): string | null {
     const { user } = client;
-    const denial = this.check(user, command, args);
+    const denial = this.check(user, command, request);
     if (denial === null) return null;
     const { statistics } = this.server;
     switch (denial.kind) {
@@ -142,25 +142,25 @@ export class Acl {
         statistics.aclDeniedChannel++;
         break;
     }
-    const object = denial.kind === 'command' ? command.fullName : (args[denial.position] ?? '');
+    const object = denial.kind === 'command' ? command.fullName : request.text(denial.position);
     this.record(client, denial.kind, context, object, user.name);
     return `NOPERM ${describeDenial(user, command, denial, null)}`;
   }
 
   /** The reason why a user may not run a command; null: it may. */
-  check(user: User, command: Command, args: readonly string[]): Denial | null {
+  check(user: User, command: Command, request: Request): Denial | null {
     if (user.allowsEverything) return null;
-    return user.denialFor(command, args, command.keyReferences(args) ?? []);
+    return user.denialFor(command, request);
   }
 
   /**
    * Whether the client may run the command and read every key. Used for commands that read keys which are not among
    * their arguments (SORT ... BY).
    */
-  mayReadEveryKey({ user }: Client, command: Command, args: readonly string[]): boolean {
+  mayReadEveryKey({ user }: Client, command: Command, request: Request): boolean {
     if (user.allowsEverything) return true;
     return user.selectors.some(
-      (selector) => selector.readsEveryKey && selector.denialFor(command, args, []) === null,
+      (selector) => selector.readsEveryKey && selector.commands.allows(command, request),
     );
   }
 
@@ -168,7 +168,7 @@ export class Acl {
   recordFailedAuthentication(client: Client, username: string): void {
     this.server.statistics.aclDeniedAuth++;
     const context = client.transaction === null ? 'toplevel' : 'multi';
-    this.record(client, 'auth', context, client.args[0] ?? '', username);
+    this.record(client, 'auth', context, client.request.text(0), username);
   }
 
   /** Loads the ACL file, at the start and for ACL LOAD. Returns the error, or null. */
@@ -310,17 +310,17 @@ export class Acl {
 
 /**
  * The text of a denial. Clients do not see the name of the key or channel, because a script may use names that its
- * caller does not know. With `args`, for ACL DRYRUN, the text includes the name.
+ * caller does not know. With `request`, for ACL DRYRUN, the text includes the name.
  */
 export function describeDenial(
   user: User,
   command: Command,
   denial: Denial,
-  args: readonly string[] | null,
+  request: Request | null,
 ): string {
   if (denial.kind === 'command') {
     return `User ${user.name} has no permissions to run the '${command.fullName}' command`;
   }
-  if (args === null) return `No permissions to access a ${denial.kind}`;
-  return `User ${user.name} has no permissions to access the '${args[denial.position] ?? ''}' ${denial.kind}`;
+  if (request === null) return `No permissions to access a ${denial.kind}`;
+  return `User ${user.name} has no permissions to access the '${request.text(denial.position)}' ${denial.kind}`;
 }

@@ -5,9 +5,10 @@
  * that differs from it. Commands that are registered later have the baseline, as in Redis. The text keeps every
  * rule that may affect commands of future releases, so it is shortened only where that loses no information.
  */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
+import type { Request } from '../../resp/request.js';
+import { toLowerAscii } from '../../resp/ascii.js';
 import type { CommandTable } from '../dispatch/command-table.js';
+import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
 import type { RuleProblem } from './rule-error.js';
 
 interface Rule {
@@ -34,11 +35,10 @@ export class CommandRules {
     return this.baseline && !this.narrowed;
   }
 
-  allows(command: Command, args: readonly string[]): boolean {
+  allows(command: Command, request: Request): boolean {
     if (command.needsNoAuth || this.baseline !== this.isException(command.id)) return true;
     const allowed = this.firstArguments.get(command.id);
-    const given = args[1];
-    return allowed !== undefined && given !== undefined && allowed.some((word) => isWord(given, word));
+    return allowed !== undefined && request.count > 1 && allowed.includes(toLowerAscii(request.text(1)));
   }
 
   /** The text of the rules, such as `-@all +get +@hash`. */

@@ -2,10 +2,11 @@
  * A selector is one set of permissions for commands, keys and channels. A user has a root selector and any number
  * of further ones. A command is allowed if one of them allows all of it.
  */
-import { matchesGlob } from '../../resp/glob.js';
+import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
-import type { Command, KeyReference, KeySpecFlag } from '../dispatch/command.js';
+import { matchesGlob, rangeMatchesGlob } from '../../resp/glob.js';
 import type { CommandTable } from '../dispatch/command-table.js';
+import type { Command, KeySpecFlag } from '../dispatch/command.js';
 import { CommandRules } from './command-rules.js';
 import type { RuleProblem } from './rule-error.js';
 
@@ -21,14 +22,18 @@ export type Denial =
   | { readonly kind: 'key'; readonly position: number }
   | { readonly kind: 'channel'; readonly position: number };
 
-/** Flags of keys whose value or existence may change. */
-const WRITING_FLAGS: readonly KeySpecFlag[] = ['insert', 'delete', 'update'];
+/** Whether a key with this flag may change its value or its existence. */
+function isWritingFlag(flag: KeySpecFlag): boolean {
+  return flag === 'insert' || flag === 'delete' || flag === 'update';
+}
 
 export class Selector {
   readonly commands = new CommandRules();
   allowsAllKeys = false;
   allowsAllChannels = false;
   private keyPatterns: KeyPattern[] = [];
+  /** Some pattern may allow only reading or only writing. */
+  private hasPartialKeyPatterns = false;
   private channelPatterns: string[] = [];
 
   get allowsEverything(): boolean {
@@ -84,32 +89,37 @@ export class Selector {
   }
 
   /** Null if this selector allows the command. */
-  denialFor(command: Command, args: readonly string[], keys: readonly KeyReference[]): Denial | null {
-    if (!this.commands.allows(command, args)) return { kind: 'command' };
+  denialFor(command: Command, request: Request): Denial | null {
+    if (!this.commands.allows(command, request)) return { kind: 'command' };
     if (!this.allowsAllKeys) {
-      for (const { position, flags } of keys) {
-        if (!this.allowsKey(args[position] ?? '', flags)) return { kind: 'key', position };
+      const flags = this.hasPartialKeyPatterns ? command.keys.flagsOf(request) : null;
+      const { positions, count } = command.keys.find(request);
+      for (let i = 0; i < count; i++) {
+        if (!this.allowsKey(request, positions[i], flags?.[i]))
+          return { kind: 'key', position: positions[i] };
       }
     }
-    const { channels } = command.spec;
+    const { channels } = command;
     if (!this.allowsAllChannels && channels !== undefined) {
-      const end = channels.count === 'all' ? args.length : channels.first + channels.count;
-      for (let position = channels.first; position < end && position < args.length; position++) {
-        if (!this.allowsChannel(args[position] ?? '', channels.arePatterns)) {
+      const end = channels.count === 'all' ? request.count : channels.first + channels.count;
+      for (let position = channels.first; position < end && position < request.count; position++) {
+        if (!this.allowsChannel(request.text(position), channels.arePatterns))
           return { kind: 'channel', position };
-        }
       }
     }
     return null;
   }
 
-  allowsKey(key: string, flags: readonly KeySpecFlag[]): boolean {
-    if (this.allowsAllKeys) return true;
-    const reads = flags.includes('access');
-    const writes = flags.some((flag) => WRITING_FLAGS.includes(flag));
-    return this.keyPatterns.some(
-      (pattern) => (!reads || pattern.read) && (!writes || pattern.write) && matchesGlob(pattern.text, key),
-    );
+  /** @param flags the command's use of the key; needed only for patterns that allow either reading or writing */
+  private allowsKey(request: Request, position: number, flags: readonly KeySpecFlag[] | undefined): boolean {
+    const reads = flags?.includes('access') === true;
+    const writes = flags?.some(isWritingFlag) === true;
+    for (const { text, read, write } of this.keyPatterns) {
+      if ((reads && !read) || (writes && !write)) continue;
+      if (rangeMatchesGlob(text, request.buffer, request.startOf(position), request.endOf(position)))
+        return true;
+    }
+    return false;
   }
 
   /**
@@ -149,6 +159,7 @@ export class Selector {
     this.allowsAllKeys = other.allowsAllKeys;
     this.allowsAllChannels = other.allowsAllChannels;
     this.keyPatterns = [...other.keyPatterns];
+    this.hasPartialKeyPatterns = other.hasPartialKeyPatterns;
     this.channelPatterns = [...other.channelPatterns];
   }
 
@@ -170,6 +181,7 @@ export class Selector {
   private addKeyPattern(added: KeyPattern): RuleProblem | null {
     if (this.allowsAllKeys) return 'pattern-after-all-keys';
     if (hasBlanks(added.text)) return 'syntax';
+    if (added.read !== added.write) this.hasPartialKeyPatterns = true;
     const index = this.keyPatterns.findIndex((pattern) => pattern.text === added.text);
     const existing = this.keyPatterns[index];
     if (existing === undefined) {

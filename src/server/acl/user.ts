@@ -1,8 +1,9 @@
 /** A user of the access control list: its passwords and permissions. */
+import type { Request } from '../../resp/request.js';
 import type { Hashing } from '../../platform/platform.js';
 import { isWord, splitWords } from '../../resp/ascii.js';
-import type { Command, KeyReference } from '../dispatch/command.js';
 import type { CommandTable } from '../dispatch/command-table.js';
+import type { Command } from '../dispatch/command.js';
 import type { RuleProblem } from './rule-error.js';
 import { quotedIfNeeded } from './rule-words.js';
 import { Selector, type Denial } from './selector.js';
@@ -79,12 +80,11 @@ export class User {
    * The missing permission, or null. If all selectors deny the command, the denial of the selector that allowed the
    * most of it is reported.
    */
-  denialFor(command: Command, args: readonly string[], keys: readonly KeyReference[]): Denial | null {
-    let furthest: Denial | null = null;
-    for (const selector of this.selectors) {
-      const denial = selector.denialFor(command, args, keys);
-      if (denial === null) return null;
-      if (furthest === null || progressOf(denial) > progressOf(furthest)) furthest = denial;
+  denialFor(command: Command, request: Request): Denial | null {
+    let furthest = this.root.denialFor(command, request);
+    for (let i = 0; i < this.others.length && furthest !== null; i++) {
+      const denial = this.others[i].denialFor(command, request);
+      if (denial === null || progressOf(denial) > progressOf(furthest)) furthest = denial;
     }
     return furthest;
   }

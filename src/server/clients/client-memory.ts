@@ -24,10 +24,7 @@ export function memoryOfClient(client: Client): ClientMemory {
   const { transaction, subscriptions, tracking } = client;
   const queryBytes = client.decoder.heldBytes;
   const spareQueryBytes = client.decoder.spareBytes;
-  const waiting = client.blocked?.args ?? client.postponed ?? [];
-  // Complete arguments of an incomplete command.
-  const partialBytes = Math.max(0, client.decoder.unreturnedBytes - queryBytes);
-  const argumentBytes = sum(waiting) + partialBytes;
+  const argumentBytes = (client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0;
   const transactionBytes =
     (transaction?.queuedBytes ?? 0) + client.server.watching.watchedKeyCount(client) * WATCHED_KEY_BYTES;
   const outputBytes = client.kind === 'replica' ? 0 : client.pendingOutputBytes;
@@ -46,10 +43,4 @@ export function memoryOfClient(client: Client): ClientMemory {
     outputBytes,
     totalBytes: ownBytes + queryBytes + spareQueryBytes + argumentBytes + transactionBytes + outputBytes,
   };
-}
-
-function sum(args: readonly string[]): number {
-  let bytes = 0;
-  for (const arg of args) bytes += arg.length;
-  return bytes;
 }

@@ -9,11 +9,11 @@ import type { Database } from '../../keyspace/database.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { OutputBuffer } from '../../resp/output-buffer.js';
 import { Decoded, RequestDecoder } from '../../resp/request-decoder.js';
-import type { Request } from '../../resp/request.js';
+import { NO_REQUEST, type Request } from '../../resp/request.js';
 import type { User } from '../acl/user.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
-import { prefetchKeys } from '../dispatch/prefetch.js';
+import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
@@ -52,8 +52,6 @@ export class Subscriptions {
   }
 }
 
-const NO_ARGUMENTS: string[] = [];
-
 export class Client implements ConnectionHandler {
   readonly reply: OutputBuffer;
   readonly decoder = new RequestDecoder();
@@ -65,17 +63,10 @@ export class Client implements ConnectionHandler {
   libraryVersion = '';
   kind: ClientKind = 'normal';
 
-  /**
-   * The last command name that was looked up, and its result. The decoder reuses the same string for a repeated
-   * name.
-   */
-  lastName = '';
-  lastFound: Command | undefined = undefined;
   /** The command being executed, or last executed. */
   command: Command | null = null;
-  /** The command being executed, if it reads its arguments as bytes and they were not needed as strings. */
-  request: Request | null = null;
-  private argumentTexts: string[] = [];
+  /** The arguments of the command that is being executed, or that is blocked. */
+  request = NO_REQUEST;
 
   /** Positions of secret arguments of the running command; see {@link hideArgument}. */
   secretArguments: number[] | null = null;
@@ -84,7 +75,7 @@ export class Client implements ConnectionHandler {
   subscriptions: Subscriptions | null = null;
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
-  postponed: string[] | null = null;
+  postponed: Request | null = null;
   /** The postponed command waits, or has waited, for {@link LongArguments}. */
   awaitsLongArgument = false;
   /**
@@ -99,8 +90,8 @@ export class Client implements ConnectionHandler {
   isAsking = false;
   /** The client is another master of the cluster that sends slots as a whole. */
   isImportingSlots = false;
-  /** The command to which ASKING applies, once it has arrived. */
-  askingFor: readonly string[] | null = null;
+  /** The command to which ASKING applies has arrived. */
+  hasUsedAsking = false;
   noEvict = false;
   noTouch = false;
   /** CLIENT TRACKING is on. */
@@ -190,16 +181,6 @@ export class Client implements ConnectionHandler {
     this.decoder.authenticated = true;
   }
 
-  /** Arguments of the command being executed; handlers may replace them to change what is propagated. */
-  get args(): string[] {
-    return this.request === null ? this.argumentTexts : this.request.texts();
-  }
-
-  set args(args: string[]) {
-    this.argumentTexts = args;
-    this.request = null;
-  }
-
   get replyMode(): ReplyMode {
     return this.mode;
   }
@@ -237,11 +218,12 @@ export class Client implements ConnectionHandler {
     (this.secretArguments ??= []).push(position);
   }
 
-  /** The arguments with secrets replaced. */
-  withoutSecrets(args: readonly string[]): readonly string[] {
-    const { secretArguments } = this;
-    if (secretArguments === null) return args;
-    return args.map((arg, position) => (secretArguments.includes(position) ? '(redacted)' : arg));
+  /** The arguments as strings, with secrets replaced. */
+  withoutSecrets(request: Request): string[] {
+    const texts = request.texts();
+    for (const position of this.secretArguments ?? [])
+      if (position < texts.length) texts[position] = '(redacted)';
+    return texts;
   }
 
   /** Whether the client, or the one that called this script, uses TLS. It is then told the TLS ports of other nodes. */
@@ -326,43 +308,28 @@ export class Client implements ConnectionHandler {
     this.processing = true;
     const { decoder, server } = this;
     const { dispatcher } = server;
-    let mayProcessRequests = dispatcher.mayProcessRequests(this);
-    let prefetchedUntil = 0;
+    const pipeline = Pipeline.take();
     while (this.mayProceed()) {
-      if (mayProcessRequests) {
-        const request = decoder.locate();
-        if (request !== null && request.start >= prefetchedUntil) {
-          prefetchedUntil = prefetchKeys(this.database.entries, request);
-        }
-        if (request !== null && dispatcher.processRequest(this, request)) {
-          decoder.skip(request);
-          if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
-          continue;
-        }
-      }
-      const decoded = decoder.next();
+      const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
-        if (decoder.args.length === 0) continue;
-        dispatcher.process(this, decoder.args);
+        dispatcher.process(this, pipeline.request, pipeline.command);
         if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
-        mayProcessRequests = dispatcher.mayProcessRequests(this);
-      } else if (decoded === Decoded.Incomplete) {
-        break;
       } else if (decoded === Decoded.TooLong) {
-        dispatcher.refuse(this, decoder.args, decoder.errorText);
-      } else {
-        server.clients.protocolError(this, decoder.errorText);
+        dispatcher.refuse(this, pipeline.request, decoder.errorText);
+      } else if (decoded !== Decoded.Empty) {
+        if (decoded === Decoded.Error) server.clients.protocolError(this, decoder.errorText);
         break;
       }
     }
     this.endInput();
+    pipeline.release();
     this.processing = false;
   }
 
   /** Called when no further command is executed now, before the input buffer is used again. */
   endInput(): void {
     this.server.dispatcher.timing.endRun();
-    if (this.request !== null) this.args = NO_ARGUMENTS;
+    if (this.blocked === null) this.request = NO_REQUEST;
   }
 
   /** Continues with the received input after a wait. */

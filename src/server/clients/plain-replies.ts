@@ -2,8 +2,9 @@
  * Which replies tell nothing of the dataset. In a durable group they do not wait for replicas, so that a master without
  * replicas can still be asked how it is.
  */
-import type { Client } from './client.js';
+import type { Request } from '../../resp/request.js';
 import type { Command } from '../dispatch/command.js';
+import type { Client } from './client.js';
 
 /** Sentinels make themselves known to each other here. */
 export const SENTINEL_CHANNEL = '__sentinel__:hello';
@@ -12,12 +13,12 @@ export const SENTINEL_CHANNEL = '__sentinel__:hello';
  * Whether the reply to this call may depend on what clients have written. EXEC is judged by its queue, and by the watched
  * keys, because it tells whether they have changed.
  */
-export function tellsOfData(client: Client, command: Command, args: readonly string[]): boolean {
+export function tellsOfData(client: Client, command: Command, request: Request): boolean {
   if (!command.tellsOfData) return false;
   if (command.name === 'exec') {
     return client.transaction?.tellsOfData === true || client.server.watching.watchedKeyCount(client) > 0;
   }
-  return !command.isPubSub || args[1] !== SENTINEL_CHANNEL;
+  return !command.isPubSub || request.count < 2 || !request.is(1, SENTINEL_CHANNEL);
 }
 
 /** Whether a refusal tells of the dataset: these redirections say that a key is not on this node. */

@@ -1,11 +1,23 @@
 /** The table of a server's commands. Each part registers the declarations of its commands here. */
-import { toLowerAscii, toUpperAscii } from '../../resp/ascii.js';
+import type { Request } from '../../resp/request.js';
+import { toLowerAscii } from '../../resp/ascii.js';
+import { scratchBytesOf } from '../../resp/byte-ranges.js';
 import { Command, type CommandSpec } from './command.js';
 
+/** A power of two, several times the number of commands. */
+const BUCKETS = 1024;
+
+interface Named {
+  /** Lower case. It differs from the command's after `rename-command`. */
+  readonly name: string;
+  readonly command: Command;
+}
+
+const NONE: readonly Named[] = [];
+
 export class CommandTable {
-  /** Keys are both usual spellings, `get` and `GET`, so that these need no conversion. */
-  private readonly bySpelling = new Map<string, Command>();
   private readonly commands = new Map<string, Command>();
+  private readonly buckets = Array.from({ length: BUCKETS }, (): readonly Named[] => NONE);
   private nextId = 0;
 
   register(specs: readonly CommandSpec[]): void {
@@ -13,8 +25,7 @@ export class CommandTable {
       if (this.commands.has(spec.name)) throw new Error(`command ${spec.name} is declared twice`);
       const command = new Command(spec, null, () => this.nextId++);
       this.commands.set(spec.name, command);
-      this.bySpelling.set(spec.name, command);
-      this.bySpelling.set(toUpperAscii(spec.name), command);
+      this.setName(spec.name, command);
     }
   }
 
@@ -23,28 +34,29 @@ export class CommandTable {
     const lower = toLowerAscii(name);
     const command = this.commands.get(lower);
     if (command === undefined) return false;
-    this.bySpelling.delete(lower);
-    this.bySpelling.delete(toUpperAscii(lower));
-    if (newName !== '') {
-      this.bySpelling.set(toLowerAscii(newName), command);
-      this.bySpelling.set(toUpperAscii(newName), command);
-    }
+    this.setName(lower, null);
+    if (newName !== '') this.setName(toLowerAscii(newName), command);
     return true;
   }
 
-  /** Finds a top-level command by the name a client sent. */
+  /** Finds a top-level command by its name, in any case. */
   find(name: string): Command | undefined {
-    return this.bySpelling.get(name) ?? this.bySpelling.get(toLowerAscii(name));
+    const lower = toLowerAscii(name);
+    return this.buckets[bucketOfName(lower)].find((named) => named.name === lower)?.command;
   }
 
-  /**
-   * The command or subcommand that these arguments call. It is the container itself only if there is no further
-   * argument.
-   */
-  findCalled(args: readonly string[]): Command | undefined {
-    const found = this.find(args[0] ?? '');
-    if (found === undefined || found.subcommands === null || args.length === 1) return found;
-    return found.subcommands.get(toLowerAscii(args[1]));
+  /** Finds the top-level command of a request. */
+  findRequested(request: Request): Command | undefined {
+    const bucket = this.buckets[bucketOf(request.buffer, request.startOf(0), request.lengthOf(0))];
+    for (let i = 0; i < bucket.length; i++) if (request.isWord(0, bucket[i].name)) return bucket[i].command;
+    return undefined;
+  }
+
+  /** The command or subcommand that a request calls. It is the container itself only if there is no further argument. */
+  findCalled(request: Request): Command | undefined {
+    const found = this.findRequested(request);
+    if (found === undefined || found.subcommands === null || request.count === 1) return found;
+    return found.subcommands.get(toLowerAscii(request.text(1)));
   }
 
   /** Finds a command by `name` or `container|subcommand`. */
@@ -69,4 +81,23 @@ export class CommandTable {
       for (const sub of command.subcommands?.values() ?? []) sub.resetStatistics();
     }
   }
+
+  private setName(name: string, command: Command | null): void {
+    const index = bucketOfName(name);
+    const others = this.buckets[index].filter((named) => named.name !== name);
+    this.buckets[index] = command === null ? others : [...others, { name, command }];
+  }
+}
+
+function bucketOfName(name: string): number {
+  return bucketOf(scratchBytesOf(name), 0, name.length);
+}
+
+/** Hashes the length and four letters of a name. The lower five bits of a letter are the same in both cases. */
+function bucketOf(bytes: Buffer, start: number, length: number): number {
+  if (length < 2) return 0;
+  const end = start + length;
+  const head = ((bytes[start] & 31) << 5) | (bytes[start + 1] & 31);
+  const tail = ((bytes[end - 2] & 31) << 5) | (bytes[end - 1] & 31);
+  return (Math.imul((length << 20) | (head << 10) | tail, 0x9e3779b1) >>> 16) & (BUCKETS - 1);
 }

@@ -4,12 +4,11 @@
  * A run is a sequence of the same quick command from one client. It is timed as a whole, because reading the clock
  * costs up to a sixth of a GET. Any other command ends the run first, so that it reads exact statistics.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
-import type { Command } from './command.js';
 import type { Server } from '../server.js';
+import type { Command } from './command.js';
 
-/** Limit to the number of commands that are timed as one run. */
-const LONGEST_RUN = 16;
 /** Below this threshold for slow commands, every command is timed by itself. */
 const SHORTEST_NOTEWORTHY_RUN_MS = 1;
 /** A reply of this size takes noticeable time, so the run ends with its command. */
@@ -35,10 +34,10 @@ export class CommandTiming {
   }
 
   /** Records the duration of a command, also for the slow log and the latency events. */
-  time(client: Client, command: Command, args: readonly string[]): void {
+  time(client: Client, command: Command, request: Request): void {
     const elapsedMs = this.elapsedMs();
     this.addTime(command, elapsedMs, 1);
-    if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, args, elapsedMs);
+    if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, elapsedMs);
   }
 
   addToRun(client: Client, command: Command): void {
@@ -46,7 +45,6 @@ export class CommandTiming {
     this.runClient = client;
     this.runLength++;
     if (
-      this.runLength === LONGEST_RUN ||
       client.reply.pendingBytes > LARGE_REPLY_BYTES ||
       this.server.slowCommandMs < SHORTEST_NOTEWORTHY_RUN_MS
     ) {
@@ -54,7 +52,7 @@ export class CommandTiming {
     }
   }
 
-  /** Ends the run and records its duration. Called when the client's input is exhausted. */
+  /** Ends the run and records its duration. Called after each batch of a pipeline. */
   endRun(): void {
     const { runCommand: command, runClient: client, runLength } = this;
     if (command === null || client === null) return;
@@ -66,7 +64,7 @@ export class CommandTiming {
     // A slow command in a run has an external cause, such as garbage collection or a large value. A command with a
     // large reply is always the last of its run, so the last one is recorded.
     if (elapsedMs >= this.server.slowCommandMs)
-      this.server.recordSlow(client, command, client.args, elapsedMs);
+      this.server.recordSlow(client, command, client.request, elapsedMs);
   }
 
   private elapsedMs(): number {

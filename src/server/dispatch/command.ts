@@ -4,11 +4,9 @@
  */
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
-import { findKeyPositions, findKeys, type KeyReference } from './key-finding.js';
 import { LatencyHistogram } from '../statistics/latency-histogram.js';
+import { KeyFinder } from './key-finding.js';
 import type { LongArgument } from './long-arguments.js';
-
-export type { KeyReference } from './key-finding.js';
 
 /**
  * Flags in Redis's spelling and bit order. COMMAND INFO shows them, except `may_replicate` and
@@ -120,19 +118,20 @@ export interface ChannelArguments {
 }
 
 /**
- * Runs a command. `args[0]` is the name of the command, and `args[1]` that of the subcommand if there is one. The
- * number of arguments has been checked. Replies go to `client.reply`, changes to the keyspace of `client.server`
- * (see propagation.ts for their propagation). A handler must not throw for any input of a client.
+ * Runs a command for a client, a transaction, a script, the log or the replication stream. Argument 0 is the name of the
+ * command, and argument 1 that of the subcommand if there is one. The number of arguments has been checked. Replies go to
+ * `client.reply`, changes to the keyspace of `client.server` (see propagation.ts for their propagation). A handler must not
+ * throw for any input of a client.
  */
-export type CommandHandler = (client: Client, args: string[]) => void;
+export type CommandHandler = (client: Client, request: Request) => void;
 
-/**
- * Runs a frequent command, which reads its arguments as bytes; see {@link Request}. Otherwise as {@link CommandHandler}.
- */
-export type RequestHandler = (client: Client, request: Request) => void;
+/** The handler for a function that takes all arguments as strings. */
+export function withTexts(handler: (client: Client, args: string[]) => void): CommandHandler {
+  return (client, request) => handler(client, request.texts());
+}
 
 /** Called before each execution of the command, until it returns null. */
-export type LongArgumentFinder = (client: Client, args: readonly string[]) => LongArgument | null;
+export type LongArgumentFinder = (client: Client, request: Request) => LongArgument | null;
 
 /** The declaration of a command. */
 export interface CommandSpec {
@@ -156,9 +155,9 @@ export interface CommandSpec {
   readonly groupCategory?: AclCategory | null;
   readonly keys?: readonly KeySpec[];
   /** The positions of the keys, for commands whose key specifications cannot express them. Null: syntax error. */
-  readonly findKeys?: (args: readonly string[]) => number[] | null;
+  readonly findKeys?: (request: Request) => number[] | null;
   /** The flags of the key at a position, for commands where other arguments decide them (SET ... GET). */
-  readonly keyFlags?: (args: readonly string[], position: number) => readonly KeySpecFlag[];
+  readonly keyFlags?: (request: Request, position: number) => readonly KeySpecFlag[];
   readonly channels?: ChannelArguments;
   /** Finds an argument that must be read in slices before the command is executed; null if there is none. */
   readonly findLongArgument?: LongArgumentFinder;
@@ -166,15 +165,14 @@ export interface CommandSpec {
    * The command whose flags apply to this call in gates and pauses. It differs from the called one for scripts,
    * which declare flags of their own.
    */
-  readonly findEffectiveCommand?: (args: readonly string[], called: Command) => Command;
+  readonly findEffectiveCommand?: (request: Request, called: Command) => Command;
   /** Command tips: hints for client libraries. */
   readonly tips?: readonly string[];
   readonly deprecatedSince?: string;
   readonly replacedBy?: string;
   readonly subcommands?: readonly CommandSpec[];
-  /** A command has one of these handlers, or neither if it is a container that cannot be called without a subcommand. */
+  /** Absent for a container that cannot be called without a subcommand. */
   readonly handler?: CommandHandler;
-  readonly requestHandler?: RequestHandler;
 }
 
 /** A registered command or subcommand with its statistics. */
@@ -186,7 +184,12 @@ export class Command {
   readonly parent: Command | null;
   readonly arity: number;
   readonly handler: CommandHandler | null;
-  readonly requestHandler: RequestHandler | null;
+  readonly keys: KeyFinder;
+  /** The keys, or the shard channels, whose slot decides which node of a cluster serves the command. */
+  readonly routingKeys: KeyFinder;
+  readonly isShardPubSub: boolean;
+  readonly channels: ChannelArguments | undefined;
+  private readonly findEffectiveCommand: CommandSpec['findEffectiveCommand'];
   readonly findLongArgument: LongArgumentFinder | null;
   readonly subcommands: Map<string, Command> | null;
   readonly categories: ReadonlySet<AclCategory>;
@@ -205,7 +208,7 @@ export class Command {
   readonly needsNoAuth: boolean;
   readonly mayReplicate: boolean;
   readonly isFast: boolean;
-  /** The command is so quick that a run of calls is timed as a whole; see Dispatcher. */
+  /** The command is so quick that a run of calls is timed as a whole; see command-timing.ts. */
   readonly isTimedInRuns: boolean;
   readonly deniedInMulti: boolean;
   readonly allowedWhenBusy: boolean;
@@ -235,7 +238,12 @@ export class Command {
     this.fullName = parent === null ? spec.name : `${parent.name}|${spec.name}`;
     this.arity = spec.arity;
     this.handler = spec.handler ?? null;
-    this.requestHandler = spec.requestHandler ?? null;
+    this.keys = new KeyFinder(spec, false);
+    this.isShardPubSub =
+      spec.name === 'spublish' || spec.name === 'ssubscribe' || spec.name === 'sunsubscribe';
+    this.routingKeys = this.isShardPubSub ? new KeyFinder(spec, true) : this.keys;
+    this.channels = spec.channels;
+    this.findEffectiveCommand = spec.findEffectiveCommand;
     this.findLongArgument = spec.findLongArgument ?? null;
     this.categories = categoriesOf(spec, parent);
     const has = (flag: CommandFlag): boolean => spec.flags.includes(flag);
@@ -254,7 +262,7 @@ export class Command {
     this.isFast = has('fast');
     this.isTimedInRuns =
       (this.isFast || spec.complexity === 'O(1)') &&
-      (this.isWrite || this.isReadOnly || this.requestHandler !== null) &&
+      (this.isWrite || this.isReadOnly || spec.name === 'ping') &&
       !has('blocking');
     this.deniedInMulti = has('no_multi');
     this.allowedWhenBusy = has('allow_busy');
@@ -277,13 +285,13 @@ export class Command {
   }
 
   /** The command whose flags apply to this call; see {@link CommandSpec.findEffectiveCommand}. */
-  effectiveCommand(args: readonly string[]): Command {
-    return this.spec.findEffectiveCommand === undefined ? this : this.spec.findEffectiveCommand(args, this);
+  effectiveCommand(request: Request): Command {
+    return this.findEffectiveCommand === undefined ? this : this.findEffectiveCommand(request, this);
   }
 
   /** False for a container that needs a subcommand. */
   get isCallable(): boolean {
-    return this.handler !== null || this.requestHandler !== null;
+    return this.handler !== null;
   }
 
   acceptsArgumentCount(count: number): boolean {
@@ -305,16 +313,6 @@ export class Command {
   /** Adds `count` calls of this duration. */
   recordLatency(milliseconds: number, count: number): void {
     (this.latency ??= new LatencyHistogram()).record(milliseconds, count);
-  }
-
-  /** The keys in `args` with their flags; see {@link findKeys}. */
-  keyReferences(args: readonly string[]): KeyReference[] | null {
-    return findKeys(this.spec, args);
-  }
-
-  /** Positions of the keys in `args`; see {@link findKeys}. */
-  keyPositions(args: readonly string[]): readonly number[] | null {
-    return findKeyPositions(this.spec, args);
   }
 }
 

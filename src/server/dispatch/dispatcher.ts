@@ -5,15 +5,15 @@
  * This is the hot path. It creates no closure, promise or object per command.
  */
 import { isError } from '../../platform/is-error.js';
-import { isWord, toLowerAscii, toUpperAscii } from '../../resp/ascii.js';
-import { Request } from '../../resp/request.js';
-import type { BlockedState } from '../keys/blocking.js';
+import { toUpperAscii } from '../../resp/ascii.js';
+import type { CommandWriter } from '../../resp/command-writer.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
+import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
+import type { BlockedState } from '../keys/blocking.js';
+import type { Server } from '../server.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
-import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
-import type { Server } from '../server.js';
-import { Transaction } from './transaction.js';
 
 /** Commands that act on a transaction instead of being queued in it. */
 const NOT_QUEUED = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
@@ -43,8 +43,6 @@ export class Dispatcher {
   private isErrorCounted = false;
 
   readonly timing: CommandTiming;
-  /** Arguments that exist as strings, for commands that read requests. */
-  private readonly givenRequest = new Request();
 
   constructor(private readonly server: Server) {
     this.timing = new CommandTiming(server);
@@ -84,119 +82,50 @@ export class Dispatcher {
     this.accountedErrors = -1;
   }
 
-  /** Refuses, queues, postpones or executes one command of a client. */
-  process(client: Client, args: string[]): void {
+  /**
+   * Refuses, queues, postpones or executes one command of a client.
+   * @param named the entry for the command's name in the table
+   */
+  process(client: Client, request: Request, named = this.server.commands.findRequested(request)): void {
     client.scheduleFlush();
-    if (client.replyMode === 'on') {
-      this.processCommand(client, args);
-      return;
-    }
-    client.muteCommand();
-    this.processCommand(client, args);
-    client.commandEnded();
+    const isMuted = client.replyMode !== 'on';
+    if (isMuted) client.muteCommand();
+    const command = this.resolve(client, request, named);
+    if (command !== null && this.mayRun(client, command, request))
+      this.processAllowed(client, command, request);
+    if (isMuted) client.commandEnded();
   }
 
   /** Replies with an error to a command whose encoding exceeds a limit. */
-  refuse(client: Client, args: string[], text: string): void {
+  refuse(client: Client, request: Request, text: string): void {
     client.scheduleFlush();
     if (client.replyMode !== 'on') client.muteCommand();
-    const command = this.lookup(client, args);
+    const command = this.resolve(client, request, this.server.commands.findRequested(request));
     if (command !== null) this.reject(client, command, text);
     client.commandEnded();
   }
 
-  /**
-   * Whether only the commands themselves have to look at the arguments of this client's next commands. That is so for
-   * most clients: there is no transaction, no rule and no observer. {@link processRequest} may then be used.
-   */
-  mayProcessRequests(client: Client): boolean {
+  private processAllowed(client: Client, command: Command, request: Request): void {
     const { server } = this;
-    return (
-      client.authenticated &&
-      client.user.allowsEverything &&
-      client.kind !== 'replica' &&
-      (client.replyMode === 'on' || client.replyMode === 'off') &&
-      client.transaction === null &&
-      client.subscriptions === null &&
-      client.tracking === null &&
-      !client.noTouch &&
-      !server.pause.isActive &&
-      server.keyHolds.isIdle &&
-      server.monitors.size === 0
-    );
-  }
-
-  /**
-   * Executes a command that reads its arguments as bytes. Returns false, and does nothing, if {@link process} must be
-   * used: for other commands, for those with a wrong number of arguments, and for those that a gate may refuse.
-   */
-  processRequest(client: Client, request: Request): boolean {
-    const { server } = this;
-    const { keyspace, propagation } = server;
-    const command = this.lookupRequest(client, request);
-    if (command === undefined || command.requestHandler === null) return false;
-    if (!command.acceptsArgumentCount(request.count)) return false;
-    if (!server.gates.isEmpty && !client.isTrusted && !server.gates.admit(client, command, request))
-      return false;
-    if (server.heldReplies.sparesPlainReplies) {
-      if (!command.tellsOfData) return false;
-      client.usesData = true;
-    }
-    client.scheduleFlush();
-    this.timing.begin(command);
-    const errorsBefore = client.reply.errorCount;
-    const dirtyBefore = keyspace.dirty;
-    client.command = command;
-    client.request = request;
-    this.replaced = false;
-    this.depth++;
-    try {
-      command.requestHandler(client, request);
-    } catch (error) {
-      this.reportUnexpectedError(client, command, error);
-    } finally {
-      this.depth--;
-    }
-    this.count(client, command, errorsBefore);
-    this.timing.addToRun(client, command);
-    if (propagation.isActive) {
-      const isPropagated = keyspace.dirty !== dirtyBefore && !this.replaced;
-      if (isPropagated && propagation.isEmpty) {
-        propagation.sendRequest(client.database.index, request);
-        this.notePositions(client);
-      } else {
-        if (isPropagated) propagation.add(client.database.index, request.texts());
-        this.endUnitOf(client, false);
-      }
-    }
-    server.blocking.serveReadyKeys();
-    return true;
-  }
-
-  private processCommand(client: Client, args: string[]): void {
-    const { server } = this;
-    const command = this.lookup(client, args);
-    if (command === null) return;
-    if (!this.mayRun(client, command, args)) return;
-    if (server.pause.holds(client, command, args)) {
-      server.pause.postpone(client, args);
+    if (server.pause.isActive && server.pause.holds(client, command, request)) {
+      server.pause.postpone(client, request);
       return;
     }
-    if (!server.keyHolds.isIdle && server.keyHolds.postpones(client, command, args)) return;
+    if (!server.keyHolds.isIdle && server.keyHolds.postpones(client, command, request)) return;
     if (client.transaction !== null && !NOT_QUEUED.has(command.name)) {
-      client.transaction.add(command, args);
+      client.transaction.add(command, request);
       const before = client.reply.pendingBytes;
       client.reply.simple('QUEUED');
       client.plainReplyBytes += client.reply.pendingBytes - before;
       return;
     }
-    if (command.findLongArgument !== null && server.longArguments.postpones(client, command, args)) return;
+    if (command.findLongArgument !== null && server.longArguments.postpones(client, command, request)) return;
     client.isReplying = true;
-    if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, args);
-    else this.execute(client, command, args);
+    if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, request);
+    else this.execute(client, command, request);
     client.replyWritten();
-    this.endUnitOf(client, command.touchesArbitraryKeys);
-    server.blocking.serveReadyKeys();
+    if (!server.propagation.isEmpty) this.endUnitOf(client, command.touchesArbitraryKeys);
+    if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();
   }
 
   /**
@@ -204,13 +133,13 @@ export class Dispatcher {
    * again, the client keeps its place in the queue.
    */
   executeAgain(client: Client, state: BlockedState): void {
-    const { command, args } = state;
+    const { command, request } = state;
     if (command === null) return;
     const { reply, user } = client;
     const { acl, blocking } = this.server;
     if (!user.allowsEverything) {
       // The rules may have changed while the client waited.
-      const denial = acl.denialFor(client, command, args);
+      const denial = acl.denialFor(client, command, request);
       if (denial !== null) {
         this.reject(client, command, denial);
         blocking.forget(client);
@@ -221,11 +150,11 @@ export class Dispatcher {
     blocking.staysBlocked = false;
     client.isReplying = true;
     this.timing.endRun();
-    this.call(client, command, args);
+    this.call(client, command, request);
     client.replyWritten();
     if (blocking.staysBlocked) return;
     this.count(client, command, errorsBefore);
-    this.timing.time(client, command, args);
+    this.timing.time(client, command, request);
     blocking.forget(client);
     this.endUnitOf(client, false);
   }
@@ -234,30 +163,30 @@ export class Dispatcher {
    * Runs a command that has passed its checks: handler, statistics, propagation of its changes. It is called for
    * plain commands and for those inside EXEC. The caller ends the execution unit.
    */
-  execute(client: Client, command: Command, args: string[]): void {
+  execute(client: Client, command: Command, request: Request): void {
     const { server } = this;
     this.timing.begin(command);
     const errorsBefore = client.reply.errorCount;
-    this.call(client, command, args);
+    this.call(client, command, request);
     // A blocking command is counted once, when its reply has been written.
     if (client.blocked === null) {
       this.count(client, command, errorsBefore);
       if (command.isTimedInRuns && this.depth === 0) this.timing.addToRun(client, command);
-      else this.timing.time(client, command, args);
+      else this.timing.time(client, command, request);
     }
     // MONITOR gets the command after its execution, because only the handler knows which arguments are secret. So
     // the commands of a transaction appear before EXEC.
     if (server.monitors.size > 0 && !command.skipsMonitor) {
-      server.monitorFeed(client, client.withoutSecrets(args));
+      server.monitorFeed(client, client.withoutSecrets(request));
     }
     client.secretArguments = null;
   }
 
   /** In a durable group: counts the reply as plain if it tells nothing of the dataset. */
-  private executeForGroup(client: Client, command: Command, args: string[]): void {
-    const isPlain = !tellsOfData(client, command, args);
+  private executeForGroup(client: Client, command: Command, request: Request): void {
+    const isPlain = !tellsOfData(client, command, request);
     const before = client.reply.pendingBytes;
-    this.execute(client, command, args);
+    this.execute(client, command, request);
     if (isPlain) client.plainReplyBytes += client.reply.pendingBytes - before;
     else client.usesData = true;
   }
@@ -269,19 +198,19 @@ export class Dispatcher {
   }
 
   /** Runs the handler and propagates its changes. */
-  private call(client: Client, command: Command, args: string[]): void {
+  private call(client: Client, command: Command, request: Request): void {
     const { server } = this;
     const { keyspace, propagation } = server;
     const dirtyBefore = keyspace.dirty;
     const outerReplaced = this.replaced;
     this.replaced = false;
     client.command = command;
-    client.args = args;
+    client.request = request;
 
     this.depth++;
     try {
-      if (client.noTouch || client.tracking !== null) this.runTracked(client, command, args);
-      else this.run(client, command, args);
+      if (client.noTouch || client.tracking !== null) this.runTracked(client, command, request);
+      else command.handler!(client, request);
     } catch (error) {
       this.reportUnexpectedError(client, command, error);
     } finally {
@@ -289,18 +218,9 @@ export class Dispatcher {
     }
 
     if (keyspace.dirty !== dirtyBefore && !this.replaced && propagation.isActive && client.propagates) {
-      if (command.isWrite || command.mayReplicate) propagation.add(client.database.index, client.args);
+      if (command.isWrite || command.mayReplicate) propagation.addRequest(client.database.index, request);
     }
     this.replaced = outerReplaced;
-  }
-
-  private run(client: Client, command: Command, args: string[]): void {
-    if (command.requestHandler === null) {
-      command.handler!(client, args);
-      return;
-    }
-    command.requestHandler(client, this.givenRequest.take(args));
-    this.givenRequest.release();
   }
 
   /**
@@ -324,7 +244,7 @@ export class Dispatcher {
    * Runs a handler for CLIENT NO-TOUCH (reads do not change access times) or CLIENT TRACKING (read keys are
    * recorded).
    */
-  private runTracked(client: Client, command: Command, args: string[]): void {
+  private runTracked(client: Client, command: Command, request: Request): void {
     const { keyspace, tracking } = this.server;
     const isTracking = client.tracking !== null;
     keyspace.marksAccess = !client.noTouch || command.name === 'touch';
@@ -332,10 +252,10 @@ export class Dispatcher {
     const reader = client.caller ?? client;
     if (isTracking) tracking.begin(reader);
     try {
-      this.run(client, command, args);
+      command.handler!(client, request);
     } finally {
       keyspace.marksAccess = true;
-      if (isTracking) tracking.end(reader, command, args, this.depth === 1);
+      if (isTracking) tracking.end(reader, command, request, this.depth === 1);
     }
   }
 
@@ -359,12 +279,18 @@ export class Dispatcher {
   }
 
   /**
-   * Replaces the propagated form of the running command. Each call adds a command. Without a call, a command that
-   * changed the dataset is propagated as the client sent it.
+   * Replaces the propagated form of the running command; see {@link Propagation.begin}. Each call adds a command. Without a
+   * call, a command that changed the dataset is propagated as the client sent it.
    */
-  propagateAs(client: Client, args: readonly string[]): void {
+  propagateAs(client: Client, count: number): CommandWriter | null {
     this.replaced = true;
-    if (client.propagates) this.server.propagation.add(client.database.index, args);
+    return client.propagates ? this.server.propagation.begin(client.database.index, count) : null;
+  }
+
+  /** As {@link propagateAs}, with the arguments as strings. */
+  propagateTexts(client: Client, words: readonly string[]): void {
+    const writer = this.propagateAs(client, words.length);
+    for (const word of words) writer?.text(word);
   }
 
   /** The running command propagates nothing, even if it changed the dataset. */
@@ -388,53 +314,35 @@ export class Dispatcher {
     if (this.depth > 0 || server.propagation.isEmpty) return;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
     server.propagation.endUnit(separate);
-    this.notePositions(client);
+    client.lastWriteOffset = server.replicationOffset;
+    client.lastLogPosition = server.logPosition;
   }
 
-  private notePositions(client: Client): void {
-    client.lastWriteOffset = this.server.replicationOffset;
-    client.lastLogPosition = this.server.logPosition;
-  }
-
-  /** Finds the command, or writes an error reply. */
-  private lookup(client: Client, args: string[]): Command | null {
-    const name = args[0];
-    const found = name === client.lastName ? client.lastFound : this.server.commands.find(name);
-    if (found === undefined) {
-      if (isWord(name, 'post') || isWord(name, 'host:')) {
-        this.server.clients.crossProtocolRequest(client);
-        return null;
-      }
-      this.reject(client, null, unknownCommandText(args));
-      return null;
-    }
-    client.lastName = name;
-    client.lastFound = found;
-    if (found.subcommands === null || args.length === 1) return this.checkArity(client, found, args);
-    const sub = found.subcommands.get(toLowerAscii(args[1]));
-    if (sub !== undefined) return this.checkArity(client, sub, args);
-    const shown = args[1].slice(0, UNKNOWN_ARGUMENTS_LENGTH);
-    this.reject(client, null, `ERR unknown subcommand '${shown}'. Try ${toUpperAscii(found.name)} HELP.`);
+  /** Finds the command or subcommand to call, or writes an error reply. */
+  private resolve(client: Client, request: Request, named: Command | undefined): Command | null {
+    const isContainer = named !== undefined && named.subcommands !== null && request.count > 1;
+    const command = isContainer ? this.server.commands.findCalled(request) : named;
+    if (command !== undefined && command.isCallable && command.acceptsArgumentCount(request.count))
+      return command;
+    this.rejectUnresolved(client, request, named, command);
     return null;
   }
 
-  /** The command of a request, if its name is that of the client's last command or in the table. */
-  private lookupRequest(client: Client, request: Request): Command | undefined {
-    if (!request.is(0, client.lastName)) {
-      client.lastName = request.text(0);
-      client.lastFound = this.server.commands.find(client.lastName);
+  private rejectUnresolved(client: Client, request: Request, named?: Command, called?: Command): void {
+    if (called !== undefined) {
+      this.reject(client, called, `ERR wrong number of arguments for '${called.fullName}' command`);
+    } else if (named !== undefined) {
+      const shown = request.text(1).slice(0, UNKNOWN_ARGUMENTS_LENGTH);
+      this.reject(client, null, `ERR unknown subcommand '${shown}'. Try ${toUpperAscii(named.name)} HELP.`);
+    } else if (request.isWord(0, 'post') || request.isWord(0, 'host:')) {
+      this.server.clients.crossProtocolRequest(client);
+    } else {
+      this.reject(client, null, unknownCommandText(request));
     }
-    return client.lastFound;
-  }
-
-  private checkArity(client: Client, command: Command, args: string[]): Command | null {
-    if (command.isCallable && command.acceptsArgumentCount(args.length)) return command;
-    this.reject(client, command, `ERR wrong number of arguments for '${command.fullName}' command`);
-    return null;
   }
 
   /** The checks before execution, in the order in which their errors take precedence. */
-  private mayRun(client: Client, command: Command, args: string[]): boolean {
+  private mayRun(client: Client, command: Command, request: Request): boolean {
     const { server } = this;
     if (!client.authenticated && !command.needsNoAuth && !server.acl.defaultUser.isOpen) {
       return this.reject(client, command, 'NOAUTH Authentication required.');
@@ -445,16 +353,16 @@ export class Dispatcher {
     if (!client.user.allowsEverything && !client.isTrusted) {
       // ACL LOG shows the client with the command that was denied.
       client.command = command;
-      const denial = server.acl.denialFor(client, command, args);
+      const denial = server.acl.denialFor(client, command, request);
       if (denial !== null) return this.reject(client, command, denial);
     }
     if (!server.gates.isEmpty && !client.isTrusted) {
-      const judged = command.effectiveCommand(args);
+      const judged = command.effectiveCommand(request);
       const writes =
         judged.isWrite ||
         judged.mayReplicate ||
         (command.name === 'exec' && client.transaction !== null && client.transaction.hasWrites);
-      const refusal = server.gates.refusal(client, judged, args, writes);
+      const refusal = server.gates.refusal(client, judged, request, writes);
       if (refusal !== null) return this.reject(client, command, refusal);
     }
     if (client.kind === 'replica' && (command.isWrite || command.isReadOnly || command.mayReplicate)) {
@@ -501,15 +409,10 @@ export class Dispatcher {
 }
 
 /** Redis's text for an unknown command: the name and the arguments, each cut so that the whole stays short. */
-export function unknownCommandText(args: readonly string[]): string {
+function unknownCommandText(request: Request): string {
   let shown = '';
-  for (let i = 1; i < args.length && shown.length < UNKNOWN_ARGUMENTS_LENGTH; i++) {
-    shown += `'${args[i].slice(0, UNKNOWN_ARGUMENTS_LENGTH - shown.length)}' `;
+  for (let i = 1; i < request.count && shown.length < UNKNOWN_ARGUMENTS_LENGTH; i++) {
+    shown += `'${request.text(i).slice(0, UNKNOWN_ARGUMENTS_LENGTH - shown.length)}' `;
   }
-  return `ERR unknown command '${args[0].slice(0, UNKNOWN_ARGUMENTS_LENGTH)}', with args beginning with: ${shown}`;
-}
-
-/** A new transaction for MULTI. */
-export function beginTransaction(client: Client): void {
-  client.transaction = new Transaction();
+  return `ERR unknown command '${request.text(0).slice(0, UNKNOWN_ARGUMENTS_LENGTH)}', with args beginning with: ${shown}`;
 }

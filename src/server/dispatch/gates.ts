@@ -23,12 +23,7 @@ export enum GateRank {
 export interface Gate {
   readonly rank: GateRank;
   /** The error text, or null if the command may run. `writes`: the command, or its transaction, writes. */
-  refusal(client: Client, command: Command, args: readonly string[], writes: boolean): string | null;
-  /**
-   * Whether a command outside of a transaction surely passes, judged without strings and without any effect. Otherwise,
-   * and for a gate without this method, {@link refusal} decides.
-   */
-  admits?(client: Client, command: Command, request: Request): boolean;
+  refusal(client: Client, command: Command, request: Request, writes: boolean): string | null;
 }
 
 export class Gates {
@@ -47,18 +42,13 @@ export class Gates {
     this.gates = this.gates.filter((other) => other !== gate);
   }
 
-  refusal(client: Client, command: Command, args: readonly string[], writes: boolean): string | null {
-    for (const gate of this.gates) {
-      const text = gate.refusal(client, command, args, writes);
+  refusal(client: Client, command: Command, request: Request, writes: boolean): string | null {
+    const { gates } = this;
+    for (let i = 0; i < gates.length; i++) {
+      const text = gates[i].refusal(client, command, request, writes);
       if (text !== null) return text;
     }
     return null;
-  }
-
-  /** Whether all gates admit a command; see {@link Gate.admits}. */
-  admit(client: Client, command: Command, request: Request): boolean {
-    for (const gate of this.gates) if (gate.admits?.(client, command, request) !== true) return false;
-    return true;
   }
 
   /** Whether a gate of this rank is registered. */
@@ -68,15 +58,9 @@ export class Gates {
   }
 
   /** Whether a gate of this rank would refuse the command. */
-  refuses(
-    rank: GateRank,
-    client: Client,
-    command: Command,
-    args: readonly string[],
-    writes: boolean,
-  ): boolean {
+  refuses(rank: GateRank, client: Client, command: Command, request: Request, writes: boolean): boolean {
     return this.gates.some(
-      (gate) => gate.rank === rank && gate.refusal(client, command, args, writes) !== null,
+      (gate) => gate.rank === rank && gate.refusal(client, command, request, writes) !== null,
     );
   }
 
@@ -88,14 +72,14 @@ export class Gates {
   refusalInScript(
     client: Client,
     command: Command,
-    args: readonly string[],
+    request: Request,
     writes: boolean,
     ruling: (rank: GateRank) => 'ignore' | string | null,
   ): string | null {
     for (const gate of this.gates) {
       const ruled = ruling(gate.rank);
       if (ruled === 'ignore') continue;
-      const text = gate.refusal(client, command, args, writes);
+      const text = gate.refusal(client, command, request, writes);
       if (text !== null) return ruled ?? text;
     }
     return null;

@@ -8,12 +8,15 @@
  * Meanwhile the client waits and its key is held: other writers of the key wait, and readers get the old value. In
  * a transaction and in a script nothing can wait, so the argument is read during the execution.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
-import type { Command } from './command.js';
 import type { KeyHold } from '../keys/key-holds.js';
 import type { Server } from '../server.js';
+import type { Command } from './command.js';
 
 export interface LongArgument {
+  /** The command, kept for its execution. */
+  readonly request: Request;
   readonly key: string;
   /** Reads for a few milliseconds. True once the whole argument has been read. */
   readOn(): boolean;
@@ -45,13 +48,13 @@ export class LongArguments {
    * Whether the command has to wait for an argument. If so, the command is postponed and the client reads no
    * further input.
    */
-  postpones(client: Client, command: Command, args: string[]): boolean {
+  postpones(client: Client, command: Command, request: Request): boolean {
     const isStream = client.kind === 'master';
     if (client.isTrusted && !isStream) return false;
-    const argument = command.findLongArgument?.(client, args) ?? null;
+    const argument = command.findLongArgument?.(client, request) ?? null;
     client.awaitsLongArgument = argument !== null;
     if (argument === null) return false;
-    client.postponed = args;
+    client.postponed = argument.request;
     const tryAgain = (): void => this.server.resumeLater(client);
     const hold = isStream ? null : this.server.keyHolds.hold(client.database, argument.key, tryAgain);
     if (!isStream && hold === null) return true;

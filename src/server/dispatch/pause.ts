@@ -2,11 +2,12 @@
  * CLIENT PAUSE, and pauses during FAILOVER, shutdown and the opening of a log. Commands of clients wait until the
  * pause ends.
  */
+import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
-import type { Command } from './command.js';
 import { tellsOfData } from '../clients/plain-replies.js';
 import type { Server } from '../server.js';
+import type { Command } from './command.js';
 
 /** The reason for a pause. Pauses for different purposes are independent, and the strictest one applies. */
 export type PausePurpose = 'client' | 'failover' | 'slot migration' | 'shutdown' | 'opening the log';
@@ -68,7 +69,7 @@ export class Pause {
   }
 
   /** Whether the command must wait. Commands of replicas and of a master's stream never wait. */
-  holds(client: Client, command: Command, args: readonly string[]): boolean {
+  holds(client: Client, command: Command, request: Request): boolean {
     if (this.idle) return false;
     if (client.kind === 'replica' || client.isTrusted) return false;
     let everything = false;
@@ -77,15 +78,15 @@ export class Pause {
       if (!pause.writesOnly) everything = true;
       if (pause.holdsReads) reads = true;
     }
-    if (everything || (reads && tellsOfData(client, command, args))) return true;
+    if (everything || (reads && tellsOfData(client, command, request))) return true;
     if (command.name === 'exec') return client.transaction?.hasWrites === true;
-    const judged = command.effectiveCommand(args);
+    const judged = command.effectiveCommand(request);
     return judged.isWrite || judged.mayReplicate;
   }
 
   /** Keeps a command until the pause ends. The client reads no further input meanwhile. */
-  postpone(client: Client, args: string[]): void {
-    client.postponed = args;
+  postpone(client: Client, request: Request): void {
+    client.postponed = request.keep();
     this.postponed.add(client);
   }
 

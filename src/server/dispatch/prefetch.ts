@@ -1,53 +1,64 @@
 /**
- * Brings the keys of a pipeline into the processor's cache before their commands run. In a large database a look-up waits
+ * Brings the keys of several commands into the processor's cache before the commands run. In a large database a look-up waits
  * for memory twice: for the index and for the record. The processor can wait for many places at once, but only if the code
  * asks for them right after each other.
  */
-import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
-import { HashValue } from '../../keyspace/values/hash-value.js';
-import { SetValue } from '../../keyspace/values/set-value.js';
-import { compareBytes } from '../../resp/byte-ranges.js';
-import { Request } from '../../resp/request.js';
+import { equalBytes } from '../../resp/byte-ranges.js';
+import { MOST_HASHED_ARGUMENTS, type Request } from '../../resp/request.js';
+import type { Command } from './command.js';
 
 /** A smaller table stays in the cache by itself. */
-const FEWEST_KEYS = 16 * 1024;
-const COMMANDS_AT_ONCE = 32;
+const FEWEST_KEYS = 4 * 1024;
+const MOST_KEYS = 128;
 
-const next = new Request();
-const hashes = new Int32Array(COMMANDS_AT_ONCE);
+const hashes = new Int32Array(MOST_KEYS);
 
-/**
- * Prefetches for a command and for those behind it in the input. It takes their first arguments for keys. If the first two
- * commands have the same key, it takes the second arguments for members of its hash or set. A wrong guess only costs time.
- * @returns the position in the input from which on another call is useful
- */
-export function prefetchKeys(keys: KeyTable, first: Request): number {
-  const { buffer } = first;
-  if (first.count < 2 || !next.locate(buffer, first.end)) return buffer.length;
-  const argument = haveSameKey(first, next) ? 2 : 1;
-  const table = argument === 1 ? keys : membersOf(keys, first);
-  if (table === null || table.size < FEWEST_KEYS || first.count <= argument) return buffer.length;
-  hashes[0] = table.hashOfBytes(buffer, first.starts[argument], first.ends[argument]);
-  let count = 1;
-  let end = first.end;
-  while (next.count > argument) {
-    hashes[count++] = table.hashOfBytes(buffer, next.starts[argument], next.ends[argument]);
-    end = next.end;
-    if (count === COMMANDS_AT_ONCE || !next.locate(buffer, end)) break;
+/** The hashes of the keys stay in the requests for the look-ups. A wrong guess only costs time. */
+export function prefetchKeys(
+  table: KeyTable,
+  requests: readonly Request[],
+  commands: readonly (Command | undefined)[],
+  count: number,
+): void {
+  if (count > 1 && prefetchMembers(table, requests, count)) return;
+  if (table.size < FEWEST_KEYS) return;
+  let found = 0;
+  for (let i = 0; i < count; i++) {
+    const request = requests[i];
+    const { buffer, keyHashes } = request;
+    const command = commands[i];
+    if (command === undefined || keyHashes === null || !command.acceptsArgumentCount(request.count)) continue;
+    const keys = command.keys.find(request);
+    for (let k = 0; k < keys.count && found < MOST_KEYS; k++) {
+      const index = keys.positions[k];
+      const hash = table.hashOfBytes(buffer, request.startOf(index), request.endOf(index));
+      hashes[found++] = hash;
+      if (index >= MOST_HASHED_ARGUMENTS) continue;
+      keyHashes[index] = hash;
+      request.hashedKeys |= 1 << index;
+    }
   }
-  table.prefetch(hashes, count);
-  return end;
+  if (found > 1) table.prefetch(hashes, found);
 }
 
-function haveSameKey({ buffer, starts, ends }: Request, other: Request): boolean {
-  const length = ends[1] - starts[1];
-  if (other.count < 2 || other.ends[1] - other.starts[1] !== length) return false;
-  return compareBytes(buffer, starts[1], buffer, other.starts[1], length) === 0;
-}
-
-function membersOf(keys: KeyTable, { buffer, starts, ends }: Request): Prefetchable | null {
-  const address = keys.findBytes(buffer, starts[1], ends[1]);
-  const value = address === 0 ? null : keys.records.object(address);
-  return value instanceof HashValue || value instanceof SetValue ? value.table : null;
+/** If the first two commands have the same large collection, the arguments after the key are taken for its members. */
+function prefetchMembers(table: KeyTable, requests: readonly Request[], count: number): boolean {
+  const first = requests[0];
+  const second = requests[1];
+  if (first.count < 3 || second.count < 3) return false;
+  const { buffer } = first;
+  const start = first.startOf(1);
+  const length = first.lengthOf(1);
+  if (second.lengthOf(1) !== length || !equalBytes(buffer, start, second.buffer, second.startOf(1), length))
+    return false;
+  const members = table.membersOf(buffer, start, start + length);
+  if (members === null || members.size < FEWEST_KEYS) return false;
+  let found = 0;
+  for (; found < count && requests[found].count > 2; found++) {
+    const request = requests[found];
+    hashes[found] = members.hashOfBytes(request.buffer, request.startOf(2), request.endOf(2));
+  }
+  members.prefetch(hashes, found);
+  return true;
 }

@@ -2,6 +2,7 @@
  * The rules of cluster mode for keys inside scripts. The cluster sets them on the server. Without them a script may
  * use any key.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 
@@ -16,12 +17,7 @@ export interface ScriptSlots {
 export interface SlotRules {
   /**
    * The error for a command of a script that may not use its keys here, beginning with the error code; null if it
-   * may. `args[0]` is the name of the command.
+   * may.
    */
-  scriptRefusal(
-    caller: Client,
-    command: Command,
-    args: readonly string[],
-    script: ScriptSlots,
-  ): string | null;
+  scriptRefusal(caller: Client, command: Command, request: Request, script: ScriptSlots): string | null;
 }

@@ -1,16 +1,18 @@
-/** A transaction of MULTI: the queued commands of a client. */
+/** A transaction of MULTI: the queued commands of a client, as bytes. */
+import { CommandWriter } from '../../resp/command-writer.js';
+import { Request } from '../../resp/request.js';
 import type { Command } from './command.js';
 
-export interface QueuedCommand {
-  readonly command: Command;
-  readonly args: string[];
-}
+/** The buffers of ended transactions, because a new one costs more than a short transaction. */
+const freeWriters: CommandWriter[] = [];
+const MOST_FREE_WRITERS = 16;
 
 export class Transaction {
-  readonly queue: QueuedCommand[] = [];
+  readonly commands: Command[] = [];
   /** A command was refused while queueing, so EXEC replies EXECABORT. */
   failed = false;
-  /** Whether any queued command writes or may replicate. */
+  /** Whether any queued command changes keys, and whether any does so or may replicate. */
+  writesKeys = false;
   hasWrites = false;
   /** Whether any queued command may need more memory. */
   hasMemoryConsumers = false;
@@ -22,14 +24,32 @@ export class Transaction {
   /** Bytes of the queued arguments, for `multi-mem` of CLIENT LIST. */
   queuedBytes = 0;
 
-  add(command: Command, args: string[]): void {
-    this.queue.push({ command, args });
-    const judged = command.effectiveCommand(args);
+  private readonly writer = freeWriters.pop() ?? new CommandWriter();
+  private readonly starts: number[] = [];
+  private readonly request = new Request();
+
+  add(command: Command, request: Request): void {
+    this.commands.push(command);
+    this.starts.push(this.writer.length);
+    this.writer.raw(request.buffer, request.start, request.end);
+    const judged = command.effectiveCommand(request);
+    if (judged.isWrite) this.writesKeys = true;
     if (judged.isWrite || judged.mayReplicate) this.hasWrites = true;
     if (judged.deniedWhenOutOfMemory) this.hasMemoryConsumers = true;
     if (!judged.allowedWhenStale) this.allowedWhenStale = false;
     if (!judged.allowedWhileLoading) this.allowedWhileLoading = false;
     if (command.tellsOfData) this.tellsOfData = true;
-    for (const arg of args) this.queuedBytes += arg.length;
+    this.queuedBytes += request.argumentBytes;
+  }
+
+  /** The arguments of a queued command. They are valid until the next call. */
+  requestAt(index: number): Request {
+    return this.writer.locate(this.request, this.starts[index]);
+  }
+
+  /** Called once, after the execution. Another transaction gets the buffer. */
+  release(): void {
+    this.request.clear();
+    if (freeWriters.length < MOST_FREE_WRITERS) freeWriters.push(this.writer.clear());
   }
 }

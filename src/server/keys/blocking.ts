@@ -8,6 +8,7 @@
  */
 import type { Database } from '../../keyspace/database.js';
 import { typeOf, type ValueType } from '../../keyspace/values/value.js';
+import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
@@ -20,7 +21,7 @@ import type { Server } from '../server.js';
 export interface BlockedState {
   readonly kind: 'keys' | 'other';
   readonly command: Command | null;
-  readonly args: string[];
+  readonly request: Request;
   readonly database: Database;
   readonly keys: readonly string[];
   /** The type of value that can serve the client. A key with a value of another type does not wake it. */
@@ -42,6 +43,8 @@ export interface BlockOnKeysOptions {
   /** 0: no timeout. */
   readonly timeoutMs: number;
   readonly wakeOnDelete?: boolean;
+  /** The arguments for the next execution, if they differ from the first. */
+  readonly request?: Request;
   readonly onTimeout: (client: Client) => void;
 }
 
@@ -56,6 +59,10 @@ export class Blocking {
   staysBlocked = false;
 
   constructor(private readonly server: Server) {}
+
+  get hasReadyKeys(): boolean {
+    return this.readyKeys.length > 0;
+  }
 
   /** The number of keys for which clients wait. */
   get waitedKeyCount(): number {
@@ -92,7 +99,7 @@ export class Blocking {
     client.blocked = {
       kind: 'keys',
       command: client.command,
-      args: client.args,
+      request: (client.request = (options.request ?? client.request).keep()),
       database: client.database,
       keys: options.keys,
       type: options.type,
@@ -122,8 +129,7 @@ export class Blocking {
     client.blocked = {
       kind: 'other',
       command: client.command,
-      // These arguments are for the slow log only. The command is not executed again.
-      args: [...client.withoutSecrets(client.args)],
+      request: (client.request = client.request.keep()),
       database: client.database,
       keys: [],
       type: null,
@@ -238,7 +244,7 @@ export class Blocking {
         entry !== undefined && !database.isExpired(entry) && typeOf(entry.value) === state.type;
       if (!canServe && !state.wakeOnDelete) continue;
       const { keyHolds } = this.server;
-      if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.args, database, key)) continue;
+      if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
       this.server.dispatcher.executeAgain(client, state);
     }
   }

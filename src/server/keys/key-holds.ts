@@ -7,6 +7,7 @@
  * expiry, eviction, or changes by a replication stream. It only records them.
  */
 import type { Database } from '../../keyspace/database.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
@@ -92,21 +93,23 @@ export class KeyHolds {
   }
 
   /** Whether the command has to wait. If so, the command is postponed and the client reads no further input. */
-  postpones(client: Client, command: Command, args: string[]): boolean {
+  postpones(client: Client, command: Command, request: Request): boolean {
     if (client.isTrusted || client.kind === 'replica') return false;
     if (command.name === 'exec') {
-      for (const queued of client.transaction?.queue ?? []) {
-        if (this.postponesFor(client, queued.command, queued.args, args)) return true;
-      }
-      return false;
+      const { transaction } = client;
+      return (
+        transaction?.commands.some((queued, i) =>
+          this.postponesFor(client, queued, transaction.requestAt(i), request),
+        ) === true
+      );
     }
     // In a transaction the command is only queued, and EXEC waits.
-    return client.transaction === null && this.postponesFor(client, command, args, args);
+    return client.transaction === null && this.postponesFor(client, command, request, request);
   }
 
   /** Whether a blocked client's command must not be executed yet. It is tried again after the end of the hold. */
-  defersServing(command: Command, args: readonly string[], database: Database, readyKey: string): boolean {
-    if (this.firstHeld(command, args) === null) return false;
+  defersServing(command: Command, request: Request, database: Database, readyKey: string): boolean {
+    if (this.firstHeld(command, request) === null) return false;
     this.unserved.push({ database, key: readyKey });
     return true;
   }
@@ -125,12 +128,7 @@ export class KeyHolds {
     if (this.waitingForAll.length === 0) this.allowNewHolds();
   }
 
-  private postponesFor(
-    client: Client,
-    command: Command,
-    written: readonly string[],
-    args: string[],
-  ): boolean {
+  private postponesFor(client: Client, command: Command, written: Request, request: Request): boolean {
     if (!command.isWrite && !command.mayReplicate) return false;
     if (mayChangeAnyKey(command, written)) {
       this.waitingForAll.push(client);
@@ -139,14 +137,15 @@ export class KeyHolds {
       if (hold === null) return false;
       (hold.waiting ??= []).push(client);
     }
-    client.postponed = args;
+    client.postponed = request.keep();
     this.postponed.add(client);
     return true;
   }
 
-  private firstHeld(command: Command, args: readonly string[]): KeyHold | null {
-    for (const position of command.keyPositions(args) ?? []) {
-      const hold = this.held.get(args[position]);
+  private firstHeld(command: Command, request: Request): KeyHold | null {
+    const keys = command.keys.find(request);
+    for (let i = 0; i < keys.count; i++) {
+      const hold = this.held.get(request.text(keys.positions[i]));
       if (hold !== undefined) return hold;
     }
     return null;
@@ -177,7 +176,7 @@ export class KeyHolds {
   }
 }
 
-function mayChangeAnyKey(command: Command, args: readonly string[]): boolean {
+function mayChangeAnyKey(command: Command, request: Request): boolean {
   if (CHANGES_EVERYTHING.has(command.name)) return true;
-  return SCRIPTS.has(command.name) && command.keyPositions(args)?.length === 0;
+  return SCRIPTS.has(command.name) && command.keys.find(request).count === 0;
 }

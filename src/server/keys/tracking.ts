@@ -3,10 +3,11 @@
  * invalidations when the keys change. It has no cost while no client uses it. The command itself is in
  * commands/client/tracking.ts.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
+import { writeInvalidation, writeRedirectionBroken } from '../clients/message.js';
 import type { Command } from '../dispatch/command.js';
 import { GateRank, type Gate, type Gates } from '../dispatch/gates.js';
-import { writeInvalidation, writeRedirectionBroken } from '../clients/message.js';
 
 /**
  * The keys for which a client gets invalidations: keys that it read, those after an opt-in, those without an
@@ -121,11 +122,11 @@ export class Tracking implements Gate {
    * A tracking client has executed a command. Records the keys that it read.
    * @param isOutermost the command is not part of a transaction or script
    */
-  end(client: Client, command: Command, args: readonly string[], isOutermost: boolean): void {
+  end(client: Client, command: Command, request: Request, isOutermost: boolean): void {
     const { tracking } = client;
     // For a script the commands that it calls are recorded.
     const reads = command.isReadOnly && !command.isPubSub && command.spec.group !== 'scripting';
-    if (tracking !== null && reads) this.remember(client, tracking, command, args);
+    if (tracking !== null && reads) this.remember(client, tracking, command, request);
     if (isOutermost) this.commandEnded(client, command);
   }
 
@@ -136,13 +137,14 @@ export class Tracking implements Gate {
     client.tracking.caching = false;
   }
 
-  private remember(client: Client, tracking: TrackingState, command: Command, args: readonly string[]): void {
+  private remember(client: Client, tracking: TrackingState, command: Command, request: Request): void {
     const { mode } = tracking.options;
     if (mode === 'broadcast') return;
     if (mode === 'opt-in' && !tracking.caching) return;
     if (mode === 'opt-out' && tracking.caching) return;
-    for (const position of command.keyPositions(args) ?? []) {
-      const key = args[position];
+    const keys = command.keys.find(request);
+    for (let i = 0; i < keys.count; i++) {
+      const key = request.text(keys.positions[i]);
       const readers = this.readers.get(key);
       if (readers === undefined) {
         this.readers.set(key, new Set([client.id]));

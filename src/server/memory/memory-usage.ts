@@ -118,11 +118,6 @@ export class MemoryUsage implements Gate {
     return isRefused ? OUT_OF_MEMORY : null;
   }
 
-  admits(): boolean {
-    const limitsClients = this.server.config.values['maxmemory-clients'].amount !== 0;
-    return !limitsClients && !this.isHeapExhausted && this.isWithinLimit();
-  }
-
   private isWithinLimit(): boolean {
     const { maxmemory } = this.server.config.values;
     return maxmemory === 0 || this.read() - this.notCountedBytes <= maxmemory;

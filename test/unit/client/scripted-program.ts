@@ -3,6 +3,7 @@ import type { HostAndPort } from '../../../src/client/address.js';
 import type { Connection } from '../../../src/platform/platform.js';
 import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
 import { Decoded, RequestDecoder } from '../../../src/resp/request-decoder.js';
+import { Request } from '../../../src/resp/request.js';
 
 export const SERVER_PORT = 6379;
 
@@ -63,14 +64,15 @@ export class ScriptedProgram {
 
   private serve(connection: Connection, answer: Answer): void {
     const decoder = new RequestDecoder();
+    const request = new Request();
     this.connections.add(connection);
     connection.handler = {
       onConnect: () => undefined,
       onData: (chunk) => {
         decoder.feed(chunk);
-        while (decoder.next() === Decoded.Command) {
-          this.received.push(decoder.args.join(' '));
-          const reply = answer(decoder.args, connection);
+        while (decoder.next(request) === Decoded.Command) {
+          this.received.push(request.texts().join(' '));
+          const reply = answer(request.texts(), connection);
           if (reply !== null) connection.write(Buffer.from(reply, 'latin1'));
         }
         decoder.retain();

@@ -173,7 +173,7 @@ test.each([
     let logged = '';
     server.server.propagation.addSink({
       destination: 'log',
-      append: (_index, encoded) => (logged += encoded.latin1Slice()),
+      append: (_index, bytes, start, end) => (logged += bytes.latin1Slice(start, end)),
     });
     server.connect().sendBytes(bytes);
     expect(logged).toBe(encodeRequest(['SET', 'k', 'v']).latin1Slice());

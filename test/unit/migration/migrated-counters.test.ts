@@ -73,8 +73,8 @@ class CounterRun {
     // A cluster node replies in this way for a migrating slot.
     const gate: Gate = {
       rank: GateRank.Cluster,
-      refusal: (client, command, args) =>
-        command.name === 'incr' && !client.database.exists(args[1]) ? 'ASK 1 target:6379' : null,
+      refusal: (client, command, request) =>
+        command.name === 'incr' && !client.database.exists(request.text(1)) ? 'ASK 1 target:6379' : null,
     };
     for (let n = 0; n <= 5; n++) {
       this.source.call('SET', `counter:${n}`, 0);

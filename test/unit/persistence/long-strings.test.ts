@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/values/encoding-limits.js';
 import { commandsFor } from '../../../src/persistence/aof/value-commands.js';
 import { RdbReader } from '../../../src/persistence/rdb/reader.js';
+import { requestOf } from '../../../src/resp/command-writer.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../../../src/resp/string-limits.js';
 import { Scripting } from '../../../src/scripting/scripting.js';
 import { errorReply } from '../../support/resp.js';
@@ -101,9 +102,11 @@ describe('the elements of a stream entry', () => {
   it('a stream entry is refused when its elements are too large for a node', () => {
     const server = new TestServer();
     const client = server.connect();
-    // This text is never read, so it takes no memory.
+    // A real request of this size would take gigabytes. This text is never read, so it takes no memory.
     const text = 'x'.repeat(300 * MIB);
-    server.server.dispatcher.process(client.client, ['XADD', 's', '*', 'a', text, 'b', text, text, text]);
+    const request = requestOf(['XADD', 's', '*', 'a', '', 'b', '', '', '']);
+    request.texts = () => ['XADD', 's', '*', 'a', text, 'b', text, text, text];
+    server.server.dispatcher.process(client.client, request);
     server.endTurn();
     expect(client.replies()).toEqual([errorReply('ERR Elements are too large to be stored')]);
     expect(client.call('EXISTS', 's')).toBe(0);

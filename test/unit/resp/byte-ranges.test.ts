@@ -1,6 +1,6 @@
 /** Copies and comparisons by words must agree with those of Buffer at every length and alignment. */
 import { expect, test } from 'vitest';
-import { compareBytes, copyBytes } from '../../../src/resp/byte-ranges.js';
+import { compareRanges, copyBytes, equalBytes } from '../../../src/resp/byte-ranges.js';
 
 const source = Buffer.from(Array.from({ length: 300 }, (_, index) => (index * 37) & 0xff)).subarray(3);
 
@@ -19,7 +19,10 @@ test('the first byte that differs decides a comparison', () => {
       const other = Buffer.from(source);
       other[position] ^= 0x80;
       other[position + 1] ^= 0x80;
-      expect(Math.sign(compareBytes(source, 1, other, 1, length))).toBe(
+      expect(equalBytes(source, 1, other, 1, length)).toBe(
+        source.compare(other, 1, 1 + length, 1, 1 + length) === 0,
+      );
+      expect(Math.sign(compareRanges(source, 1, 1 + length, other, 1, 1 + length))).toBe(
         source.compare(other, 1, 1 + length, 1, 1 + length),
       );
     }

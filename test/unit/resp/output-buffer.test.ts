@@ -2,7 +2,8 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Connection } from '../../../src/platform/platform.js';
-import { ChunkPool, OutputBuffer, writeHeader } from '../../../src/resp/output-buffer.js';
+import { writeHeader } from '../../../src/resp/number-bytes.js';
+import { ChunkPool, OutputBuffer } from '../../../src/resp/output-buffer.js';
 
 const CHUNK_BYTES = 16 * 1024;
 

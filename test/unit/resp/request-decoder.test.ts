@@ -3,6 +3,7 @@ import { constants } from 'node:buffer';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Decoded, RequestDecoder } from '../../../src/resp/request-decoder.js';
+import { Request } from '../../../src/resp/request.js';
 import { LONGEST_STRING_BYTES } from '../../../src/resp/string-limits.js';
 
 interface Outcome {
@@ -12,28 +13,28 @@ interface Outcome {
   readonly errorText: string | null;
 }
 
-/** A decoder whose commands are first looked for as ranges of bytes. */
-class LocatingDecoder extends RequestDecoder {
-  override next(): Decoded {
-    const request = this.locate();
-    if (request === null) return super.next();
-    this.args = request.texts();
-    const again = new RequestDecoder();
-    again.feed(Buffer.from(request.encoded));
-    expect([again.next(), again.args]).toEqual([Decoded.Command, this.args]);
-    this.skip(request);
-    return Decoded.Command;
+/** A decoder that checks every command step by step, as it does for those that arrive in pieces. */
+class StepwiseDecoder extends RequestDecoder {
+  override peek(): boolean {
+    return false;
   }
 }
+
+const request = new Request();
 
 /** Takes all commands that the decoder has now. */
 function drain(decoder: RequestDecoder): Outcome {
   const commands: string[][] = [];
   const offsets: number[] = [];
   for (;;) {
-    switch (decoder.next()) {
+    switch (decoder.next(request)) {
       case Decoded.Command:
-        commands.push(decoder.args);
+        expect(request.buffer.latin1Slice(request.start, request.end) === encode(request.texts())).toBe(true);
+        commands.push(request.texts());
+        offsets.push(decoder.consumedBytes);
+        break;
+      case Decoded.Empty:
+        commands.push([]);
         offsets.push(decoder.consumedBytes);
         break;
       case Decoded.Incomplete:
@@ -116,10 +117,8 @@ describe('arrays of bulk strings', () => {
     expect(decode('*0\r\n*-1\r\n*-10\r\nPING\r\n').commands).toEqual([[], [], [], ['PING']]);
   });
 
-  test('every command has its own array', () => {
-    const [first, second] = decode(encode(['GET', 'a']) + encode(['GET', 'a'])).commands;
-    expect(first).toEqual(second);
-    expect(first).not.toBe(second);
+  test('other bytes in the place of a line end are accepted, and the request has CRLF there', () => {
+    expect(decode('*2\rx$3\r\nGETab$1\rxk\n\n').commands).toEqual([['GET', 'k']]);
   });
 
   test('a command has the name that was sent, even if it resembles the previous one', () => {
@@ -131,7 +130,7 @@ describe('arrays of bulk strings', () => {
 });
 
 describe('commands as ranges of bytes', () => {
-  test('are the same as those made of strings, for any input in any pieces', () => {
+  test('are the same when they are checked step by step, for any input in any pieces', () => {
     const word = fc.oneof(
       fc.string({ maxLength: 12 }),
       fc.nat(9000).map((length) => 'v'.repeat(length)),
@@ -145,7 +144,7 @@ describe('commands as ranges of bytes', () => {
       fc.property(input, fc.array(fc.nat(20_000), { maxLength: 4 }), (parts, places) => {
         const bytes = parts.join('');
         const cuts = places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b);
-        expect(decode(bytes, cuts, new LocatingDecoder())).toEqual(decode(bytes, cuts));
+        expect(decode(bytes, cuts, new StepwiseDecoder())).toEqual(decode(bytes, cuts));
       }),
       { numRuns: 500 },
     );
@@ -212,18 +211,18 @@ describe('large bulks', () => {
     decoder.feed(Buffer.from(`*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$${length}\r\n`, 'latin1'));
     const chunk = Buffer.alloc(1024 * 1024);
     for (let left = length; left > 0; left -= chunk.length) {
-      expect(decoder.next()).toBe(Decoded.Incomplete);
+      expect(decoder.next(request)).toBe(Decoded.Incomplete);
       decoder.retain();
       decoder.feed(chunk.subarray(0, left));
     }
-    expect(decoder.next()).toBe(Decoded.Incomplete);
+    expect(decoder.next(request)).toBe(Decoded.Incomplete);
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(8_000_000);
     decoder.feed(Buffer.from('\r\n$2\r\nNX\r\nPING\r\n', 'latin1'));
-    expect(decoder.next()).toBe(Decoded.TooLong);
-    expect(decoder.args).toEqual(['SET', 'k', '', 'NX']);
+    expect(decoder.next(request)).toBe(Decoded.TooLong);
+    expect(request.texts()).toEqual(['SET', 'k', '', 'NX']);
     expect(decoder.errorText).toBe('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
-    expect(decoder.next()).toBe(Decoded.Command);
-    expect(decoder.args).toEqual(['PING']);
+    expect(decoder.next(request)).toBe(Decoded.Command);
+    expect(request.texts()).toEqual(['PING']);
   });
 });
 
@@ -323,10 +322,10 @@ describe('before authentication', () => {
     decoder.feed(
       Buffer.from(encode(['AUTH', 'p']) + encode(Array.from({ length: 20 }, () => 'x')), 'latin1'),
     );
-    expect(decoder.next()).toBe(Decoded.Command);
+    expect(decoder.next(request)).toBe(Decoded.Command);
     decoder.authenticated = true;
-    expect(decoder.next()).toBe(Decoded.Command);
-    expect(decoder.args).toHaveLength(20);
+    expect(decoder.next(request)).toBe(Decoded.Command);
+    expect(request.texts()).toHaveLength(20);
   });
 });
 

@@ -1,5 +1,6 @@
 /** The keys among the arguments of a command, and the key range in the reply of COMMAND. */
 import { describe, expect, test } from 'vitest';
+import { requestOf } from '../../../src/resp/command-writer.js';
 import {
   keyAt,
   keyRange,
@@ -7,7 +8,7 @@ import {
   type CommandSpec,
   type KeySpec,
 } from '../../../src/server/dispatch/command.js';
-import { findKeys } from '../../../src/server/dispatch/key-finding.js';
+import { KeyFinder } from '../../../src/server/dispatch/key-finding.js';
 import { legacyKeyRange } from '../../../src/server/dispatch/legacy-key-range.js';
 
 const behindKeyword: KeySpec = {
@@ -16,7 +17,7 @@ const behindKeyword: KeySpec = {
   find: { lastKey: -1, step: 1, limit: 2 },
 };
 
-function keysOf(keys: readonly KeySpec[], ...args: string[]): string[] | null {
+function keysOf(keys: readonly KeySpec[], ...args: string[]): string[] {
   const spec: CommandSpec = {
     name: 'x',
     summary: '',
@@ -26,7 +27,8 @@ function keysOf(keys: readonly KeySpec[], ...args: string[]): string[] | null {
     flags: [],
     keys,
   };
-  return findKeys(spec, args)?.map(({ position }) => args[position] ?? '') ?? null;
+  const { positions, count } = new KeyFinder(spec, false).find(requestOf(args));
+  return positions.slice(0, count).map((position) => args[position]);
 }
 
 describe('finding keys', () => {
@@ -40,9 +42,9 @@ describe('finding keys', () => {
     const keys = [keyAt(1), keysCountedAt(2)];
     expect(keysOf(keys, 'zunionstore', 'to', '2', 'a', 'b', 'weights')).toEqual(['to', 'a', 'b']);
     expect(keysOf([keysCountedAt(2)], 'eval', 'x', '0', 'a')).toEqual([]);
-    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '3', 'a')).toBeNull();
-    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '-1', 'a')).toBeNull();
-    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '\xb2', 'a')).toBeNull();
+    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '3', 'a')).toEqual([]);
+    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '-1', 'a')).toEqual([]);
+    expect(keysOf([keysCountedAt(2)], 'eval', 'x', '\xb2', 'a')).toEqual([]);
   });
 
   test('keys after a keyword in upper or lower case are found', () => {

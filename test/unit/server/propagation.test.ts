@@ -12,7 +12,8 @@ describe('an execution unit', () => {
     sent = [];
     propagation.addSink({
       destination: 'replicas',
-      append: (databaseIndex, encoded) => sent.push(`${databaseIndex} ${showCommand(encoded)}`),
+      append: (databaseIndex, bytes, start, end) =>
+        sent.push(`${databaseIndex} ${showCommand(bytes.subarray(start, end))}`),
     });
   });
 
@@ -54,7 +55,7 @@ describe('an execution unit', () => {
     const encodings: string[] = [];
     propagation.addSink({
       destination: 'replicas',
-      append: (_index, encoded) => encodings.push(encoded.latin1Slice()),
+      append: (_index, bytes, start, end) => encodings.push(bytes.latin1Slice(start, end)),
     });
     const large = '\0\r\n\xff'.repeat(500_000);
     propagation.add(0, ['SET', '', large]);
@@ -82,8 +83,8 @@ describe('a unit with commands for a single destination', () => {
       sent[destination].length = 0;
       propagation.addSink({
         destination,
-        append: (databaseIndex, encoded) =>
-          sent[destination].push(`${databaseIndex} ${showCommand(encoded)}`),
+        append: (databaseIndex, bytes, start, end) =>
+          sent[destination].push(`${databaseIndex} ${showCommand(bytes.subarray(start, end))}`),
       });
     }
   });
@@ -214,7 +215,7 @@ describe('propagation by a server', () => {
     let offset = 0;
     server.server.propagation.addSink({
       destination: 'replicas',
-      append: (_index, encoded) => (offset += encoded.length),
+      append: (_index, _bytes, start, end) => (offset += end - start),
     });
     server.server.propagation.addSink({
       destination: 'replicas',

@@ -1,5 +1,6 @@
 /** Redirections and errors for keys by the state of their slots: foo 12182, bar 5061, {t}1 and {t}2 15891. */
 import { describe, expect, it } from 'vitest';
+import { requestOf } from '../../../../src/resp/command-writer.js';
 import { ClusterTestNode } from '../../../support/cluster-node.js';
 import { errorReply } from '../../../support/resp.js';
 
@@ -308,7 +309,7 @@ describe('a command inside a script', () => {
     const caller = client.client;
     const refusal = (words: readonly string[], script = { allowsCrossSlotKeys: true, slot: -1 }) => {
       const command = server.commands.find(words[0])!;
-      return server.slotRules!.scriptRefusal(caller, command, words, script);
+      return server.slotRules!.scriptRefusal(caller, command, requestOf(words), script);
     };
     return { node, other, client, refusal };
   }
@@ -327,8 +328,9 @@ describe('a command inside a script', () => {
 
   it('must use the slot of the keys that the script was called with', () => {
     const { client, refusal } = scripted();
-    // STRLEN stands for the script. Like EVAL, it leaves its arguments in the client.
+    // STRLEN stands for the running script.
     client.call('STRLEN', 'bar');
+    client.client.request = requestOf(['STRLEN', 'bar']);
     const strict = { allowsCrossSlotKeys: false, slot: -1 };
     expect(refusal(['GET', 'foo'], strict)).toBe(
       'ERR Script attempted to access keys that do not hash to the same slot',

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { dataCommands } from '../../../../src/commands/index.js';
 import { serverCommands } from '../../../../src/commands/server-commands.js';
 import { NodeHashing } from '../../../../src/platform/node/hashing.js';
+import { requestOf } from '../../../../src/resp/command-writer.js';
 import { CommandTable } from '../../../../src/server/dispatch/command-table.js';
 import { ruleProblemText } from '../../../../src/server/acl/rule-error.js';
 import { User, type RuleContext } from '../../../../src/server/acl/user.js';
@@ -32,7 +33,7 @@ function denial(...args: string[]): string | null {
   const [name = '', sub = ''] = args;
   const command = commands.findFull(`${name}|${sub}`) ?? commands.find(name);
   if (command === undefined) throw new Error(`no command ${name}`);
-  const denied = user.denialFor(command, args, command.keyReferences(args) ?? []);
+  const denied = user.denialFor(command, requestOf(args));
   if (denied === null) return null;
   return denied.kind === 'command' ? 'command' : `${denied.kind} ${args[denied.position]}`;
 }
@@ -150,8 +151,8 @@ describe('command rules', () => {
     const late = growing.find('late');
     const info = growing.find('info');
     if (late === undefined || info === undefined) throw new Error('not registered');
-    expect(early.denialFor(late, ['late'], [])).toBeNull();
-    expect(early.denialFor(info, ['info'], [])).toEqual({ kind: 'command' });
+    expect(early.denialFor(late, requestOf(['late']))).toBeNull();
+    expect(early.denialFor(info, requestOf(['info']))).toEqual({ kind: 'command' });
   });
 });
 

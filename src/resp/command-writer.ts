@@ -1,0 +1,124 @@
+/** Encodes commands as RESP, one after the other, in a buffer that grows. */
+import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
+import {
+  integerLength,
+  LONGEST_HEADER_BYTES,
+  writeHeader,
+  writeInteger,
+  writeLineEnd,
+} from './number-bytes.js';
+import { Request } from './request.js';
+import { LONGEST_BUFFER_BYTES } from './string-limits.js';
+
+const ASTERISK = 42;
+const DOLLAR = 36;
+const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
+const SMALLEST_BYTES = 256;
+/** A larger buffer is not kept for the next commands. */
+const LARGEST_KEPT_BYTES = 1024 * 1024;
+
+export class CommandWriter {
+  buffer = NO_BYTES;
+  /** The number of bytes written. */
+  length = 0;
+  /** The length of the buffer. Reading it from a Buffer takes longer. */
+  private capacity = 0;
+
+  /** Begins a command. The caller then writes exactly `count` arguments, the name first. */
+  begin(count: number): this {
+    this.reserve(LONGEST_HEADER_BYTES);
+    this.length = writeHeader(this.buffer, this.length, ASTERISK, count);
+    return this;
+  }
+
+  text(text: string): this {
+    const at = this.beginArgument(text.length);
+    this.length = writeLineEnd(this.buffer, writeLatin1(this.buffer, at, text));
+    return this;
+  }
+
+  bytes(source: Buffer, start: number, end: number): this {
+    const at = this.beginArgument(end - start);
+    copyBytes(source, start, this.buffer, at, end - start);
+    this.length = writeLineEnd(this.buffer, at + end - start);
+    return this;
+  }
+
+  integer(value: number): this {
+    const length = integerLength(value);
+    const at = this.beginArgument(length);
+    this.length = writeLineEnd(this.buffer, writeInteger(this.buffer, at, value, length));
+    return this;
+  }
+
+  /** Copies the arguments of a request from one index up to but not including another one. The name cannot be copied. */
+  copy(request: Request, from: number, to = from + 1): this {
+    return from >= to
+      ? this
+      : this.raw(request.buffer, request.endOf(from - 1) + 2, request.endOf(to - 1) + 2);
+  }
+
+  /** Writes a whole command. */
+  words(words: readonly string[]): this {
+    this.begin(words.length);
+    for (const word of words) this.text(word);
+    return this;
+  }
+
+  /** Copies bytes that are encoded already. */
+  raw(source: Buffer, start: number, end: number): this {
+    this.reserve(end - start);
+    copyBytes(source, start, this.buffer, this.length, end - start);
+    this.length += end - start;
+    return this;
+  }
+
+  /** Makes a request of the command that was written at a position. It is valid until {@link clear}. */
+  locate(request: Request, start = 0): Request {
+    if (!request.locate(this.buffer, start, this.length))
+      throw new Error('command writer: the command is incomplete');
+    return request;
+  }
+
+  clear(): this {
+    this.length = 0;
+    if (this.capacity <= LARGEST_KEPT_BYTES) return this;
+    this.buffer = NO_BYTES;
+    this.capacity = 0;
+    return this;
+  }
+
+  private beginArgument(length: number): number {
+    this.reserve(length + FRAME_BYTES);
+    return writeHeader(this.buffer, this.length, DOLLAR, length);
+  }
+
+  private reserve(count: number): void {
+    if (this.length + count > this.capacity) this.grow(this.length + count);
+  }
+
+  private grow(neededBytes: number): void {
+    const doubled = Math.min(2 * this.capacity, LONGEST_BUFFER_BYTES);
+    const larger = allocateBytes(Math.max(neededBytes + SMALLEST_BYTES, doubled));
+    copyBytes(this.buffer, 0, larger, 0, this.length);
+    this.buffer = larger;
+    this.capacity = larger.length;
+  }
+}
+
+const shared = new CommandWriter();
+
+/** Encodes commands as consecutive RESP arrays. */
+export function encodeCommands(commands: readonly (readonly string[])[]): Buffer {
+  for (const command of commands) shared.words(command);
+  const bytes = Buffer.from(shared.buffer.subarray(0, shared.length));
+  shared.clear();
+  return bytes;
+}
+
+/** A request of at least one word, which stays valid. */
+export function requestOf(words: readonly string[]): Request {
+  const request = new CommandWriter().words(words).locate(new Request());
+  request.isKept = true;
+  return request;
+}

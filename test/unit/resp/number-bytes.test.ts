@@ -1,0 +1,44 @@
+/** Numbers in buffers follow the same rules as numbers in strings. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { doubleIn, integerIn, integerLength, writeInteger } from '../../../src/resp/number-bytes.js';
+import { parseDouble, parseSafeInteger } from '../../../src/resp/numbers.js';
+
+const text = fc.oneof(
+  fc.string({ unit: fc.constantFrom(...'0123456789012345-.e+ x'), maxLength: 20 }),
+  fc.maxSafeInteger().map(String),
+  fc.tuple(fc.integer(), fc.nat(99_999_999)).map(([whole, fraction]) => `${whole}.${fraction}`),
+  fc.constantFrom(
+    '-0',
+    '0.',
+    '.5',
+    '.',
+    '-',
+    'inf',
+    '9007199254740991',
+    '9007199254740992',
+    '-9007199254740992',
+  ),
+);
+
+test('bytes are read as the same numbers as their text', () => {
+  fc.assert(
+    fc.property(text, (given) => {
+      const bytes = Buffer.from(`1${given}1`, 'latin1');
+      expect(integerIn(bytes, 1, 1 + given.length)).toBe(parseSafeInteger(given));
+      expect(doubleIn(bytes, 1, 1 + given.length)).toBe(parseDouble(given));
+    }),
+    { numRuns: 2000 },
+  );
+});
+
+test('integers are written with the digits of their text', () => {
+  const nearPowers = fc.tuple(fc.nat(18), fc.integer({ min: -1, max: 1 })).map(([n, step]) => 10 ** n + step);
+  fc.assert(
+    fc.property(fc.oneof(fc.maxSafeInteger(), fc.integer(), nearPowers, fc.constant(2 ** 63)), (value) => {
+      const bytes = Buffer.alloc(24);
+      expect(bytes.latin1Slice(1, writeInteger(bytes, 1, value, integerLength(value)))).toBe(String(value));
+    }),
+    { numRuns: 1000 },
+  );
+});
