@@ -6,7 +6,7 @@
  *                                                       the table in docs/sentinel-vs-cluster.md, its summary in README.md,
  *                                                       and docs/images/compare.png
  *
- * The capture needs script(1) and the ports 6379 to 6381 and 26379 to 26381. The figures need Redis, Chromium and an idle
+ * The capture needs script(1) and the ports 6378 to 6381 and 26379 to 26381. The figures need Redis, Chromium and an idle
  * machine. The picture is smaller with ImageMagick's convert.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -46,9 +46,12 @@ async function capture() {
   await sleep(3000);
   child.stdin.write('k');
   await shows(/\+failover-end/);
+  await shows(/ms: (no|a) gap/);
   child.stdin.write('q');
   await new Promise((done) => child.on('close', done));
-  return output.replace(/\x1b\[[0-9;?]*[A-Za-z]/g, '').replace(/\r/g, '');
+  // The line of the counter is redrawn, so only the text after the last clearing of a line stays.
+  const visible = output.replace(/^[^\n]*\r\x1b\[K/gm, '');
+  return visible.replace(/\x1b\[[0-9;?]*[A-Za-z]/g, '').replace(/\r/g, '');
 }
 
 function excerptOf(output) {

@@ -13,6 +13,7 @@ export type {
 export type { Side, StartedTopology } from './embedding/started-topology.js';
 export type { StartedCluster } from './embedding/started-cluster.js';
 export type { StartedSentinelTopology } from './embedding/started-sentinel-topology.js';
+export type { ProxyAddress } from './embedding/proxy-address.js';
 export type { StartedServer } from './embedding/started-server.js';
 export type { TopologyMember } from './embedding/topology-member.js';
 export type { Fault, TimelineEntry } from './embedding/timeline.js';

@@ -60,6 +60,12 @@ export interface NodeRedisClusterOptions {
   defaults: { password?: string; socket?: NodeRedisTls };
 }
 
+/** @internal */
+export function urlOf({ host, port }: HostAndPort, { password, tls }: ClientAccess): string {
+  const login = password === undefined ? '' : `:${encodeURIComponent(password)}@`;
+  return `${tls === null ? 'redis' : 'rediss'}://${login}${host}:${port}`;
+}
+
 export function ioredisOptions(address: HostAndPort, access: ClientAccess): IoredisOptions {
   return { ...copyOf(address), ...ioredisAccess(access) };
 }

@@ -64,6 +64,11 @@ export interface SentinelTopologyOptions extends CommonOptions, FailoverOptions 
   readonly failoverTimeoutMs?: number;
   /** The number of replicas that are moved to a new master at the same time. Default: 1. */
   readonly parallelSyncs?: number;
+  /**
+   * Starts a proxy on a free port, so that clients without Sentinel support stay connected over a failover (docs/proxy.md).
+   * Default: false.
+   */
+  readonly proxy?: boolean;
   /** Further lines for the configuration of every sentinel. */
   readonly sentinelDirectives?: readonly string[];
 }
@@ -116,6 +121,7 @@ export const SENTINEL_TOPOLOGY_OPTIONS: OptionReaders<SentinelTopologyOptions> =
   failoverTimeoutMs: wholeNumber(1),
   parallelSyncs: wholeNumber(0),
   sentinelDirectives: configurationLines,
+  proxy: yesOrNo,
   fast: yesOrNo,
   durable: yesOrNo,
   ...COMMON_OPTIONS,

@@ -69,7 +69,7 @@ export function startServerOn(platform: Platform, options: ServerOptions = {}): 
  * Starts a master, replicas and sentinels. Resolves when all replicas are in sync and each sentinel knows all
  * servers and all other sentinels. With `durable` all replicas count as members of the group as well.
  * @throws {TypeError} for an unknown option or an invalid value
- * @throws {RangeError} for `durable` without replicas
+ * @throws {RangeError} for `durable` without replicas, and for `proxy` without sentinels
  * @throws {LabError} NOT_STARTED with a member's output, or NOT_READY with the missing condition
  */
 export async function startSentinelTopology(
@@ -78,6 +78,8 @@ export async function startSentinelTopology(
   const options = readOptions('startSentinelTopology', given, SENTINEL_TOPOLOGY_OPTIONS);
   const { replicas = DEFAULT_REPLICAS, sentinels = DEFAULT_SENTINELS, ...others } = options;
   const { masterName, quorum, downAfterMs, failoverTimeoutMs, parallelSyncs, sentinelDirectives } = others;
+  if (options.proxy === true && sentinels === 0)
+    throw new RangeError('A proxy needs sentinels to find the master');
   return inEnvironment(testPlatform(), options, async (environment) => {
     const topology = await startSentinelMembers(environment.platform, {
       ...environment.topologyOptions,
@@ -85,6 +87,7 @@ export async function startSentinelTopology(
       isDurable: options.durable ?? false,
       isFast: options.fast ?? false,
       sentinels: repeatEngine('vedette', sentinels),
+      ...(options.proxy === true ? { proxyPort: 0 } : {}),
       ...(masterName === undefined ? {} : { masterName }),
       ...(quorum === undefined ? {} : { quorum }),
       ...(downAfterMs === undefined ? {} : { downAfterMs }),

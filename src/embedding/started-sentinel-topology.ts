@@ -13,6 +13,7 @@ import {
 } from './connection-details.js';
 import type { TopologyEnvironment } from './topology-environment.js';
 import { lagOf, listOf } from './replica-lag.js';
+import { ProxyAddress } from './proxy-address.js';
 import { StartedTopology } from './started-topology.js';
 import type { TopologyMember } from './topology-member.js';
 
@@ -22,6 +23,8 @@ export class StartedSentinelTopology extends StartedTopology {
   readonly servers: readonly TopologyMember[];
   readonly sentinels: readonly TopologyMember[];
   readonly masterName: string;
+  /** The address that always reaches the master; null without the option `proxy`. */
+  readonly proxy: ProxyAddress | null;
   /** The last reported master, and the epoch of that configuration. */
   private known: { readonly master: Member; readonly epoch: number };
 
@@ -32,6 +35,7 @@ export class StartedSentinelTopology extends StartedTopology {
   ) {
     super(environment, inner);
     this.masterName = inner.masterName;
+    this.proxy = inner.proxy === null ? null : new ProxyAddress(inner.proxy.address, this.access);
     this.servers = inner.servers.map((server) => this.handleOf(server));
     this.sentinels = inner.sentinels.map((sentinel) => this.handleOf(sentinel));
     this.known = { master: inner.servers[0]!, epoch: 0 };

@@ -7,6 +7,7 @@ import type { ClientAccess } from './client-access.js';
 import {
   ioredisOptions,
   nodeRedisOptions,
+  urlOf,
   type IoredisOptions,
   type NodeRedisOptions,
 } from './connection-details.js';
@@ -41,9 +42,7 @@ export class TopologyMember {
 
   /** `redis://127.0.0.1:12345`, with the password when there is one; `rediss://` with TLS. */
   get url(): string {
-    const { password, tls } = this.access;
-    const secret = password === undefined ? '' : `:${encodeURIComponent(password)}@`;
-    return `${tls === null ? 'redis' : 'rediss'}://${secret}${this.host}:${this.port}`;
+    return urlOf(this.member.announced, this.access);
   }
 
   get state(): MemberState {

@@ -10,8 +10,10 @@ type Wording = (detail: string) => string | null;
 const unchanged: Wording = (detail) => detail;
 
 const TEXTS: ReadonlyMap<string, Wording> = new Map<string, Wording>([
-  // Faults, and the master that a client finds.
-  ...['exit', 'paused', 'resumed', 'restarted', 'master'].map((event) => [event, unchanged] as const),
+  // Faults, the master that a client finds, and its counter.
+  ...['exit', 'paused', 'resumed', 'restarted', 'master', 'counter'].map(
+    (event) => [event, unchanged] as const,
+  ),
 
   // Events of Sentinel.
   ['+sdown', (detail) => (isMaster(detail) ? `${addressIn(detail)} does not answer` : null)],

@@ -6,6 +6,7 @@ import { takesEscapeCodes, type Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { wrap } from './wrap.js';
 
+const CLEAR_LINE = '\r\x1b[K';
 const FIELD_INDENT = 2;
 const FIELD_NAME_WIDTH = 11;
 
@@ -13,17 +14,28 @@ export class Screen {
   /** Adds no colors when the output does not support them or they are not wanted. */
   readonly colors: ReturnType<typeof picocolors.createColors>;
 
+  private readonly hasEscapeCodes: boolean;
+  private footerText = '';
+
   constructor(
     private readonly terminal: Terminal,
     private readonly platform: Pick<Platform, 'clock' | 'processes'>,
     readonly isJson: boolean,
   ) {
-    const hasColors = takesEscapeCodes(terminal, platform.processes.environment);
-    this.colors = picocolors.createColors(hasColors && !isJson);
+    this.hasEscapeCodes = takesEscapeCodes(terminal, platform.processes.environment);
+    this.colors = picocolors.createColors(this.hasEscapeCodes && !isJson);
   }
 
   line(text = ''): void {
-    this.terminal.write(bytesFromText(`${text}\n`));
+    const { footerText } = this;
+    this.terminal.write(bytesFromText(`${footerText === '' ? '' : CLEAR_LINE}${text}\n${footerText}`));
+  }
+
+  /** Keeps a line below all others, on a terminal that can redraw it. An empty text removes the line. */
+  footer(text: string): void {
+    if (!this.hasEscapeCodes || text === this.footerText) return;
+    this.footerText = text;
+    this.terminal.write(bytesFromText(CLEAR_LINE + text));
   }
 
   /** Prints indented text. Further lines of long text have the same indentation. */

@@ -35,6 +35,7 @@ import {
   type FindPorts,
   type TopologySettings,
 } from './topology.js';
+import { startTopologyProxy, type TopologyProxy } from './topology-proxy.js';
 import { waitUntil } from './wait.js';
 
 export interface SentinelTopologySettings extends TopologySettings {
@@ -46,6 +47,8 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly firstPort?: number;
   /** With `firstPort`: the port of the first sentinel. The others have the next ports. Default: 20000 above `firstPort`. */
   readonly firstSentinelPort?: number;
+  /** Starts a proxy in front of the master, at this port; 0 is any free port. Default: no proxy. */
+  readonly proxyPort?: number;
   readonly masterName?: string;
   /** The majority of the sentinels when absent. */
   readonly quorum?: number;
@@ -56,7 +59,7 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly sentinelDirectives?: Directives;
   /**
    * The state that an earlier run left in `directory`. The topology continues with its ports, roles, data and
-   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast` and `hasTls` apply then.
+   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast`, `proxyPort` and `hasTls` apply then.
    */
   readonly kept?: KeptSentinelTopology;
 }
@@ -92,6 +95,8 @@ export class SentinelTopology extends Topology {
   readonly sentinels: readonly Member[];
   /** The master at the start. */
   readonly firstMaster: Member;
+  /** Null without `proxyPort`. It goes on when the members start anew. */
+  proxy: TopologyProxy | null = null;
   /**
    * The configuration epoch after a fresh start. It is greater than all earlier ones, because clients ignore an
    * older configuration.
@@ -117,6 +122,17 @@ export class SentinelTopology extends Topology {
 
   get sentinelAddresses(): readonly HostAndPort[] {
     return this.sentinels.map((sentinel) => sentinel.announced);
+  }
+
+  override async start(): Promise<void> {
+    await super.start();
+    const { proxyPort } = this.options;
+    if (proxyPort !== undefined) this.proxy = await startTopologyProxy(this.platform, this, proxyPort);
+  }
+
+  override async close(): Promise<void> {
+    await this.proxy?.close();
+    await super.close();
   }
 
   override async startAnew(): Promise<void> {

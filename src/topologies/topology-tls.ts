@@ -6,7 +6,7 @@ import type { ClientPlatform } from '../client/connection.js';
 import { tlsNetwork } from '../client/tls-network.js';
 import { makeLocalCertificates } from '../platform/node/certificates/local-certificates.js';
 import type { Disk, Platform } from '../platform/platform.js';
-import type { TlsClientSettings } from '../platform/tls.js';
+import type { TlsClientSettings, TlsServerSettings } from '../platform/tls.js';
 import { quote } from './configuration.js';
 
 /** The TLS options for clients of a topology. The names are those of Node's `tls.connect`. */
@@ -33,6 +33,8 @@ export class TopologyTls {
   readonly files: Readonly<TlsCertificates>;
   /** In PEM form. */
   readonly certificates: Readonly<TlsCertificates>;
+  /** For a listener in this process, with the certificate of the members. */
+  readonly serverSettings: TlsServerSettings;
   private readonly serverFiles: Readonly<TlsCertificates>;
   private readonly settings: TlsClientSettings;
 
@@ -51,6 +53,13 @@ export class TopologyTls {
     const { ca, cert, key } = this.files;
     this.certificates = { ca: read(ca), cert: read(cert), key: read(key) };
     this.settings = settingsOf(this.certificates);
+    this.serverSettings = {
+      identity: {
+        certificate: disk.readFileSync(this.serverFiles.cert),
+        privateKey: disk.readFileSync(this.serverFiles.key),
+      },
+      clientCertificates: 'ignored',
+    };
   }
 
   /** Lines of a member's configuration: values by the words before them. The member speaks TLS only. */

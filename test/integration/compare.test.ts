@@ -171,7 +171,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
   });
 
   test('gives the reason for a skipped column', async () => {
-    expect(whySkipped('sentinel-kill', 'sentinel')).toBeNull();
+    expect(whySkipped('sentinel-kill', { mode: 'sentinel' })).toBeNull();
     const { results, said } = await compareOnce('sentinel-kill');
     expect(said).toContain('cluster stock: skipped, a cluster has no sentinels');
     expect(results.columns[1]).toMatchObject({ trials: [], version: null });

@@ -31,6 +31,7 @@ export function analyse(seen: Observation): TrialResult {
       acknowledged: writes.filter(isAcknowledged).length,
       failed: writes.filter((write) => !isAcknowledged(write)).length,
       lost: seen.lostWrites.length,
+      ...(seen.repeatedWrites === undefined ? {} : { twice: seen.repeatedWrites }),
       onOldMaster: affected.filter(
         (write) =>
           serverOf(write) === faulted.address &&

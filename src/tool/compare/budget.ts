@@ -3,14 +3,21 @@
  * the programs' own intervals, not from measurements. Pure.
  */
 import type { BudgetStep } from './results.js';
-import type { Column, Fault } from './settings.js';
+import type { Column, Fault, NamedEngine } from './settings.js';
 
 /** The parts of a column that decide how it meets a fault. */
-export type Reaction = Pick<Column, 'durability' | 'variant'>;
+export type Reaction = Pick<Column, 'durability' | 'variant'> & {
+  readonly engine?: NamedEngine | NamedEngine['name'];
+};
+
+/** Whether the column has `down-when-refused`. */
+export function isEarly({ variant, engine }: Reaction): boolean {
+  return variant !== undefined && (typeof engine === 'object' ? engine.name : engine) !== 'stock';
+}
 
 /** Whether the column suspects the master without waiting for the timeout. */
-export function skipsTimeout(fault: Fault, { variant }: Reaction): boolean {
-  return variant !== undefined && (fault === 'kill' || fault === 'sentinel-kill' || fault === 'restart');
+export function skipsTimeout(fault: Fault, column: Reaction): boolean {
+  return isEarly(column) && (fault === 'kill' || fault === 'sentinel-kill' || fault === 'restart');
 }
 
 /** Faults after which a new master is expected. */

@@ -8,11 +8,15 @@ import type { Answer } from './workload.js';
 /** A service with such clients gives up a command after this time. */
 export const COMMAND_TIMEOUT_MS = 500;
 
-/** @param callback also gets the reply itself; null when there was no reply */
+/**
+ * @param callback also gets the reply itself; null when there was no reply
+ * @param timeoutMs null for no limit
+ */
 export function askOn(
   connection: ClientConnection,
   args: readonly string[],
   callback: (answer: Answer, reply: Reply) => void,
+  timeoutMs: number | null = COMMAND_TIMEOUT_MS,
 ): void {
   connection.ask(
     args,
@@ -21,7 +25,7 @@ export function askOn(
       else if (value instanceof ReplyError) callback({ kind: 'error', error: value.code }, value);
       else callback({ kind: 'reply', server: formatAddress(connection.address), value }, value);
     },
-    COMMAND_TIMEOUT_MS,
+    timeoutMs ?? undefined,
   );
 }
 

@@ -24,6 +24,7 @@ export interface CompareFlags {
   readonly from?: string;
   readonly durable?: true;
   readonly fast?: true;
+  readonly proxy?: true;
   readonly tls?: true;
 }
 
@@ -58,6 +59,7 @@ export function compareOptions(
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
     .option('--fast', 'also try Vedette with down-when-refused, as in `vedette up --fast`')
+    .option('--proxy', 'also try clients that know only a proxy; count commands that ran twice')
     .option('--tls', 'use TLS for all connections')
     .option('--stock-bin <directory>', 'directory of redis-server and redis-sentinel, if not on the path')
     .option('--out <file>', 'write a report, one HTML file')
@@ -94,7 +96,10 @@ export function settingsOf(flags: CompareFlags): CompareSettings {
     clients: flags.clients,
     electionDelays: electionDelaysOf(flags),
     comparesDurability,
-    variants: flags.fast === true ? ['early'] : [],
+    variants: [
+      ...(flags.fast === true ? (['early'] as const) : []),
+      ...(flags.proxy === true ? (['proxied'] as const) : []),
+    ],
     hasTls: flags.tls ?? false,
     engines: flags.engine.map((name) => ({ name, engine: name === 'stock' ? stock : name })),
   };

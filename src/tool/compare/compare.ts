@@ -95,7 +95,7 @@ function announce(screen: Screen, settings: CompareSettings, expectedMs: readonl
   );
   for (const column of columnsOf(settings)) {
     const name = nameOf(column);
-    const skipped = whySkipped(fault, column.mode);
+    const skipped = whySkipped(fault, column);
     screen.line();
     if (skipped !== null) {
       paragraph(screen, `${name}: skipped, ${skipped}`);

@@ -1,5 +1,5 @@
 /** Estimates how long the trials take, from this tool's waits and the programs' own intervals. Pure. */
-import { budgetOf, expectsNewMaster, totalOf } from './budget.js';
+import { budgetOf, expectsNewMaster, isEarly, totalOf } from './budget.js';
 import { FLAPS, LASTING_TIMEOUTS } from './faults.js';
 import { FULL_SPEED_MS } from './full-speed.js';
 import { columnsOf, whySkipped, type Column, type CompareSettings, type Fault } from './settings.js';
@@ -13,7 +13,7 @@ const REJOIN_MS = { sentinel: { vedette: 12_000, stock: 20_000 }, cluster: { ved
 /** The duration of each trial, in the order in which they run. */
 export function expectedTrialsMs(settings: CompareSettings): number[] {
   const round = columnsOf(settings)
-    .filter(({ mode }) => whySkipped(settings.fault, mode) === null)
+    .filter((column) => whySkipped(settings.fault, column) === null)
     .map((column) => expectedTrialMs(column, settings));
   return Array.from({ length: settings.trials }, () => round).flat();
 }
@@ -23,7 +23,7 @@ function expectedTrialMs(column: Column, { fault, downAfterMs }: CompareSettings
   const beforeMs = START_AND_END_MS + fullSpeedMs + WARM_UP_MS + FAULT_TIME_RANGE_MS / 2;
   if (!expectsNewMaster(fault, column)) return beforeMs + lastingMs(fault, downAfterMs) + AFTER_RECOVERY_MS;
   const { fromMs, toMs } = totalOf(budgetOf(column, fault, downAfterMs));
-  const rejoinMs = column.variant === undefined ? REJOIN_MS[column.mode][column.engine.name] : 0;
+  const rejoinMs = isEarly(column) ? 0 : REJOIN_MS[column.mode][column.engine.name];
   return beforeMs + (fromMs + toMs) / 2 + AFTER_FAILOVER_MS + Math.max(rejoinMs, AFTER_RECOVERY_MS);
 }
 

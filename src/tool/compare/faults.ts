@@ -30,11 +30,6 @@ export function needsNetwork(fault: Fault): boolean {
   );
 }
 
-/** Whether half of the clients are on the side that is cut off. */
-export function dividesClients(fault: Fault): boolean {
-  return fault === 'partition-master' || fault === 'partition-client';
-}
-
 export interface FaultContext {
   readonly platform: Platform;
   readonly subject: Subject;

@@ -69,6 +69,16 @@ export function totalOf(column: ColumnResults, valueOf: (trial: TrialResult) => 
   return sum(column.trials.map(valueOf));
 }
 
+/** The writes that ran more than once; null if they were not counted. */
+export function repeatsIn(column: ColumnResults): number | null {
+  if (column.trials.every(({ writes }) => writes.twice === undefined)) return null;
+  return totalOf(column, ({ writes }) => writes.twice ?? 0);
+}
+
+export function failuresIn(column: ColumnResults): number {
+  return totalOf(column, ({ writes, reads }) => writes.failed + reads.failed);
+}
+
 export function percentileOf(trial: TrialResult, percentile: number): number | null {
   return pointAt(trial.latency, percentile);
 }

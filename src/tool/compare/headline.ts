@@ -3,8 +3,10 @@ import { expectsNewMaster } from './budget.js';
 import { safetyOf } from './durability.js';
 import {
   capitalised,
+  failuresIn,
   kindOf,
   nameOfColumn,
+  repeatsIn,
   speedOf,
   spreadOf,
   totalOf,
@@ -112,7 +114,7 @@ function drawbackOf(column: ColumnResults, { settings }: CompareResults): string
 export function cardsOf(results: CompareResults): Card[] {
   return triedOf(results).map((column) => {
     const window = spreadOf(column, ({ windowMs }) => windowMs);
-    const remarks = [lossOf(column)];
+    const remarks = [lossOf(column), ...errorsAndRepeatsOf(column)];
     const unrecovered = unrecoveredIn(column);
     if (unrecovered > 0)
       remarks.push({ text: `no recovery in ${trialsOf(unrecovered, column)}`, isBad: true });
@@ -134,6 +136,17 @@ function lossOf(column: ColumnResults): Card['remarks'][number] {
   return lost === 0
     ? { text: 'no acknowledged write lost', isBad: false }
     : { text: `${lost} of ${acknowledged} acknowledged writes lost`, isBad: true };
+}
+
+function errorsAndRepeatsOf(column: ColumnResults): Card['remarks'] {
+  const [errors, repeats] = [failuresIn(column), repeatsIn(column)];
+  if (repeats === null) return [];
+  return [
+    {
+      text: `${counted(errors, 'error')}, ${counted(repeats, 'command')} ran twice`,
+      isBad: errors + repeats > 0,
+    },
+  ];
 }
 
 function staleReadsAndSpeedOf(column: ColumnResults): Card['remarks'] {

@@ -9,6 +9,8 @@ export interface Observation {
   readonly lostWrites: readonly number[];
   /** Numbers of writes without a reply that a read returned, but that are missing after the recovery. */
   readonly vanishedWrites: readonly number[];
+  /** The number of writes that ran more than once; absent if the workload cannot show that. */
+  readonly repeatedWrites?: number;
   /** Whether the faulted master had the key of this write. */
   readonly isAffected: (number: number) => boolean;
   /** Whether the figures include this client. When a fault divides the clients, only one side is measured. */

@@ -35,3 +35,11 @@ export function keyOf(number: number): string {
 export function valueOf(number: number): string {
   return `value ${number}`;
 }
+
+/** How often a write has taken effect, by the value of its key. Only APPEND shows more than once. */
+export function runsOf(number: number, value: unknown): number {
+  const once = valueOf(number);
+  if (typeof value !== 'string') return 0;
+  const runs = Math.floor(value.length / once.length);
+  return value === once.repeat(runs) ? runs : 0;
+}

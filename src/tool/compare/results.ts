@@ -65,6 +65,8 @@ export interface TrialResult {
     readonly failed: number;
     /** Acknowledged writes that are missing after the recovery. */
     readonly lost: number;
+    /** Writes that ran more than once; only in a comparison with a proxy. */
+    readonly twice?: number;
     /** Writes that the old master acknowledged after the new one was promoted. */
     readonly onOldMaster: number;
   };

@@ -38,7 +38,7 @@ export async function runComparison(
   try {
     for (let number = 1; number <= settings.trials; number++) {
       for (const [index, column] of columns.entries()) {
-        if (whySkipped(fault, column.mode) !== null) continue;
+        if (whySkipped(fault, column) !== null) continue;
         interruption.check();
         events.onTrial(column, number);
         const trial = await runTrial(platform, column, settings, interruption);
@@ -65,7 +65,7 @@ export async function runComparison(
       electionDelay: column.electionDelay,
       ...(column.variant === undefined ? {} : { variant: column.variant }),
       version: versions[index]!,
-      skipped: whySkipped(fault, column.mode),
+      skipped: whySkipped(fault, column),
       budget: budgetOf(column, fault, downAfterMs),
       trials: trials[index]!,
     })),

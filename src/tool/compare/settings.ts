@@ -25,8 +25,11 @@ export type Durability = 'plain' | 'durable';
 export const ELECTION_DELAYS = ['standard', 'fast'] as const;
 export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
 
-/** `early`: a dead master is suspected before its timeout, and a cluster has fast elections. */
-export type Variant = 'early';
+/**
+ * - `early`: a dead master is suspected before its timeout, and a cluster has fast elections.
+ * - `proxied`: the clients know only a proxy. Vedette's sentinels are early too.
+ */
+export type Variant = 'early' | 'proxied';
 
 export interface CompareSettings {
   readonly fault: Fault;
@@ -70,6 +73,7 @@ const EARLY_KINDS: readonly Kind[] = [
   { mode: 'sentinel', electionDelay: null, variant: 'early' },
   { mode: 'cluster', electionDelay: 'fast', variant: 'early' },
 ];
+const PROXIED_KIND: Kind = { mode: 'sentinel', electionDelay: null, variant: 'proxied' };
 
 export function columnsOf({
   engines,
@@ -84,13 +88,21 @@ export function columnsOf({
       { mode: 'sentinel', electionDelay: null },
       ...delays.map((electionDelay) => ({ mode: 'cluster' as const, electionDelay })),
       ...(engine.name === 'vedette' && variants.includes('early') ? EARLY_KINDS : []),
+      ...(variants.includes('proxied') ? [PROXIED_KIND] : []),
     ];
     return kinds.flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
   });
 }
 
+/** Whether half of the clients are on the side that is cut off. */
+export function dividesClients(fault: Fault): boolean {
+  return fault === 'partition-master' || fault === 'partition-client';
+}
+
 /** The reason why the fault does not apply to this kind of topology; null: it does. */
-export function whySkipped(fault: Fault, mode: Mode): string | null {
+export function whySkipped(fault: Fault, { mode, variant }: Pick<Column, 'mode' | 'variant'>): string | null {
+  if (variant === 'proxied' && dividesClients(fault))
+    return 'the fault divides the clients, and they share one proxy';
   return fault === 'sentinel-kill' && mode === 'cluster'
     ? 'a cluster has no sentinels: its masters watch each other'
     : null;

@@ -17,6 +17,7 @@ import type { Watch } from '../../topologies/sighting.js';
 import { repeatEngine, type Topology } from '../../topologies/topology.js';
 import { ClusterClient } from './cluster-client.js';
 import { keyOf } from './operations.js';
+import { ProxyClient } from './proxy-client.js';
 import { SentinelClient } from './sentinel-client.js';
 import type { Column, CompareSettings } from './settings.js';
 import type { WorkloadClient } from './workload.js';
@@ -64,7 +65,8 @@ export async function startSubject(
     ...(network === undefined ? {} : { network }),
   };
   if (mode === 'sentinel') {
-    const options = { ...common, servers: engines, sentinels: engines, downAfterMs };
+    const proxy = variant === 'proxied' ? { proxyPort: 0 } : {};
+    const options = { ...common, ...proxy, servers: engines, sentinels: engines, downAfterMs };
     return new SentinelSubject(platform, await startSentinelTopology(platform, options));
   }
   // A durable master needs a replica also after a failover. Both modes are compared with the same number of servers.
@@ -102,6 +104,15 @@ class SentinelSubject implements Subject {
   }
 
   async openClients(platform: ClientPlatform, count: number): Promise<ClientGroup> {
+    const { proxy } = this.topology;
+    if (proxy !== null) {
+      const machine = this.topology.forClients(platform);
+      const clients = Array.from(
+        { length: count },
+        () => new ProxyClient(machine, proxy, serverName(this.master)),
+      );
+      return { clients, close: () => clients.forEach((client) => client.close()) };
+    }
     const discovery = new MasterDiscovery(this.topology.forClients(platform), {
       sentinels: this.topology.sentinelAddresses,
       name: this.topology.masterName,

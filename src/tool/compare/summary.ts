@@ -1,7 +1,16 @@
 /** Explains the differences between the columns in sentences, from their figures. Pure. */
 import { expectsNewMaster, skipsTimeout, totalOf as totalOfBudget } from './budget.js';
 import { costsOf } from './durability.js';
-import { capitalised, nameOfColumn, spreadOf, totalOf, triedOf, unrecoveredIn } from './figures.js';
+import {
+  capitalised,
+  failuresIn,
+  nameOfColumn,
+  repeatsIn,
+  spreadOf,
+  totalOf,
+  triedOf,
+  unrecoveredIn,
+} from './figures.js';
 import { counted } from '../wrap.js';
 import type { ColumnResults, CompareResults } from './results.js';
 import type { Fault } from './settings.js';
@@ -46,7 +55,7 @@ export function summarise(results: CompareResults): string[] {
     expectsNewMaster(fault, column) ? failoverOf(column, fault, downAfterMs) : needlessFailoversOf(column),
   );
   sentences.push(...fastElectionOf(tried), ...variantsOf(tried));
-  for (const column of tried) sentences.push(...lossOf(column));
+  for (const column of tried) sentences.push(...lossOf(column), ...errorsAndRepeatsOf(column));
   sentences.push(...costsOf(results));
   if (expectsNewMaster(fault, { durability: null })) sentences.push(...otherKeysOf(tried));
   for (const column of results.columns) {
@@ -128,6 +137,14 @@ function lossOf(column: ColumnResults): string[] {
   const seen =
     stale === 0 ? '' : ` ${counted(stale, 'read')} did not see a write that had been acknowledged.`;
   return [`${name} lost ${lost} of ${acknowledged} acknowledged writes.${old}${seen}`];
+}
+
+function errorsAndRepeatsOf(column: ColumnResults): string[] {
+  const repeats = repeatsIn(column);
+  if (repeats === null) return [];
+  return [
+    `Its clients got ${counted(failuresIn(column), 'error')}, and ${counted(repeats, 'command')} ran twice.`,
+  ];
 }
 
 /** Which keys the failure affected. */

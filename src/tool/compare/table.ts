@@ -2,9 +2,11 @@
 import {
   comparesDurability,
   errorsOf,
+  failuresIn,
   firstOf,
   kindOf,
   percentileOf,
+  repeatsIn,
   speedOf,
   spreadOf,
   steadyPercentileOf,
@@ -76,7 +78,8 @@ export function tableOf(results: CompareResults): TableRow[] {
     total('… lost', ({ writes }) => writes.lost),
     total('… by the old master', ({ writes }) => writes.onOldMaster),
     total('stale reads', ({ reads }) => reads.stale),
-    total('failed operations', ({ writes, reads }) => writes.failed + reads.failed),
+    row('ran twice', (column) => repeatsIn(column)?.toString() ?? null),
+    row('failed operations', (column) => String(failuresIn(column))),
     row('kinds of errors', describeErrors),
   ];
   const cost = [

@@ -9,7 +9,6 @@ import type { Sighting } from '../../topologies/sighting.js';
 import { sleep, waitUntil } from '../../topologies/wait.js';
 import {
   CUT_OFF_SIDE,
-  dividesClients,
   injectFault,
   MAJORITY_SIDE,
   needsNetwork,
@@ -19,8 +18,8 @@ import {
 import { measureFullSpeed } from './full-speed.js';
 import type { Interruption } from './interruption.js';
 import type { Observation } from './observation.js';
-import { keyOf, valueOf } from './operations.js';
-import type { Column, CompareSettings } from './settings.js';
+import { keyOf, runsOf } from './operations.js';
+import { dividesClients, type Column, type CompareSettings } from './settings.js';
 import { serverName, startSubject, type ClientGroup, type Subject } from './subject.js';
 import { Workload, type Answer, type WorkloadClient } from './workload.js';
 
@@ -76,7 +75,7 @@ export async function runTrial(
 async function observe(
   platform: Platform,
   column: Column,
-  { fault, downAfterMs, rate, clients: clientCount }: CompareSettings,
+  { fault, downAfterMs, rate, clients: clientCount, variants }: CompareSettings,
   subject: Subject,
   network: FaultNetwork | undefined,
   groups: ClientGroup[],
@@ -97,7 +96,8 @@ async function observe(
   subject.watch.on('sighting', (sighting) => sightings.push(sighting));
   subject.watch.start();
   const writesPerSecond = durability === null ? null : await measureFullSpeed(platform, clients);
-  const workload = new Workload(platform, clients, rate);
+  const countsRepeats = variants.includes('proxied');
+  const workload = new Workload(platform, clients, rate, countsRepeats ? 'APPEND' : 'SET');
   workload.start();
   await sleep(platform, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
 
@@ -151,7 +151,7 @@ async function observe(
   return {
     mode,
     operations: workload.operations,
-    ...(await findMissing(platform, workload, clients[0]!)),
+    ...(await checkWrites(platform, workload, clients[0]!, countsRepeats)),
     isAffected: (number) => subject.isAffected(number),
     isMeasured: (client) => measured.has(clients[client]!),
     stallMs: workload.stallMs,
@@ -189,23 +189,29 @@ function platformOf(
   };
 }
 
-/** The acknowledged writes that are missing, and those without a reply that a client has read before. */
-async function findMissing(
+/** The acknowledged writes that are missing, and those without a reply that a client has read before. Also those that ran twice. */
+async function checkWrites(
   platform: Platform,
   workload: Workload,
   client: WorkloadClient,
-): Promise<Pick<Observation, 'lostWrites' | 'vanishedWrites'>> {
+  countsRepeats: boolean,
+): Promise<Pick<Observation, 'lostWrites' | 'vanishedWrites' | 'repeatedWrites'>> {
   const acknowledged = new Set(workload.acknowledged);
-  const known = [...workload.known];
+  const writes = workload.operations.filter(({ kind }) => kind === 'write').map(({ number }) => number);
+  const checked = countsRepeats ? writes : [...workload.known];
+  let repeatedWrites = 0;
   const missing: number[] = [];
-  for (let first = 0; first < known.length; first += VERIFY_BATCH) {
-    const batch = known.slice(first, first + VERIFY_BATCH);
+  for (let first = 0; first < checked.length; first += VERIFY_BATCH) {
+    const batch = checked.slice(first, first + VERIFY_BATCH);
     const values = await Promise.all(batch.map((number) => read(platform, client, keyOf(number))));
-    missing.push(...batch.filter((number, index) => values[index] !== valueOf(number)));
+    const runs = batch.map((number, index) => runsOf(number, values[index]));
+    missing.push(...batch.filter((number, index) => runs[index] === 0 && workload.known.has(number)));
+    repeatedWrites += runs.filter((count) => count > 1).length;
   }
   return {
     lostWrites: missing.filter((number) => acknowledged.has(number)),
     vanishedWrites: missing.filter((number) => !acknowledged.has(number)),
+    ...(countsRepeats ? { repeatedWrites } : {}),
   };
 }
 

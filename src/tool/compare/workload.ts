@@ -4,7 +4,7 @@
  * figures would hide the outage (coordinated omission).
  */
 import type { Platform, Timer } from '../../platform/platform.js';
-import { keyOf, valueOf, type Operation, type Outcome } from './operations.js';
+import { keyOf, runsOf, valueOf, type Operation, type Outcome } from './operations.js';
 
 /** The outcome of a command: the server and its reply, or the code of an error. */
 export type Answer =
@@ -43,6 +43,8 @@ export class Workload {
     private readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>,
     private readonly clients: readonly WorkloadClient[],
     private readonly ratePerSecond: number,
+    /** With APPEND a write that ran twice leaves its value twice. */
+    private readonly writeCommand: 'SET' | 'APPEND' = 'SET',
   ) {}
 
   /** Operations without an outcome yet. */
@@ -91,20 +93,24 @@ export class Workload {
 
   private write(client: number, dueMs: number): void {
     const number = this.writes++;
-    this.send(['SET', keyOf(number), valueOf(number)], { kind: 'write', number, client, dueMs }, (value) => {
-      if (value === 'OK') {
-        this.acknowledged.push(number);
-        this.known.add(number);
-      }
-      return false;
-    });
+    this.send(
+      [this.writeCommand, keyOf(number), valueOf(number)],
+      { kind: 'write', number, client, dueMs },
+      (value) => {
+        if (value === 'OK' || typeof value === 'number') {
+          this.acknowledged.push(number);
+          this.known.add(number);
+        }
+        return false;
+      },
+    );
   }
 
   private read(client: number, dueMs: number): void {
     const number = this.reads++ % 2 === 0 ? this.latest(this.acknowledged) : this.latestOfAll();
     const isKnown = this.known.has(number);
     this.send(['GET', keyOf(number)], { kind: 'read', number, client, dueMs }, (value) => {
-      const isThere = value === valueOf(number);
+      const isThere = runsOf(number, value) > 0;
       if (isThere) this.known.add(number);
       return isKnown && !isThere;
     });

@@ -87,8 +87,9 @@ export class TopologyKeys {
     this.explain('paused', group);
   }
 
-  /** Says what clients of a durable group meet. */
+  /** Says what clients of a durable group meet. Those of a proxy only wait. */
   private explain(fault: MasterFault, group: readonly Member[]): void {
+    if (this.demonstration.proxy !== null) return;
     const effect = effectOf(fault, group);
     if (effect !== null) this.printer.explain(effect);
   }

@@ -25,6 +25,7 @@ export async function demonstrateCluster(
 }
 
 class ClusterDemonstration implements Demonstration {
+  readonly proxy = null;
   readonly watch: ClusterWatch;
 
   constructor(

@@ -23,6 +23,7 @@ export interface UpFlags {
   readonly verbose?: true;
   readonly durable?: true;
   readonly fast?: true;
+  readonly demo?: true;
   readonly tls?: true;
 }
 
@@ -52,7 +53,14 @@ export function addUpCommands(
         "the first sentinel's port; the others follow (default: 20000 above --port)",
         portNumber,
       )
-      .option('--down-after <ms>', 'time without a reply after which the master is down', countFrom(1), 1000),
+      .option('--down-after <ms>', 'time without a reply after which the master is down', countFrom(1), 1000)
+      .option('--proxy', 'also start a proxy: one address that always reaches the master')
+      .option(
+        '--proxy-port <port>',
+        "the proxy's port; implies --proxy (default: the one below --port, or a free one)",
+        portNumber,
+      )
+      .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
   ).action(async (flags: UpSentinelFlags, command: Command) => {
     const makePlan = (directory: KeptDirectory | null): Plan =>
       planSentinel(platform, flags, command, directory);
@@ -115,6 +123,7 @@ async function run(
       },
       command: flags.exec,
       isVerbose: flags.verbose ?? false,
+      hasCounter: flags.demo ?? false,
     });
   } finally {
     directory?.close();

@@ -7,6 +7,7 @@ import type { KeptDirectory } from './kept-directory.js';
 import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
 import { withAdviceOnPorts } from './port-advice.js';
+import { proxyFrom } from './proxy-option.js';
 import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import type { Plan, UpFlags } from './up-command.js';
@@ -17,6 +18,8 @@ export interface UpSentinelFlags extends UpFlags {
   readonly sentinels: number;
   readonly sentinelPort?: number;
   readonly downAfter: number;
+  readonly proxy?: true;
+  readonly proxyPort?: number;
 }
 
 export function planSentinel(
@@ -25,9 +28,9 @@ export function planSentinel(
   command: Command,
   directory: KeptDirectory | null,
 ): Plan {
-  if (directory === null) return planNew(platform, flags, null);
+  if (directory === null) return planNew(platform, withDemoFlags(flags), null);
   const kept = readKeptSentinelTopology(platform.disk, directory.path);
-  if (kept === null) return planNew(platform, flags, directory);
+  if (kept === null) return planNew(platform, withDemoFlags(flags), directory);
 
   const { servers, sentinels } = kept;
   const counts = { replicas: servers.length - 1, sentinels: sentinels.length };
@@ -47,6 +50,7 @@ export function planSentinel(
         ownSessions: true,
         holdsPorts: true,
         kept,
+        ...(await proxyFrom(platform, flags, servers[0]!.port)),
         servers: repeatEngine(flags.engine, servers.length),
         sentinels: repeatEngine(flags.engine, sentinels.length),
         ...failover,
@@ -55,6 +59,12 @@ export function planSentinel(
       });
     },
   };
+}
+
+/** Adds the settings that `--demo` stands for. A durable group needs two replicas to go on after a failover. */
+function withDemoFlags(flags: UpSentinelFlags): UpSentinelFlags {
+  if (flags.demo !== true || flags.engine !== 'vedette') return flags;
+  return { ...flags, fast: true, ...(flags.replicas >= 2 ? { durable: true } : {}) };
 }
 
 function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDirectory | null): Plan {
@@ -71,6 +81,7 @@ function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDire
           ownSessions: true,
           holdsPorts: true,
           firstPort: port,
+          ...(await proxyFrom(platform, flags, port)),
           firstSentinelPort: sentinelPort,
           servers: repeatEngine(engine, replicas + 1),
           sentinels: repeatEngine(engine, sentinels),

@@ -12,6 +12,7 @@ import {
   type SentinelTopology,
   type SentinelTopologySettings,
 } from '../../topologies/sentinel-topology.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { typedCommand } from '../typed-command.js';
 import { introduceTls, tlsFlagsFor } from './tls-notes.js';
 
@@ -36,6 +37,10 @@ class SentinelDemonstration implements Demonstration {
     return this.topology.firstMaster;
   }
 
+  get proxy(): TopologyProxy | null {
+    return this.topology.proxy;
+  }
+
   waitUntilObserved(): Promise<unknown> {
     return this.watch.discovery.resolve();
   }
@@ -50,6 +55,7 @@ class SentinelDemonstration implements Demonstration {
       VEDETTE_MASTER_PORT: String(address.port),
       VEDETTE_SERVERS: addressesOf(topology.servers).join(','),
       VEDETTE_SENTINELS: addressesOf(topology.sentinels).join(','),
+      ...(this.proxy === null ? {} : { VEDETTE_PROXY: formatAddress(this.proxy.address) }),
       VEDETTE_DIRECTORY: topology.directory,
     };
   }
@@ -57,7 +63,8 @@ class SentinelDemonstration implements Demonstration {
   readyFields(): object {
     const { masterName, sentinels } = this.topology;
     const [master, ...replicas] = this.serverAddresses;
-    return { masterName, master, replicas, sentinels: addressesOf(sentinels) };
+    const proxy = this.proxy === null ? {} : { proxy: formatAddress(this.proxy.address) };
+    return { masterName, master, replicas, sentinels: addressesOf(sentinels), ...proxy };
   }
 
   introduce(screen: Screen): void {
@@ -65,6 +72,8 @@ class SentinelDemonstration implements Demonstration {
     const [master, ...replicas] = this.serverAddresses;
     const [sentinel] = sentinels as [Member, ...Member[]];
     const { host, port } = sentinel.address;
+    if (this.proxy !== null)
+      screen.field('proxy', formatAddress(this.proxy.address), '(always reaches the master)');
     screen.field('master', master!);
     if (replicas.length > 0) screen.field('replicas', ...replicas);
     screen.field('sentinels', ...addressesOf(sentinels));
@@ -74,7 +83,7 @@ class SentinelDemonstration implements Demonstration {
     screen.line();
     const typed = (name: string): string => typedCommand(this.platform, name);
     const flags = tlsFlagsFor(this.topology);
-    screen.indented(`${typed('vedette-cli')} -p ${this.topology.firstMaster.address.port}${flags}`);
+    screen.indented(`${typed('vedette-cli')} -p ${(this.proxy ?? this.firstMaster).address.port}${flags}`);
     screen.indented(
       `${typed('vedette')} discover --sentinel ${host}:${port} --name ${masterName} --watch${flags}`,
     );

@@ -10,6 +10,7 @@ import { runCommand } from '../run-command.js';
 import type { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
 import { EventPrinter } from './event-printer.js';
+import { RunningCounter } from './running-counter.js';
 import { tlsEnvironment, tlsField } from './tls-notes.js';
 import { TopologyKeys } from './topology-keys.js';
 
@@ -22,6 +23,8 @@ export interface UpOptions {
   readonly command: string | undefined;
   /** Print every event, not only the main steps. */
   readonly isVerbose: boolean;
+  /** On a terminal, run a counter through the proxy. */
+  readonly hasCounter: boolean;
 }
 
 /** @returns the exit status: that of the command, if there is one */
@@ -67,12 +70,12 @@ async function show(
   platform: Platform,
   terminal: Terminal,
   screen: Screen,
-  { summary, isVerbose }: UpOptions,
+  { summary, isVerbose, hasCounter }: UpOptions,
   demonstration: Demonstration,
   tookMs: number,
   askedToEnd: Promise<void>,
 ): Promise<number> {
-  const { topology, watch } = demonstration;
+  const { topology, watch, proxy } = demonstration;
   const printer = new EventPrinter(platform, screen, isVerbose);
   watch.on('sighting', (sighting) => printer.show(sighting));
   for (const member of topology.members) {
@@ -92,7 +95,16 @@ async function show(
     introduce(screen, demonstration, `Ready in ${tookMs} ms: ${summary}`, meaningOf(group), hasKeys);
   }
   const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, printer) : null;
+  const counter =
+    hasKeys && hasCounter && proxy !== null
+      ? new RunningCounter(platform, topology, proxy, {
+          onState: (text) => screen.footer(text),
+          onSighting: (sighting) => printer.show(sighting),
+        })
+      : null;
   await Promise.race([askedToEnd, ...(keys === null ? [] : [keys.untilQuit()])]);
+  counter?.stop();
+  screen.footer('');
   keys?.stop();
   watch.stop();
   for (const member of topology.members) member.removeAllListeners('exit');

@@ -1,0 +1,95 @@
+/** The proxy of embedded topologies, of `vedette up` and of `vedette compare`. */
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { startSentinelTopology } from '../../src/index.js';
+import { createNodePlatform } from '../../src/platform/node/index.js';
+import { analyse } from '../../src/tool/compare/analysis.js';
+import { settingsOf } from '../../src/tool/compare/command.js';
+import { Interruption } from '../../src/tool/compare/interruption.js';
+import { runsOf, valueOf } from '../../src/tool/compare/operations.js';
+import { columnsOf } from '../../src/tool/compare/settings.js';
+import { runTrial } from '../../src/tool/compare/trial.js';
+import { RunningCounter } from '../../src/tool/up/running-counter.js';
+import { startSentinelTopology as startMembers } from '../../src/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/topologies/wait.js';
+
+const platform = createNodePlatform();
+const OPTIONS = { timeout: 180_000 };
+const TIMEOUT_MS = 600_000;
+
+test.each([{}, { tls: true, password: 'secret' }])(
+  'a client of `proxy: true` stays connected over a failover and a reset, with %j',
+  OPTIONS,
+  async (options) => {
+    const topology = await startSentinelTopology({
+      proxy: true,
+      fast: true,
+      durable: true,
+      downAfterMs: TIMEOUT_MS,
+      ...options,
+    });
+    onTestFinished(() => topology.stop());
+    const redis = new Redis({ ...topology.proxy!.ioredis(), retryStrategy: () => null });
+    onTestFinished(() => redis.disconnect());
+    expect(await redis.incr('counter')).toBe(1);
+    await (await topology.master()).kill();
+    await topology.waitForFailover();
+    expect(await redis.incr('counter')).toBe(2);
+    await topology.reset();
+    expect(await redis.get('counter')).toBeNull();
+  },
+);
+
+test('a proxy needs sentinels', async () => {
+  await expect(startSentinelTopology({ proxy: true, sentinels: 0 })).rejects.toThrow(/needs sentinels/);
+});
+
+test('the counter of `vedette up` reports a gap', OPTIONS, async () => {
+  const topology = await startMembers(platform, {
+    servers: ['vedette'],
+    sentinels: ['vedette'],
+    proxyPort: 0,
+    downAfterMs: TIMEOUT_MS,
+  });
+  onTestFinished(() => topology.close());
+  let state = '';
+  const reports: string[] = [];
+  const counter = new RunningCounter(platform, topology, topology.proxy!, {
+    onState: (text) => (state = text),
+    onSighting: ({ detail }) => reports.push(detail),
+  });
+  onTestFinished(() => counter.stop());
+  const shows = (text: string): Promise<void> =>
+    waitUntil(platform, 60_000, () => Promise.resolve(state.includes(text) ? null : state));
+  await shows('gaps 0');
+  await topology.firstMaster.call('INCR', 'vedette:counter');
+  await shows('gaps 1');
+  expect(reports).toEqual([expect.stringMatching(/ms: a gap$/)]);
+});
+
+test('the value of a key shows how often its write has run', () => {
+  const values = [null, valueOf(7), valueOf(7).repeat(2), valueOf(77)];
+  expect(values.map((value) => runsOf(7, value))).toEqual([0, 1, 2, 0]);
+});
+
+test('`compare --proxy` follows a killed master through the proxy', OPTIONS, async () => {
+  const flags = {
+    fault: 'kill',
+    trials: 1,
+    downAfter: TIMEOUT_MS,
+    rate: 100,
+    clients: 2,
+    engine: ['vedette'],
+    proxy: true,
+  } as const;
+  const settings = settingsOf(flags);
+  const interruption = new Interruption(platform);
+  onTestFinished(() => interruption.stop());
+  const column = columnsOf(settings).find(({ variant }) => variant === 'proxied')!;
+  const { writes, promotions, phases } = analyse(
+    (await runTrial(platform, column, settings, interruption)).observation,
+  );
+  expect(promotions).toBe(1);
+  expect(writes.twice).toBe(0);
+  expect(phases.map(({ phase }) => phase)).toContain('clients-moved');
+});
