@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { dist, root, write } from './build/dist.mjs';
 import { bundleExecutables, writeUnbundledExecutables } from './build/executables.mjs';
 import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
+import { bundlePage } from './build/page.mjs';
 
 const startedAtMs = Date.now();
 
@@ -40,7 +41,7 @@ async function bundle() {
   try {
     await import('rolldown');
   } catch (error) {
-    // The bundler is a native program. On a machine without it, all commands still work but start more slowly.
+    // The bundler is a native program. On a machine without it, the commands start more slowly, and there is no live page.
     console.warn(`Nothing is bundled: ${error.message}`);
     writeUnbundledExecutables();
     writeUnbundledLibrary();
@@ -48,6 +49,7 @@ async function bundle() {
   }
   await bundleExecutables();
   await bundleLibrary();
+  await bundlePage();
   return true;
 }
 

@@ -23,7 +23,7 @@ export const LAYERS = [
   ['sentinel', 'cluster'],
   ['launch'],
   ['cli', 'check', 'monitoring'],
-  ['topologies'],
+  ['topologies', 'page'],
   ['tool', 'simulator'],
   ['embedding'],
   ['index.ts'],

@@ -2,7 +2,9 @@
 import type { Command } from 'commander';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
+import { portNumber } from './option-values.js';
 import { Screen } from './screen.js';
+import { addSiteOptions, DEFAULT_PAGE_PORT, type SiteFlags } from './site-flags.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.js';
 
 interface PrintFlags extends TargetFlags {
@@ -36,4 +38,17 @@ export function addMonitoringCommands(
       const { history } = await import('./status/history.js');
       onStatus(await history(accessFrom(platform, flags, command), screenFor(flags)));
     });
+
+  const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
+  addSiteOptions(
+    addTargetOptions(watchCommand).option(
+      '--port <port>',
+      'the port for HTTP',
+      portNumber,
+      DEFAULT_PAGE_PORT,
+    ),
+  ).action(async (flags: TargetFlags & SiteFlags & { port: number }, command: Command) => {
+    const { watch } = await import('./status/watch.js');
+    onStatus(await watch(accessFrom(platform, flags, command), screenFor(flags), flags, flags.port));
+  });
 }

@@ -1,0 +1,19 @@
+/** The live page of `vedette watch`: one script with its UI library, and the files around it. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { bundle } from './bundle.mjs';
+import { root, write } from './dist.mjs';
+
+const SOURCE = join(root, 'src', 'page');
+
+export async function bundlePage() {
+  const input = {
+    input: join(SOURCE, 'main.tsx'),
+    platform: 'browser',
+    tsconfig: join(SOURCE, 'tsconfig.json'),
+  };
+  const { code } = await bundle(input, { format: 'iife' });
+  const licence = readFileSync(join(root, 'node_modules', 'preact', 'LICENSE'), 'utf8');
+  write('page/page.js', `/* Contains Preact.\n${licence}*/\n${code}`);
+  for (const name of ['index.html', 'page.css']) write(`page/${name}`, readFileSync(join(SOURCE, name)));
+}

@@ -1,0 +1,173 @@
+/** The metrics of a topology in the format of Prometheus. Those that redis_exporter has bear its names. */
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { HttpResponse } from '../../platform/http.js';
+import type { Failover } from '../history/failovers.js';
+import { certificateEnds } from '../model/findings/member-rules.js';
+import { listedReplicas } from '../model/replica-facts.js';
+import { FINDING_CODES, type Status } from '../model/status.js';
+import { fieldsOfValue, numberIn, partsOf } from '../reading/member-text.js';
+import type { Answer, Readings } from '../reading/reading.js';
+import { respond } from './site.js';
+
+/** Fields of INFO whose metric is `redis_` and their own name. */
+const SAME_NAMES = [
+  ...[
+    'uptime_in_seconds',
+    'connected_clients',
+    'blocked_clients',
+    'connected_slaves',
+    'master_repl_offset',
+    'slave_priority',
+  ],
+  ...[
+    'aof_enabled',
+    'rdb_changes_since_last_save',
+    'rdb_last_bgsave_status',
+    'aof_last_write_status',
+    'sentinel_masters',
+  ],
+  ...[
+    'sentinel_tilt',
+    'cluster_enabled',
+    'cluster_state',
+    'cluster_slots_assigned',
+    'cluster_slots_ok',
+    'cluster_slots_pfail',
+  ],
+  ...[
+    'cluster_slots_fail',
+    'cluster_known_nodes',
+    'cluster_size',
+    'cluster_current_epoch',
+    'slave_repl_offset',
+  ],
+  ...['master_sync_in_progress', 'master_last_io_seconds_ago'],
+];
+const INFO_METRICS = Object.entries({
+  ...Object.fromEntries(SAME_NAMES.map((name) => [name, name])),
+  maxclients: 'max_clients',
+  used_memory: 'memory_used_bytes',
+  used_memory_rss: 'memory_used_rss_bytes',
+  maxmemory: 'memory_max_bytes',
+  loading: 'loading_dump_file',
+  rdb_last_save_time: 'rdb_last_save_timestamp_seconds',
+  repl_backlog_size: 'replication_backlog_bytes',
+  master_link_status: 'master_link_up',
+  sync_full: 'replica_resyncs_full',
+  total_commands_processed: 'commands_processed_total',
+  total_connections_received: 'connections_received_total',
+  rejected_connections: 'rejected_connections_total',
+  total_net_input_bytes: 'net_input_bytes_total',
+  total_net_output_bytes: 'net_output_bytes_total',
+  expired_keys: 'expired_keys_total',
+  evicted_keys: 'evicted_keys_total',
+  keyspace_hits: 'keyspace_hits_total',
+  keyspace_misses: 'keyspace_misses_total',
+});
+const BUCKETS_SECONDS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 15, 30, 60];
+
+/** The values of one scrape. A name that ends with `_total` is a counter. */
+export class Scrape {
+  readonly registry = new Registry();
+
+  add(name: string, help: string, value: number | boolean | null, labels: Record<string, string> = {}): void {
+    if (value === null) return;
+    const options = { name, help, labelNames: Object.keys(labels), registers: [this.registry] };
+    const known = this.registry.getSingleMetric(name);
+    if (name.endsWith('_total'))
+      ((known as Counter | undefined) ?? new Counter(options)).inc(labels, Math.max(0, Number(value)));
+    else ((known as Gauge | undefined) ?? new Gauge(options)).set(labels, Number(value));
+  }
+
+  async response(): Promise<HttpResponse> {
+    return respond(200, await this.registry.metrics(), this.registry.contentType);
+  }
+}
+
+export function scrapeTopology(status: Status, readings: Readings, failovers: readonly Failover[]): Scrape {
+  const scrape = new Scrape();
+  scrape.add(
+    'vedette_health',
+    '0 healthy, 1 a failover would not work, 2 down.',
+    ['healthy', 'at-risk', 'down'].indexOf(status.health),
+  );
+  for (const { name, verdict, voters } of status.groups) {
+    scrape.add('vedette_master_up', 'The master takes writes.', verdict.outage === null, { name });
+    scrape.add('vedette_survives_one_failure', 'A failover would work now.', verdict.health === 'healthy', {
+      name,
+    });
+    scrape.add('vedette_voters_working', 'The votes that a failover would get.', voters.working, { name });
+    scrape.add('vedette_voters_needed', 'The votes that a failover needs.', voters.needed, { name });
+  }
+  for (const code of FINDING_CODES) {
+    scrape.add(
+      'vedette_findings',
+      'The findings of vedette status.',
+      status.findings.filter((finding) => finding.code === code).length,
+      { code },
+    );
+  }
+  for (const { address: addr, lagBytes } of status.members) {
+    const answer = readings.byAddress.get(addr)?.answer ?? null;
+    scrape.add('redis_up', 'The member answers.', answer !== null, { addr });
+    scrape.add('vedette_replica_lag_bytes', 'The bytes of the stream that a replica lacks.', lagBytes, {
+      addr,
+    });
+    if (answer !== null) scrapeMember(scrape, addr, answer, readings.timeMs);
+  }
+  scrapeFailovers(scrape, failovers);
+  return scrape;
+}
+
+function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, nowMs: number): void {
+  const add = (name: string, value: number | boolean | null, labels = {}) =>
+    scrape.add(`redis_${name}`, 'As in redis_exporter.', value, { addr, ...labels });
+  const texts = ['role', 'redis_version', 'redis_mode'].map((name) => [name, info.get(name) ?? '']);
+  add('instance_info', 1, Object.fromEntries(texts) as object);
+  for (const [field, name] of INFO_METRICS) {
+    if (info.has(field)) add(name, numberIn(info, field) ?? ['ok', 'up'].includes(info.get(field)!));
+  }
+  for (const [db, value] of info)
+    if (/^db\d+$/.test(db)) add('db_keys', numberIn(fieldsOfValue(value), 'keys'), { db });
+  for (const [address, line] of listedReplicas(info)) {
+    const { host, port } = partsOf(address);
+    const labels = { slave_ip: host, slave_port: String(port), slave_state: line.get('state') ?? '' };
+    add('connected_slave_offset_bytes', numberIn(line, 'offset'), labels);
+    add('connected_slave_lag_seconds', numberIn(line, 'lag'), labels);
+  }
+  for (const { name, master, fields, replicas, sentinels } of masters) {
+    const labels = { master_name: name, master_address: master };
+    add('sentinel_master_status', !/[so]_down/.test(fields.get('flags') ?? ''), labels);
+    add('sentinel_master_slaves', replicas.length, labels);
+    add('sentinel_master_sentinels', sentinels.length + 1, labels);
+  }
+  for (const { use, leftMs } of certificateEnds(info, nowMs)) {
+    scrape.add(
+      'vedette_certificate_expires_in_seconds',
+      'The time until a certificate ends.',
+      leftMs / 1000,
+      { addr, use },
+    );
+  }
+}
+
+function scrapeFailovers(scrape: Scrape, failovers: readonly Failover[]): void {
+  const replaced = failovers.filter(({ outcome }) => outcome === 'replaced');
+  scrape.add('vedette_failovers_total', 'The failovers that the members remember.', replaced.length);
+  for (const kind of ['held-back', 'aborted', 'choice-refused']) {
+    const count = failovers.flatMap(({ steps }) => steps).filter(({ event }) => event === kind).length;
+    scrape.add(
+      'vedette_failover_refusals_total',
+      'Failovers not begun, given up, or refused by the replica.',
+      count,
+      { kind },
+    );
+  }
+  const options = { labelNames: ['phase'], buckets: BUCKETS_SECONDS, registers: [scrape.registry] };
+  const times = new Histogram({
+    name: 'vedette_failover_phase_seconds',
+    help: 'The time of each phase of a failover.',
+    ...options,
+  });
+  for (const { phase, ms } of replaced.flatMap(({ phases }) => phases)) times.observe({ phase }, ms / 1000);
+}

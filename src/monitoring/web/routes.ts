@@ -1,0 +1,68 @@
+/** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
+import { fileURLToPath } from 'node:url';
+import type { EventEmitter } from 'eventemitter3';
+import type { Disk } from '../../platform/platform.js';
+import type { Monitor } from '../live/monitor.js';
+import { healthOf } from './health.js';
+import type { LabState } from './messages.js';
+import { scrapeTopology } from './metrics.js';
+import { respond, type Route } from './site.js';
+
+/** The buttons of the page. Only `vedette up` has them. */
+export interface Lab extends EventEmitter<{ change: [] }> {
+  readonly state: LabState;
+  /** Resolves to the reason why the action is not possible, or to null when it is done. */
+  act(action: string, member: string): Promise<string | null>;
+}
+
+const SHOWN_FAILOVERS = 20;
+const FILES: ReadonlyMap<string, readonly [url: () => URL, type: string]> = new Map([
+  ['/', [() => built('index.html'), 'text/html']],
+  ['/page.css', [() => built('page.css'), 'text/css']],
+  ['/page.js', [() => built('page.js'), 'text/javascript']],
+  ['/chart.js', [() => new URL('chart.umd.min.js', import.meta.resolve('chart.js')), 'text/javascript']],
+]);
+
+function built(name: string): URL {
+  return new URL(`../../page/${name}`, import.meta.url);
+}
+
+export function routesOf(disk: Disk, monitor: Monitor, lab: Lab | null): Route {
+  return async ({ pathname: path, searchParams: query }, method) => {
+    if (method === 'POST' && lab !== null && path.startsWith('/lab/')) {
+      const problem = await lab.act(path.slice('/lab/'.length), query.get('member') ?? '');
+      return respond(problem === null ? 200 : 409, problem ?? 'OK');
+    }
+    // HAProxy checks with OPTIONS.
+    if (!['GET', 'HEAD', 'OPTIONS'].includes(method)) return respond(405, 'This page only reads.\n');
+    if (path.startsWith('/health/')) {
+      const [status, reason] = healthOf(monitor.status, path.slice('/health/'.length), query);
+      return respond(status, `${reason}\n`);
+    }
+    if (path === '/metrics')
+      return scrapeTopology(monitor.status, monitor.survey.readings, monitor.failovers).response();
+    if (path === '/status.json') return respond(200, JSON.stringify(monitor.status), 'application/json');
+    if (path === '/history.json')
+      return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');
+    if (path === '/events') return respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');
+    const [url, type] = FILES.get(path) ?? [];
+    return url === undefined
+      ? respond(404, 'No such page.\n')
+      : respond(200, disk.readFileSync(fileURLToPath(url())), `${type}; charset=utf-8`);
+  };
+}
+
+function stream(write: (text: string) => void, monitor: Monitor, lab: Lab | null): () => void {
+  const send = (event: string, value: unknown): void =>
+    write(`retry: 1000\nevent: ${event}\ndata: ${JSON.stringify(value)}\n\n`);
+  const onStatus = (): void => send('status', monitor.status);
+  const onFailovers = (): void => send('failovers', monitor.failovers.slice(-SHOWN_FAILOVERS));
+  const onLab = (): void => send('lab', lab?.state ?? null);
+  for (const sendFirst of [onStatus, onFailovers, onLab]) sendFirst();
+  monitor.on('status', onStatus).on('failovers', onFailovers);
+  lab?.on('change', onLab);
+  return () => {
+    monitor.off('status', onStatus).off('failovers', onFailovers);
+    lab?.off('change', onLab);
+  };
+}

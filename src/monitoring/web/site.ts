@@ -1,0 +1,83 @@
+/** Listens for HTTP, and lets only requests through that are meant for this program and have its password. */
+import { formatAddress } from '../../client/address.js';
+import type { HttpListener, HttpOptions, HttpRequest, HttpResponse } from '../../platform/http.js';
+import { listenForHttp } from '../../platform/node/http-server.js';
+import type { Hashing } from '../../platform/platform.js';
+import { bytesFromText } from '../../resp/ascii.js';
+
+export interface SiteOptions extends HttpOptions {
+  readonly password: string | null;
+  /** Names by which clients may ask for this site, besides localhost and its own addresses. */
+  readonly hostNames: readonly string[];
+}
+
+export type Route = (url: URL, method: string) => HttpResponse | Promise<HttpResponse>;
+
+const HEADERS = {
+  'cache-control': 'no-store',
+  'content-security-policy': "default-src 'self'; img-src data:; frame-ancestors 'none'; base-uri 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+};
+
+export function respond(
+  status: number,
+  body: HttpResponse['body'],
+  type = 'text/plain; charset=utf-8',
+): HttpResponse {
+  return { status, headers: { ...HEADERS, 'content-type': type }, body };
+}
+
+export function isLoopback(host: string): boolean {
+  return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
+}
+
+export async function openSite(
+  hash: Hashing,
+  options: SiteOptions,
+  route: Route,
+): Promise<HttpListener & { url: string }> {
+  const scheme = options.tls === null ? 'http' : 'https';
+  const listener = await listenForHttp(options, async (request) => {
+    const refusal = refusalOf(request, options, hash);
+    if (refusal !== null) return refusal;
+    const url = `${scheme}://site${request.target}`;
+    return URL.canParse(url) ? route(new URL(url), request.method) : respond(400, 'Bad path\n');
+  });
+  return { ...listener, url: `${scheme}://${formatAddress({ host: options.host, port: listener.port })}/` };
+}
+
+function refusalOf(
+  request: HttpRequest,
+  { password, hostNames, host }: SiteOptions,
+  hash: Hashing,
+): HttpResponse | null {
+  // Another site can point its own name at this address. Browsers always send the name; some health checks do not.
+  const authority = request.header('host')?.toLowerCase();
+  const name = authority?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1') ?? 'localhost';
+  if (
+    !isLoopback(name) &&
+    ![request.localAddress, host, ...hostNames].some((known) => known.toLowerCase() === name)
+  ) {
+    return respond(403, 'This host name is not allowed. See --http-host.\n');
+  }
+  const origin = request.header('origin');
+  const isForeign = origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
+  if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
+    return respond(403, 'Requests from other sites are refused. Enter the address in the browser.\n');
+  }
+  if (password === null) return null;
+  const [, scheme = '', token = ''] = /^(\w+) (.*)$/.exec(request.header('authorization') ?? '') ?? [];
+  const given = /^basic$/i.test(scheme)
+    ? Buffer.from(token, 'base64')
+        .toString('latin1')
+        .replace(/^[^:]*:/, '')
+    : token;
+  // The time to compare two digests tells nothing about the password.
+  if (hash.sha256Hex(given) === hash.sha256Hex(bytesFromText(password))) return null;
+  const refusal = respond(401, 'The password is missing or wrong.\n');
+  return {
+    ...refusal,
+    headers: { ...refusal.headers, 'www-authenticate': 'Basic realm="Vedette", charset="UTF-8"' },
+  };
+}

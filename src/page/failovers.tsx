@@ -1,0 +1,48 @@
+/** The latest failover as a timeline that grows, and the earlier ones folded below it. */
+import { formatDuration } from '../monitoring/format.js';
+import { joinedSteps, titleOf, type Failover } from '../monitoring/history/failovers.js';
+
+export function Failovers({ failovers }: { failovers: readonly Failover[] }) {
+  return (
+    <>
+      <h2>Failovers</h2>
+      {failovers.length === 0 && <p class="quiet">None so far.</p>}
+      {failovers.toReversed().map((failover, index) => (
+        <details
+          key={`${failover.master} ${failover.startMs}`}
+          class={`card ${failover.outcome}`}
+          open={index === 0}
+        >
+          <summary>
+            <b>{titleOf(failover)}</b>{' '}
+            <span class="quiet">{new Date(failover.startMs).toLocaleString()}</span>
+            <div class="phases">
+              {failover.phases.map(({ phase, ms }) => (
+                <span class={phase} style={{ flexGrow: ms }} />
+              ))}
+            </div>
+            {failover.phases.map(({ phase, ms }) => (
+              <span class={`${phase} tone`}>
+                {phase}&nbsp;{formatDuration(ms)} &ensp;
+              </span>
+            ))}
+          </summary>
+          <ol>
+            {joinedSteps(failover).map(({ timeMs, event, text, observer, others }) => (
+              <li data-event={event} data-time={timeMs}>
+                <span>+{timeMs - failover.startMs} ms</span>
+                <span>
+                  {text}{' '}
+                  <span class="quiet">
+                    {observer}
+                    {others > 0 && ` and ${others} more`}
+                  </span>
+                </span>
+              </li>
+            ))}
+          </ol>
+        </details>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+/** Rates over time as charts, and the load of `vedette up`. */
+import type { Chart as ChartClass } from 'chart.js';
+import { useEffect, useRef } from 'preact/hooks';
+import { formatDuration } from '../monitoring/format.js';
+import type { LabState } from '../monitoring/web/messages.js';
+import type { Act } from './topology.js';
+
+/** From the script of Chart.js. */
+declare const Chart: typeof ChartClass;
+
+interface Line {
+  readonly label: string;
+  readonly color: string;
+  readonly points: readonly { x: number; y: number }[];
+}
+
+export function Rates({ lines }: { lines: readonly Line[] }) {
+  const canvas = useRef<HTMLCanvasElement>(null);
+  const chart = useRef<ChartClass<'line'> | null>(null);
+  useEffect(() => {
+    // Grey is readable in both color schemes.
+    Chart.defaults.color = '#808890';
+    const grid = { color: '#80808030' };
+    const ticks = {
+      maxTicksLimit: 4,
+      maxRotation: 0,
+      callback: (ms: number | string) => new Date(ms).toLocaleTimeString(),
+    };
+    chart.current ??= new Chart(canvas.current!, {
+      type: 'line',
+      data: { datasets: [] },
+      options: {
+        animation: false,
+        maintainAspectRatio: false,
+        plugins: { legend: { display: lines.length > 1 } },
+        scales: { x: { type: 'linear', bounds: 'data', grid, ticks }, y: { min: 0, grid } },
+      },
+    });
+    chart.current.data.datasets = lines.map(({ label, color, points }) => ({
+      label,
+      data: [...points],
+      borderColor: color,
+      borderWidth: 2,
+      pointRadius: 0,
+    }));
+    chart.current.update();
+  }, [lines[0].points]);
+  return (
+    <div class="chart">
+      <canvas
+        ref={canvas}
+        role="img"
+        aria-label={`${lines.map(({ label }) => label).join(' and ')} a second`}
+      />
+    </div>
+  );
+}
+
+export function Load({ lab: { isLoaded, samples, pauses }, act }: { lab: LabState; act: Act }) {
+  const line = (label: 'acknowledged' | 'failed', color: string): Line => ({
+    label,
+    color,
+    points: samples.map((sample) => ({ x: sample.timeMs, y: sample[label] })),
+  });
+  return (
+    <>
+      <h2>Writes of a small load</h2>
+      <div class="card">
+        <button onClick={() => act(isLoaded ? 'stop-load' : 'start-load')}>
+          {isLoaded ? 'Stop the load' : 'Start the load'}
+        </button>
+        {samples.length > 0 && <Rates lines={[line('acknowledged', '#1a936f'), line('failed', '#d55e00')]} />}
+        {pauses.toReversed().map(({ startMs, ms, errors }) => (
+          <p>
+            Pause of <b>{formatDuration(ms)}</b> at {new Date(startMs).toLocaleTimeString()}:{' '}
+            {Object.entries(errors)
+              .map(([code, count]) => `${count} × ${code}`)
+              .join(', ')}
+          </p>
+        ))}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,95 @@
+/** The picture: each master above its replicas, with its verdict, then the sentinels. */
+import { formatBytes } from '../monitoring/format.js';
+import type { MemberStatus, Status } from '../monitoring/model/status.js';
+import type { LabState } from '../monitoring/web/messages.js';
+
+export type Act = (action: string, member?: string) => void;
+
+const BUTTONS = {
+  kill: 'Kill',
+  freeze: 'Freeze',
+  resume: 'Resume',
+  cut: 'Cut off',
+  heal: 'Reconnect',
+  restart: 'Restart',
+};
+/** With more groups the cards are smaller, and those that need attention come first. */
+const MOST_LARGE_GROUPS = 6;
+
+export function Topology({ status, lab, act }: { status: Status; lab: LabState | null; act: Act }) {
+  const isLarge = status.groups.length > MOST_LARGE_GROUPS;
+  const groups = status.groups.toSorted((a, b) =>
+    isLarge ? Number(a.verdict.health === 'healthy') - Number(b.verdict.health === 'healthy') : 0,
+  );
+  const cards = (isShown: (member: MemberStatus) => boolean) =>
+    status.members.filter(isShown).map((member) => (
+      <article
+        key={member.address}
+        class={`member ${member.state} ${member.role}`}
+        aria-label={member.address}
+      >
+        <header>
+          <b>{member.address}</b>
+          <span class="tone">
+            {member.role}
+            {member.state !== 'up' && `, ${member.state}`}
+          </span>
+        </header>
+        <div class="quiet">
+          {member.problem ?? figuresOf(member)}
+          {!isLarge && <div>{member.version}</div>}
+        </div>
+        {member.disagreement !== null && <div class="at-risk tone">{member.disagreement}</div>}
+        {lab?.faults[member.address]?.map((fault) => (
+          <button onClick={() => act(fault, member.address)}>{BUTTONS[fault]}</button>
+        ))}
+      </article>
+    ));
+  const others = cards(({ group }) => group === null);
+  return (
+    <>
+      <h2>Topology</h2>
+      <div class={isLarge ? 'groups many' : 'groups'}>
+        {groups.map(({ name, master, replicas, isDurable, verdict }) => (
+          <section key={name} class={`card ${verdict.health}`}>
+            <h3>
+              {status.mode === 'cluster' && 'Slots '}
+              {name}
+              {isDurable && ' (durable)'}
+            </h3>
+            <div class="row">{cards(({ address, group }) => group === name && address === master)}</div>
+            {replicas.length > 0 && (
+              <div class="row branches">
+                {cards(({ address, group }) => group === name && address !== master)}
+              </div>
+            )}
+            {isLarge && verdict.health === 'healthy' ? (
+              <details>
+                <summary class="quiet">A failover would work</summary>
+                {verdict.text}
+              </details>
+            ) : (
+              <p>{verdict.text}</p>
+            )}
+          </section>
+        ))}
+      </div>
+      {others.length > 0 && (
+        <section class="card">
+          <h3>{status.mode === 'cluster' ? 'Nodes without slots' : 'Sentinels'}</h3>
+          <div class="row">{others}</div>
+        </section>
+      )}
+    </>
+  );
+}
+
+function figuresOf({ lagBytes, clients, memoryBytes, commandsPerSecond }: MemberStatus): string {
+  const figures = [
+    lagBytes !== null && `lag ${formatBytes(lagBytes)}`,
+    clients !== null && `clients ${clients}`,
+    memoryBytes !== null && formatBytes(memoryBytes),
+    commandsPerSecond !== null && `${commandsPerSecond} cmd/s`,
+  ];
+  return figures.filter(Boolean).join(' · ');
+}

@@ -1,0 +1,32 @@
+/** An HTTP server, for the page, the metrics and the health checks. Servers and embedded topologies never load one. */
+import type { TlsServerSettings } from './tls.js';
+
+export interface HttpRequest {
+  readonly method: string;
+  /** The path with its query. */
+  readonly target: string;
+  /** The address at which the connection has arrived. */
+  readonly localAddress: string;
+  header(name: string): string | undefined;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  /** A function makes an endless body. It gets `write`, and returns the function to call when the client has left. */
+  readonly body: string | Buffer | ((write: (text: string) => void) => () => void);
+}
+
+export interface HttpOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Called for each connection, so that it gets a renewed certificate; null without TLS. */
+  readonly tls: (() => TlsServerSettings) | null;
+}
+
+export interface HttpListener {
+  readonly port: number;
+  close(): void;
+}
+
+export type HttpHandler = (request: HttpRequest) => Promise<HttpResponse>;

@@ -1,0 +1,62 @@
+/** The HTTP server of Node. */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import type { HttpHandler, HttpListener, HttpOptions } from '../http.js';
+import type { TlsServerSettings } from '../tls.js';
+
+/** A client that lets so much of an endless body wait is disconnected. */
+const MOST_BUFFERED_BYTES = 8 * 1024 * 1024;
+
+/** Rejects with the system's error if the address cannot be bound. */
+export function listenForHttp({ host, port, tls }: HttpOptions, handler: HttpHandler): Promise<HttpListener> {
+  const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+    respond(request, response, handler).catch((error: Error) => {
+      if (response.headersSent) response.destroy();
+      else response.writeHead(500, { 'content-type': 'text/plain' }).end(`${error.message}\n`);
+    });
+  };
+  const server = tls === null ? createServer(onRequest) : renewingServer(tls).on('request', onRequest);
+  return new Promise((resolve, reject) => {
+    server.on('error', reject).listen(port, host, () => {
+      const close = (): void => server.close().closeAllConnections();
+      resolve({ port: (server.address() as AddressInfo).port, close });
+    });
+  });
+}
+
+function renewingServer(settings: () => TlsServerSettings) {
+  const optionsOf = ({ identity, authorities = [] }: TlsServerSettings) => ({
+    cert: identity.certificate,
+    key: identity.privateKey,
+    ca: [...authorities],
+  });
+  let inUse = settings();
+  const server = createTlsServer({
+    ...optionsOf(inUse),
+    requestCert: inUse.clientCertificates === 'required',
+  });
+  return server.prependListener('connection', () => {
+    const latest = settings();
+    if (latest !== inUse) server.setSecureContext(optionsOf((inUse = latest)));
+  });
+}
+
+async function respond(
+  request: IncomingMessage,
+  response: ServerResponse,
+  handler: HttpHandler,
+): Promise<void> {
+  const { status, headers, body } = await handler({
+    method: request.method ?? '',
+    target: request.url ?? '',
+    localAddress: (request.socket.localAddress ?? '').replace(/^::ffff:/, ''),
+    header: (name) => request.headers[name]?.toString(),
+  });
+  response.writeHead(status, headers);
+  if (typeof body !== 'function') return void response.end(body);
+  if (request.method === 'HEAD' || request.socket.destroyed) return void response.end();
+  const write = (text: string) =>
+    response.writableLength > MOST_BUFFERED_BYTES ? response.destroy() : response.write(text);
+  response.on('close', body(write));
+}
