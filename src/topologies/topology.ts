@@ -103,6 +103,11 @@ export abstract class Topology {
     this.tls = common.hasTls === true ? new TopologyTls(platform, this.directory) : null;
   }
 
+  /** The network between the members, if their links can be cut. */
+  get network(): FaultNetwork | undefined {
+    return this.common.network;
+  }
+
   /** The platform for connections to the members: this process's own, or the given one. */
   forClients(machine: ClientPlatform = this.platform): ClientPlatform {
     return this.tls === null ? machine : this.tls.forClients(machine);

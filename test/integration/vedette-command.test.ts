@@ -80,7 +80,7 @@ describe('vedette up sentinel', () => {
     await waitUntil(platform, 30_000, () => Promise.resolve(terminal.takesKeys ? null : 'no keys'));
 
     terminal.press('s');
-    await terminal.shows(new RegExp(`server-1 +vedette +127.0.0.1:${port} +pid \\d+ +.*master`));
+    await terminal.shows(new RegExp(`server-1 +127.0.0.1:${port} +\\d+ +master +up`));
     terminal.press('k');
     await terminal.shows(/server-1 .*exit.*SIGKILL/);
     await terminal.shows(/\+\d+ ms {2}sentinel-\d .*\+odown/);
@@ -216,7 +216,7 @@ describe('vedette up cluster', () => {
     await waitUntil(platform, 30_000, () => Promise.resolve(terminal.takesKeys ? null : 'no keys'));
 
     terminal.press('s');
-    await terminal.shows(new RegExp(`node-1 .*127.0.0.1:${port} .*master of 0-5460, epoch 1`));
+    await terminal.shows(new RegExp(`node-1 .*127.0.0.1:${port} .*master +up +0-5460`));
     terminal.press('k');
     await terminal.shows(/node-1 .*exit.*SIGKILL/);
     await terminal.shows(/\+\d+ ms {2}node-\d .*pfail .*node-1/);

@@ -45,11 +45,12 @@ export function chartsOf(results: CompareResults): ReportChart[] {
 
 function timeline(columns: readonly ColumnResults[]): ReportChart {
   // All groups have the same number of rows, so that they are aligned with the names on the second axis.
-  const groupSize = Math.max(...columns.map(({ trials }) => trials.length));
+  // An empty row above and below each group sets it apart.
+  const groupSize = Math.max(...columns.map(({ trials }) => trials.length)) + 2;
   const rows = columns.flatMap((column) =>
     Array.from({ length: groupSize }, (_, index) => ({
-      label: `${nameOfColumn(column)} ${index + 1}`,
-      trial: column.trials[index] ?? null,
+      label: `${nameOfColumn(column)} ${index}`,
+      trial: column.trials[index - 1] ?? null,
     })),
   );
   const rowsHeightPx = Math.min(rows.length * ROW_HEIGHT_PX, ROWS_HEIGHT_LIMIT_PX);
@@ -91,7 +92,7 @@ function timeline(columns: readonly ColumnResults[]): ReportChart {
             position: 'left',
             offset: true,
             labels: columns.map((column) => [kindOf(column), column.durability ?? column.engine]),
-            grid: { offset: true },
+            grid: { offset: true, color: '#808080' },
             ticks: { autoSkip: false },
           },
         },
@@ -153,7 +154,8 @@ export function medianThroughput(trials: readonly TrialResult[]): { x: number; y
   for (const { throughput } of trials) {
     throughput.acknowledged.forEach((count, index) => {
       const atMs = throughput.fromMs + index * throughput.bucketMs;
-      if (atMs < -BEFORE_FAULT_MS) return;
+      // The trial has ended within its last bucket, so that one has too few operations.
+      if (atMs < -BEFORE_FAULT_MS || index === throughput.acknowledged.length - 1) return;
       const rates = byTime.get(atMs) ?? [];
       rates.push((count * 1000) / throughput.bucketMs);
       byTime.set(atMs, rates);

@@ -23,13 +23,11 @@ export interface Demonstration {
   masterToFault(): Promise<Member | null>;
   /** A master and its replicas, as far as running members know them. */
   groupOf(master: Member): Promise<readonly Member[]>;
-  /** The present role of a running member. Rejects when the member does not reply. */
-  roleOf(member: Member): Promise<string>;
   /** An explanation to print after a member was started again; null: none is needed. */
   explainRestart(member: Member): Promise<string | null>;
 }
 
 /** The addresses of members, as text. */
 export function addressesOf(members: readonly Member[]): string[] {
-  return members.map(({ address }) => `${address.host}:${address.port}`);
+  return members.map(({ announced }) => `${announced.host}:${announced.port}`);
 }

@@ -41,7 +41,7 @@ export class EventPrinter {
     const timeMs = this.platform.clock.nowMs();
     this.faultMs = timeMs;
     this.shownSteps.clear();
-    const text = `${formatAddress(member.address)} ${detail}`.trimEnd();
+    const text = `${formatAddress(member.announced)} ${detail}`.trimEnd();
     this.show({ timeMs, observer: member.name, event, detail: text });
   }
 

@@ -4,7 +4,11 @@ import type { Terminal } from '../../platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { effectOf, type MasterFault } from './durable-notes.js';
 import type { Member } from '../../topologies/member.js';
-import { nameOfEngine } from '../../topologies/programs.js';
+import type { Platform } from '../../platform/platform.js';
+import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
+import { groupColumn, printSummary } from '../status/status-screen.js';
+import { readStatus } from '../status/status.js';
+import { accessTo } from './topology-access.js';
 import type { Screen } from '../screen.js';
 import type { EventPrinter } from './event-printer.js';
 
@@ -18,6 +22,7 @@ export class TopologyKeys {
   private busy: Promise<void> = Promise.resolve();
 
   constructor(
+    private readonly platform: Platform,
     terminal: Terminal,
     private readonly screen: Screen,
     private readonly demonstration: Demonstration,
@@ -106,33 +111,17 @@ export class TopologyKeys {
   }
 
   private async printStatus(): Promise<void> {
-    const lines = await Promise.all(this.members.map((member) => this.statusOf(member)));
-    this.screen.line();
-    for (const line of lines) this.screen.indented(line);
-    this.screen.line();
-  }
-
-  private async statusOf(member: Member): Promise<string> {
-    const process = member.pid === null ? '' : `pid ${member.pid}`;
-    const doing = member.state === 'running' ? await this.roleOf(member) : member.state;
-    const columns = [
-      member.name.padEnd(10),
-      nameOfEngine(member.engine).padEnd(7),
-      formatAddress(member.address).padEnd(15),
-      process.padEnd(11),
-      doing,
-    ];
-    return columns.join(' ').trimEnd();
-  }
-
-  private async roleOf(member: Member): Promise<string> {
-    const { green } = this.screen.colors;
-    try {
-      const role = await this.demonstration.roleOf(member);
-      return role.startsWith('master') ? green(role) : role;
-    } catch (error) {
-      return (error as Error).message;
-    }
+    const { screen } = this;
+    const status = await readStatus(accessTo(this.platform, this.demonstration.topology));
+    const memberAt = (address: string) =>
+      this.members.find(({ announced }) => formatAddress(announced) === address);
+    const name: Column = { title: 'PROCESS', cell: ({ address }) => memberAt(address)?.name ?? '' };
+    const pid: Column = { title: 'PID', cell: ({ address }) => String(memberAt(address)?.pid ?? '') };
+    const detail = status.mode === 'cluster' ? groupColumn(status) : VERSION;
+    screen.line();
+    printMembers(screen, status.members, [name, ADDRESS, pid, ROLE, STATE, LAG, detail]);
+    printSummary(screen, status);
+    screen.line();
   }
 
   private get members(): readonly Member[] {

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import { withBuses } from '../../topologies/cluster/cluster-topology.js';
 import { failoverSettingsFrom } from './failover-options.js';
+import { networkFor } from './page-network.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
 import type { KeptDirectory } from './kept-directory.js';
 import { readKeptCluster } from '../../topologies/kept-members.js';
@@ -85,6 +86,7 @@ function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirec
           ownSessions: true,
           holdsPorts: true,
           firstPort: port,
+          ...networkFor(platform, flags),
           masters: repeatEngine(engine, masters),
           replicas: repeatEngine(engine, replicas),
           nodeTimeoutMs: flags.nodeTimeout,

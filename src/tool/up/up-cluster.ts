@@ -1,5 +1,4 @@
 /** Shows a cluster in `vedette up cluster`: the masters, which share the slots, and their replicas. */
-import { formatAddress } from '../../client/address.js';
 import type { Platform } from '../../platform/platform.js';
 import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
 import {
@@ -62,7 +61,7 @@ class ClusterDemonstration implements Demonstration {
 
   introduce(screen: Screen): void {
     const { firstMasters, firstReplicas, directory } = this.topology;
-    const { host, port } = firstMasters[0]!.address;
+    const { host, port } = firstMasters[0]!.announced;
     screen.field('masters', ...addressesOf(firstMasters));
     if (firstReplicas.length > 0) screen.field('replicas', ...addressesOf(firstReplicas));
     screen.field('files', directory);
@@ -85,17 +84,6 @@ class ClusterDemonstration implements Demonstration {
 
   async groupOf(master: Member): Promise<readonly Member[]> {
     return [master, ...(await this.topology.replicasOf(master))];
-  }
-
-  async roleOf(member: Member): Promise<string> {
-    const view = await viewOf(member);
-    const itself = view.find(({ flags }) => flags.has('myself'));
-    if (itself === undefined) return 'role unknown';
-    if (itself.masterId === null) {
-      return `master of ${itself.slots.join(' ') || 'no slots'}, epoch ${itself.configEpoch}`;
-    }
-    const master = view.find(({ id }) => id === itself.masterId);
-    return `replica of ${master?.address ? formatAddress(master.address) : itself.masterId}`;
   }
 
   /** Not needed, because the other nodes turn a replaced master into a replica at once. */

@@ -1,5 +1,5 @@
 /** The command line of `vedette up`. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
@@ -25,6 +25,8 @@ export interface UpFlags {
   readonly fast?: true;
   readonly demo?: true;
   readonly tls?: true;
+  readonly watch?: true;
+  readonly watchPort?: number;
 }
 
 /** The topology to start: its description, and the function that starts it. */
@@ -98,6 +100,12 @@ function commonOptions(command: Command): Command {
     .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
     .option('--fast', 'replace a killed master at once instead of after the timeout')
     .option('--tls', 'encrypt all connections, with certificates made for this topology')
+    .option('--watch', 'serve a live page with buttons for faults, metrics and health checks')
+    .addOption(
+      new Option('--watch-port <port>', 'the port of that page (default: 8379, or a free one)')
+        .argParser(portNumber)
+        .implies({ watch: true }),
+    )
     .option('--exec <command>', 'run a shell command against it and end with its status')
     .option('--json', 'one JSON object per event')
     .option('--verbose', 'print every event, not only the main steps');
@@ -122,6 +130,7 @@ async function run(
         return demonstration;
       },
       command: flags.exec,
+      page: flags.watch ? { port: flags.watchPort } : null,
       isVerbose: flags.verbose ?? false,
       hasCounter: flags.demo ?? false,
     });

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import { failoverSettingsFrom } from './failover-options.js';
+import { networkFor } from './page-network.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
 import type { KeptDirectory } from './kept-directory.js';
 import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
@@ -82,6 +83,7 @@ function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDire
           holdsPorts: true,
           firstPort: port,
           ...(await proxyFrom(platform, flags, port)),
+          ...networkFor(platform, flags),
           firstSentinelPort: sentinelPort,
           servers: repeatEngine(engine, replicas + 1),
           sentinels: repeatEngine(engine, sentinels),

@@ -71,7 +71,7 @@ class SentinelDemonstration implements Demonstration {
     const { masterName, sentinels, directory } = this.topology;
     const [master, ...replicas] = this.serverAddresses;
     const [sentinel] = sentinels as [Member, ...Member[]];
-    const { host, port } = sentinel.address;
+    const { host, port } = sentinel.announced;
     if (this.proxy !== null)
       screen.field('proxy', formatAddress(this.proxy.address), '(always reaches the master)');
     screen.field('master', master!);
@@ -102,19 +102,6 @@ class SentinelDemonstration implements Demonstration {
 
   groupOf(): Promise<readonly Member[]> {
     return Promise.resolve(this.topology.servers);
-  }
-
-  async roleOf(member: Member): Promise<string> {
-    const reply = await member.call('ROLE');
-    const [role, host, port, state] = Array.isArray(reply) ? reply : [];
-    if (role === 'master') return this.isReplaced(member) ? 'master, soon a replica' : 'master';
-    if (role === 'slave') {
-      const link = state === 'connected' ? '' : `, ${String(state)}`;
-      return `replica of ${String(host)}:${String(port)}${link}`;
-    }
-    const epoch = await member.call('SENTINEL', 'MASTER', this.topology.masterName);
-    const fields = Array.isArray(epoch) ? epoch : [];
-    return `sentinel, config epoch ${String(fields[fields.indexOf('config-epoch') + 1])}`;
   }
 
   async explainRestart(member: Member): Promise<string | null> {

@@ -25,6 +25,8 @@ export interface UpOptions {
   readonly isVerbose: boolean;
   /** On a terminal, run a counter through the proxy. */
   readonly hasCounter: boolean;
+  /** Serve the live page, on this port or on the usual one; null: no page. */
+  readonly page: { readonly port: number | undefined } | null;
 }
 
 /** @returns the exit status: that of the command, if there is one */
@@ -70,7 +72,7 @@ async function show(
   platform: Platform,
   terminal: Terminal,
   screen: Screen,
-  { summary, isVerbose, hasCounter }: UpOptions,
+  { summary, isVerbose, hasCounter, page: wanted }: UpOptions,
   demonstration: Demonstration,
   tookMs: number,
   askedToEnd: Promise<void>,
@@ -85,16 +87,32 @@ async function show(
     });
   }
   const hasKeys = terminal.isInputTerminal && terminal.isOutputTerminal && !screen.isJson;
+  const page =
+    wanted && (await (await import('./up-page.js')).openPage(platform, topology, printer, wanted.port));
   watch.start();
   await demonstration.waitUntilObserved();
   if (screen.isJson) {
     const { directory } = topology;
-    screen.json({ event: 'ready', tookMs, ...demonstration.readyFields(), ...tlsField(topology), directory });
+    screen.json({
+      event: 'ready',
+      tookMs,
+      ...demonstration.readyFields(),
+      ...tlsField(topology),
+      page: page?.url,
+      directory,
+    });
   } else {
     const group = await demonstration.groupOf(demonstration.firstMaster);
-    introduce(screen, demonstration, `Ready in ${tookMs} ms: ${summary}`, meaningOf(group), hasKeys);
+    introduce(
+      screen,
+      demonstration,
+      `Ready in ${tookMs} ms: ${summary}`,
+      meaningOf(group),
+      page?.url,
+      hasKeys,
+    );
   }
-  const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, printer) : null;
+  const keys = hasKeys ? new TopologyKeys(platform, terminal, screen, demonstration, printer) : null;
   const counter =
     hasKeys && hasCounter && proxy !== null
       ? new RunningCounter(platform, topology, proxy, {
@@ -106,6 +124,7 @@ async function show(
   counter?.stop();
   screen.footer('');
   keys?.stop();
+  page?.close();
   watch.stop();
   for (const member of topology.members) member.removeAllListeners('exit');
   return 0;
@@ -116,12 +135,14 @@ function introduce(
   demonstration: Demonstration,
   title: string,
   durability: string | null,
+  pageUrl: string | undefined,
   hasKeys: boolean,
 ): void {
   const { bold, dim } = screen.colors;
   screen.line(bold(title));
   screen.line();
   if (durability !== null) screen.field('durable', durability);
+  if (pageUrl !== undefined) screen.field('page', pageUrl);
   demonstration.introduce(screen);
   if (hasKeys) {
     screen.line();

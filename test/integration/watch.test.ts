@@ -1,0 +1,115 @@
+/** `vedette watch` and `vedette up --watch`: the commands of docs/monitoring.md, health, metrics, access, and the page. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { chromium } from 'playwright-core';
+import { expect, onTestFinished, test } from 'vitest';
+import { startSentinelTopology } from '../../src/index.js';
+import { ROOT, shellBlocks } from '../support/documentation.js';
+import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
+import { freePort } from '../support/ports.js';
+import { needs, pathOf } from '../support/programs.js';
+
+const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
+
+/** Runs a command until the end of the test. Resolves to the address of its page. */
+async function serve(command: string): Promise<string> {
+  const child = spawn('sh', ['-c', `exec ${command}`], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = once(child, 'exit');
+  onTestFinished(async () => void (child.kill() && (await ended)));
+  let output = '';
+  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  await expect.poll(() => output, WAIT).toMatch(/page +http.*\n/);
+  return /page +(\S+)/.exec(output)![1];
+}
+
+function statusOf(url: string, headers = {}): Promise<number | undefined> {
+  return new Promise((resolve, reject) =>
+    get(url, { headers }, (response) => resolve(response.resume().statusCode)).on('error', reject),
+  );
+}
+
+test('health checks and metrics follow a failover, and strangers are refused', async () => {
+  const topology = stopped(await startSentinelTopology({ replicas: 1 }));
+  const [master, replica] = topology.servers.map(addressOf);
+  const port = String(await freePort());
+  const shown = shellBlocks('docs/monitoring.md')[0].replaceAll(
+    '127.0.0.1:26379',
+    addressOf(topology.sentinels[0]),
+  );
+  const [status, history, watch] = shown.replace('8379', port).split('\n');
+  await promisify(execFile)('sh', ['-c', `${status}\n${history}`], { env });
+  const url = await serve(watch.replace(/#.*/, '--http-password secret'));
+  const headers = { authorization: `Basic ${btoa('anybody:secret')}` };
+  const checks = [
+    `master?member=${master}`,
+    `master?member=${replica}`,
+    `replica?member=${replica}&lag=1mb`,
+    'failover',
+  ];
+  const health = () => Promise.all(checks.map((check) => statusOf(`${url}health/${check}`, headers)));
+  await expect.poll(health, WAIT).toEqual([200, 503, 200, 200]);
+  const strangers = [
+    { authorization: 'Bearer wrong' },
+    { host: 'other.example' },
+    { origin: 'http://other.example' },
+  ];
+  expect(await Promise.all(strangers.map((odd) => statusOf(url, { ...headers, ...odd })))).toEqual([
+    401, 403, 403,
+  ]);
+  expect((await fetch(`${url}lab/kill?member=${master}`, { method: 'POST', headers })).status).toBe(405);
+
+  await topology.servers[0].kill();
+  await expect.poll(health, WAIT).toEqual([503, 200, 503, 503]);
+  const metrics = async () => (await fetch(`${url}metrics`, { headers })).text();
+  await expect.poll(metrics, WAIT).toContain('vedette_failover_phase_seconds_count{phase="announcement"} 1');
+  expect(await metrics()).toContain(`redis_up{addr="${master}"} 0`);
+  const source = readFileSync(join(ROOT, 'src/monitoring/web/metrics.ts'), 'utf8');
+  for (const [name] of readFileSync(join(ROOT, 'conf/alerts.yml'), 'utf8').matchAll(/(vedette|redis)_\w+/g))
+    expect(source).toContain(`'${name}'`);
+});
+
+test('listening beyond this machine needs a password', async () => {
+  const { exit, output } = await vedette(
+    'watch',
+    '--sentinel',
+    `127.0.0.1:${await freePort()}`,
+    '--http-bind',
+    '0.0.0.0',
+  );
+  expect([exit, output]).toEqual([1, expect.stringContaining('--http-password')]);
+});
+
+test('a master is killed by its button, and each phase appears', async () => {
+  needs('chromium');
+  const [port, sentinelPort] = [await freePort(), await freePort()];
+  const url = await serve(
+    `vedette up sentinel --watch --replicas 1 --sentinels 1 --port ${port} --sentinel-port ${sentinelPort}`,
+  );
+  const browser = await chromium.launch({ executablePath: pathOf('chromium')! });
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width: 400, height: 800 } });
+  const errors: Error[] = [];
+  page.on('pageerror', (error) => errors.push(error));
+  await page.goto(url);
+  await page.getByText('Start the load').press('Enter');
+  await page.getByText('Stop the load').waitFor();
+  await page.getByLabel(`127.0.0.1:${port}`).getByText('Kill').click();
+  for (const event of [
+    'fault',
+    'suspected',
+    'confirmed',
+    'elected',
+    'replica-chosen',
+    'promoted',
+    'switched',
+  ]) {
+    await page.locator(`[data-event=${event}]`).first().waitFor();
+  }
+  await page.getByText('Pause of').first().waitFor();
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
+  expect(errors).toEqual([]);
+});
