@@ -55,13 +55,8 @@ function Page() {
       <main>
         <div>
           <Topology status={status} lab={lab} act={act} />
-          {lab !== null && <Load lab={lab} act={act} />}
-          <h2>Commands a second at the masters</h2>
-          <div class="card">
-            <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
-          </div>
         </div>
-        <div>
+        <aside>
           <Failovers failovers={failovers} />
           <h2>Findings</h2>
           {status.findings.length === 0 && <p class="quiet">None.</p>}
@@ -76,6 +71,13 @@ function Page() {
               <pre>{mend.join('\n')}</pre>
             </section>
           ))}
+        </aside>
+        <div>
+          {lab !== null && <Load lab={lab} act={act} />}
+          <h2>Commands a second at the masters</h2>
+          <div class="card">
+            <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
+          </div>
         </div>
       </main>
     </>

@@ -8,6 +8,8 @@ import type { Act } from './topology.js';
 /** From the script of Chart.js. */
 declare const Chart: typeof ChartClass;
 
+const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
+
 interface Line {
   readonly label: string;
   readonly color: string;
@@ -24,7 +26,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
     const ticks = {
       maxTicksLimit: 4,
       maxRotation: 0,
-      callback: (ms: number | string) => new Date(ms).toLocaleTimeString(),
+      callback: (ms: number | string) => TIME.format(Number(ms)),
     };
     chart.current ??= new Chart(canvas.current!, {
       type: 'line',
@@ -44,7 +46,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
       pointRadius: 0,
     }));
     chart.current.update();
-  }, [lines[0].points]);
+  }, [lines[0].points.at(-1)?.x]);
   return (
     <div class="chart">
       <canvas
@@ -72,7 +74,7 @@ export function Load({ lab: { isLoaded, samples, pauses }, act }: { lab: LabStat
         {samples.length > 0 && <Rates lines={[line('acknowledged', '#1a936f'), line('failed', '#d55e00')]} />}
         {pauses.toReversed().map(({ startMs, ms, errors }) => (
           <p>
-            Pause of <b>{formatDuration(ms)}</b> at {new Date(startMs).toLocaleTimeString()}:{' '}
+            Pause of <b>{formatDuration(ms)}</b> at {TIME.format(startMs)}:{' '}
             {Object.entries(errors)
               .map(([code, count]) => `${count} × ${code}`)
               .join(', ')}

@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
 import { ROOT, shellBlocks } from '../support/documentation.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
-import { freePort } from '../support/ports.js';
+import { freeFirstPort, freePort } from '../support/ports.js';
 import { needs, pathOf } from '../support/programs.js';
 
 const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
@@ -85,7 +85,8 @@ test('listening beyond this machine needs a password', async () => {
 
 test('a master is killed by its button, and each phase appears', async () => {
   needs('chromium');
-  const [port, sentinelPort] = [await freePort(), await freePort()];
+  const sentinelPort = await freePort();
+  const port = await freeFirstPort(2, 0);
   const url = await serve(
     `vedette up sentinel --watch --replicas 1 --sentinels 1 --port ${port} --sentinel-port ${sentinelPort}`,
   );

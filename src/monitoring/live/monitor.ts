@@ -22,7 +22,7 @@ const ROUND_MS_PER_MEMBER = 20;
 /** So many members are asked for everything in each round, in turn. */
 const FULL_READINGS = 10;
 /** Changes within this time are shown together. */
-const SETTLING_MS = { failovers: 10, status: 50 };
+const SETTLING_MS = { failovers: 2, status: 50 };
 
 export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   readonly survey: Survey;

@@ -49,7 +49,7 @@ function timeline(columns: readonly ColumnResults[]): ReportChart {
   const groupSize = Math.max(...columns.map(({ trials }) => trials.length)) + 2;
   const rows = columns.flatMap((column) =>
     Array.from({ length: groupSize }, (_, index) => ({
-      label: `${nameOfColumn(column)} ${index}`,
+      label: index === 0 || index === groupSize - 1 ? '' : `${nameOfColumn(column)} ${index}`,
       trial: column.trials[index - 1] ?? null,
     })),
   );

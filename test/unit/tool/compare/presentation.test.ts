@@ -188,13 +188,11 @@ describe('the charts', () => {
 
   test('show every trial with a segment for each phase', () => {
     expect(timeline!.config.data.labels).toEqual([
-      'sentinel vedette 1',
-      'sentinel vedette 2',
-      'cluster vedette 1',
-      'cluster vedette 2',
+      ...['', 'sentinel vedette 1', 'sentinel vedette 2', ''],
+      ...['', 'cluster vedette 1', 'cluster vedette 2', ''],
     ]);
-    expect(timeline!.config.data.datasets[0]!.data[0]).toEqual([0, 1030]);
-    expect(timeline!.config.data.datasets[1]!.data[2]).toEqual([1020, 1721]);
+    expect(timeline!.config.data.datasets[0]!.data[1]).toEqual([0, 1030]);
+    expect(timeline!.config.data.datasets[1]!.data[5]).toEqual([1020, 1721]);
   });
 
   test('group the trials by column and fit into a window', () => {
@@ -204,8 +202,8 @@ describe('the charts', () => {
     }));
     const [chart] = chartsOf({ ...results, columns: uneven });
     expect(chart!.heightPx).toBeLessThan(600);
-    expect(chart!.config.data.labels).toHaveLength(200);
-    expect(chart!.config.data.datasets[0]!.data.at(-1)).toBeNull();
+    expect(chart!.config.data.labels).toHaveLength(204);
+    expect(chart!.config.data.datasets[0]!.data.at(-2)).toBeNull();
     expect(chart!.config.options!.scales!['groups']).toMatchObject({
       labels: [
         ['sentinel', 'vedette'],
@@ -218,6 +216,9 @@ describe('the charts', () => {
     expect(throughput!.config.data.datasets[0]!.data[0]).toEqual({ x: -1000, y: 100 });
     expect(latency!.config.data.datasets).toHaveLength(2);
     expect(medianThroughput([])).toEqual([]);
+    const ending = { bucketMs: 50, fromMs: 0, acknowledged: [5, 5, 1], failed: [0, 0, 0] };
+    const rates = medianThroughput([{ ...results.columns[0]!.trials[0]!, throughput: ending }]);
+    expect(rates.map(({ y }) => y)).toEqual([100, 100]);
   });
 });
 

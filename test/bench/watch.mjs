@@ -1,0 +1,101 @@
+/**
+ * The delay from a step of a failover to its line in the page, and the CPU time of `vedette watch` for a large cluster.
+ * Needs Linux, Chromium and redis-server.
+ *
+ *   node test/bench/watch.mjs [delay|cost] [folder for screenshots]
+ */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { chromium } from 'playwright-core';
+import { createNodePlatform } from '../../dist/platform/node/index.js';
+import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
+
+const VEDETTE = fileURLToPath(new URL('../../bin/vedette', import.meta.url));
+const MASTERS = 50;
+const COST_SECONDS = 20;
+const [part, folder] = process.argv.slice(2);
+const browser = await chromium.launch({
+  executablePath: execFileSync('which', ['chromium']).toString().trim(),
+});
+try {
+  if (part !== 'cost') await withPage(['up', 'sentinel', '--watch'], delay);
+  if (part !== 'delay') await cost();
+} finally {
+  await browser.close();
+}
+
+async function withPage(args, measure) {
+  const child = spawn(VEDETTE, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = once(child, 'exit');
+  try {
+    let output = '';
+    child.stdout.on('data', (chunk) => (output += chunk));
+    while (!/page +\S+\n/.test(output)) {
+      if (child.exitCode !== null) throw new Error(`vedette has ended:\n${output}`);
+      await sleep(50);
+    }
+    const page = await browser.newPage({ viewport: { width: 1600, height: 1000 } });
+    await page.goto(/page +(\S+)/.exec(output)[1]);
+    await measure(page, child.pid);
+    await page.close();
+  } finally {
+    child.kill();
+    await ended;
+  }
+}
+
+async function delay(page) {
+  await page.getByText('Start the load').click();
+  await sleep(3000);
+  await page.evaluate(() => {
+    const delays = (globalThis.delays = {});
+    const note = () => {
+      for (const { dataset } of document.querySelectorAll('[data-event]'))
+        delays[dataset.event] ??= Date.now() - dataset.time;
+    };
+    new MutationObserver(note).observe(document.body, { childList: true, subtree: true, attributes: true });
+  });
+  await page.locator('.master').getByText('Kill').click();
+  await sleep(4000);
+  console.log('Milliseconds from each step to the page:', await page.evaluate('delays'));
+  await screenshots(page, 'failover');
+}
+
+async function cost() {
+  // Nodes of Redis, because a hundred of them leave CPU time for the measured process.
+  const nodes = Array(MASTERS).fill('stock');
+  const settings = { masters: nodes, replicas: nodes, nodeTimeoutMs: 15_000, startTimeoutMs: 180_000 };
+  const cluster = await startClusterTopology(createNodePlatform(), settings);
+  try {
+    await withPage(
+      ['watch', '--cluster', `127.0.0.1:${cluster.nodes[0].address.port}`],
+      async (page, pid) => {
+        // The user time and the system time, in hundredths of a second.
+        const ticks = () =>
+          readFileSync(`/proc/${pid}/stat`, 'utf8')
+            .split(' ')
+            .slice(13, 15)
+            .reduce((a, b) => +a + +b);
+        await sleep(10_000);
+        const before = ticks();
+        await sleep(COST_SECONDS * 1000);
+        console.log(`${2 * MASTERS} nodes: ${(ticks() - before) / COST_SECONDS} % of a core`);
+        await screenshots(page, 'cluster');
+      },
+    );
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function screenshots(page, name) {
+  if (folder === undefined) return;
+  await page.screenshot({ path: `${folder}/${name}-1600.png` });
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await page.setViewportSize({ width: 400, height: 1800 });
+  await sleep(500);
+  await page.screenshot({ path: `${folder}/${name}-400.png` });
+}
