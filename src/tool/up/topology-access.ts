@@ -7,7 +7,9 @@ import type { Access } from '../target-flags.js';
 
 export function accessTo(platform: Platform, topology: Topology): Access {
   const name = topology instanceof SentinelTopology ? topology.masterName : null;
-  const seeds = topology.members.filter(({ role }) => role !== 'server').map(({ announced }) => announced);
+  const seeds = topology.members
+    .filter(({ role }) => name === null || role === 'sentinel')
+    .map(({ announced }) => announced);
   const open = { serverCredentials: {}, sentinelCredentials: {}, timeoutMs: DEFAULT_TIMEOUT_MS };
   return {
     machine: { ...platform, network: topology.forClients().network },
