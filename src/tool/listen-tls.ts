@@ -1,4 +1,4 @@
-/** The options for TLS between clients and `vedette proxy`. Files that are replaced are used from the next connection on. */
+/** The options for TLS between clients and `vedette proxy` or `watch`. Files that are replaced are used from the next connection on. */
 import type { Command } from 'commander';
 import { TlsFileError } from '../client/tls-files.js';
 import type { Logger } from '../log/logger.js';

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
+import { addListenTlsOptions } from './listen-tls.js';
 import { portNumber } from './option-values.js';
 import { Screen } from './screen.js';
 import { addSiteOptions, DEFAULT_PAGE_PORT, type SiteFlags } from './site-flags.js';
@@ -40,6 +41,7 @@ export function addMonitoringCommands(
     });
 
   const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
+  addListenTlsOptions(watchCommand);
   addSiteOptions(
     addTargetOptions(watchCommand).option(
       '--port <port>',

@@ -8,14 +8,16 @@ import { systemErrorText } from '../platform/system-errors.js';
 import type { ProxyError } from '../proxy/errors.js';
 import { Proxy } from '../proxy/proxy.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../proxy/settings.js';
-import { addListenTlsOptions, listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
+import { addListenTlsOptions, listenTlsFor } from './listen-tls.js';
 import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT } from './option-values.js';
 import { onAskedToEnd } from './signals.js';
+import { addSiteOptions, listenAs, type SiteFlags } from './site-flags.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 
 const PROXY_PORT = 6380;
 
-interface ProxyFlags extends TlsFlags, ListenTlsFlags {
+interface ProxyFlags extends TlsFlags, SiteFlags {
+  readonly metricsPort?: number;
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: unknown;
   readonly name: string;
@@ -87,6 +89,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
       new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
     )
     .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
+  addSiteOptions(command.option('--metrics-port <port>', 'serve /metrics by HTTP', portNumber));
   addListenTlsOptions(addTlsOptions(command)).action((flags: ProxyFlags) => run(platform, flags, command));
 }
 
@@ -94,6 +97,15 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
   const settings = { ...settingsOf(platform, flags, command), listenTls: listenTlsFor(platform, flags, log) };
   const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags) : platform, settings, log);
+  const site =
+    flags.metricsPort === undefined
+      ? null
+      : await listenAs(
+          platform,
+          flags,
+          flags.metricsPort,
+          (await import('./proxy-metrics.js')).metricsOf(proxy.counters),
+        );
   const error = await new Promise<ProxyError | null>((resolve) => {
     let isStopping = false;
     onAskedToEnd(platform, (signal) => {
@@ -108,6 +120,7 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
       if (startError !== null) resolve(startError);
     });
   });
+  site?.close();
   if (error !== null) command.error(`vedette: ${error.message}`);
 }
 

@@ -1,22 +1,19 @@
 /** The options of the commands that listen for HTTP. */
 import { Option, type Command } from 'commander';
-import { TlsFileError } from '../client/tls-files.js';
+import { createLogger } from '../log/logger.js';
 import type { Route } from '../monitoring/web/site.js';
 import type { HttpListener } from '../platform/http.js';
 import type { Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
-import { TlsError, type TlsServerSettings } from '../platform/tls.js';
 import { LabError } from '../topologies/errors.js';
+import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
 
 export const DEFAULT_PAGE_PORT = 8379;
 
-export interface SiteFlags {
+export interface SiteFlags extends ListenTlsFlags {
   readonly httpBind?: string;
   readonly httpPassword?: string;
   readonly httpHost?: readonly string[];
-  readonly httpCert?: string;
-  readonly httpKey?: string;
-  readonly httpCacert?: string;
 }
 
 export function addSiteOptions(command: Command): Command {
@@ -27,10 +24,7 @@ export function addSiteOptions(command: Command): Command {
         'VEDETTE_HTTP_PASSWORD',
       ),
     )
-    .option('--http-host <name...>', 'further host names that requests may have')
-    .option('--http-cert <file>', 'serve HTTPS with this certificate')
-    .option('--http-key <file>', 'its private key')
-    .option('--http-cacert <file>', 'require client certificates of these authorities');
+    .option('--http-host <name...>', 'further host names that requests may have');
 }
 
 /** @throws RangeError for a missing password; TlsFileError; LabError PORT_IN_USE */
@@ -45,44 +39,11 @@ export async function listenAs(
   const password = httpPassword || null;
   if (password === null && !isLoopback(host))
     throw new RangeError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
-  const tls = renewedSettings(platform, flags);
+  const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
+  const tls = listenTlsFor(platform, flags, log) ?? null;
   return openSite(platform.hash, { host, port, password, hostNames, tls }, route).catch((error: unknown) => {
     throw isSystemError(error)
       ? new LabError('PORT_IN_USE', `${host}, port ${port}: ${systemErrorText(error)}`)
       : error;
   });
-}
-
-/** Changed files are read again. While they cannot be used, the former ones stay. */
-function renewedSettings(
-  { disk, tls, logs }: Platform,
-  { httpCert, httpKey = httpCert, httpCacert }: SiteFlags,
-): (() => TlsServerSettings) | null {
-  if (httpKey === undefined && httpCacert === undefined) return null;
-  if (httpCert === undefined || httpKey === undefined) throw new TlsFileError('HTTPS needs --http-cert');
-  const paths = [httpCert, httpKey, httpCacert ?? []].flat();
-  let versions = '';
-  let inUse: TlsServerSettings | null = null;
-  return () => {
-    const latest = paths.map((path) => disk.versionSync(path)).join();
-    if (inUse !== null && latest === versions) return inUse;
-    versions = latest;
-    try {
-      const [certificate, privateKey, ...authorities] = paths.map((path) => disk.readFileSync(path));
-      const next: TlsServerSettings = {
-        identity: { certificate, privateKey },
-        authorities,
-        clientCertificates: httpCacert === undefined ? 'ignored' : 'required',
-      };
-      tls.check(next);
-      return (inUse = next);
-    } catch (error) {
-      if (!(error instanceof TlsError) && !isSystemError(error)) throw error;
-      if (inUse === null) throw new TlsFileError(`HTTPS: ${error.message}`);
-      logs
-        .standardError()
-        .write(`The files for HTTPS have changed, but the old ones stay in use: ${error.message}\n`);
-      return inUse;
-    }
-  };
 }

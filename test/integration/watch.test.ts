@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
 import { ROOT, shellBlocks } from '../support/documentation.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
-import { freeFirstPort, freePort } from '../support/ports.js';
+import { freeFirstPort, freePort, freePorts } from '../support/ports.js';
 import { needs, pathOf } from '../support/programs.js';
 
 const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
@@ -70,6 +70,18 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   const source = readFileSync(join(ROOT, 'src/monitoring/web/metrics.ts'), 'utf8');
   for (const [name] of readFileSync(join(ROOT, 'conf/alerts.yml'), 'utf8').matchAll(/(vedette|redis)_\w+/g))
     expect(source).toContain(`'${name}'`);
+});
+
+test('the proxy has metrics', async () => {
+  const [sentinel, port, metricsPort] = (await freePorts(3)).map(String);
+  const child = spawn(
+    'vedette',
+    ['proxy', '--sentinel', `127.0.0.1:${sentinel}`, '--port', port, '--metrics-port', metricsPort],
+    { env, stdio: 'ignore' },
+  );
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const metrics = async () => (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+  await expect.poll(metrics, WAIT).toContain('vedette_proxy_commands_total 0');
 });
 
 test('listening beyond this machine needs a password', async () => {

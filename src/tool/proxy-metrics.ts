@@ -1,0 +1,23 @@
+/** `/metrics` of `vedette proxy`. It is loaded only with --metrics-port. */
+import { Scrape } from '../monitoring/web/metrics.js';
+import { respond, type Route } from '../monitoring/web/site.js';
+import type { ProxyCounters } from '../proxy/counters.js';
+
+export function metricsOf(counters: ProxyCounters): Route {
+  return ({ pathname }) => {
+    if (pathname !== '/metrics') return respond(404, 'The proxy serves only /metrics.\n');
+    const scrape = new Scrape();
+    const add = (name: string, value: number, help: string): void =>
+      scrape.add(`vedette_proxy_${name}`, help, value);
+    add('connected_clients', counters.clients, 'Clients that are connected.');
+    add('connections_received_total', counters.connections, 'Clients that were accepted.');
+    add('commands_total', counters.commands, 'Commands from clients.');
+    add('failovers_total', counters.failovers, 'Changes of the master.');
+    add('pauses_total', counters.pauses, 'Times without a master.');
+    add('paused_seconds_total', counters.pausedMs / 1000, 'The time without a master.');
+    add('unknown_outcomes_total', counters.unknownOutcomes, 'Commands whose outcome is unknown.');
+    add('expired_commands_total', counters.expiredCommands, 'Commands that have waited too long.');
+    add('lost_writes_total', counters.lostWrites, 'Answered writes that the next master lacks.');
+    return scrape.response();
+  };
+}
