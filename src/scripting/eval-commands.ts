@@ -1,9 +1,9 @@
 /** EVAL, EVALSHA and their read-only forms. */
 import { NOT_AN_INTEGER } from '../commands/error-texts.js';
-import { toLowerAscii } from '../resp/ascii.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keysCountedAt, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
-import { readInvocationArguments } from './invocation-arguments.js';
+import { keysOf, readKeyCount, valuesOf } from './invocation-arguments.js';
 import type { CachedScript } from './script-cache.js';
 import { readDeclaration } from './script-flags.js';
 import type { Scripting } from './scripting.js';
@@ -35,7 +35,7 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
     return scripting.declaredFlags.apply(called, declaration.kind === 'declared' ? declaration.flags : null);
   };
   const bySha: CommandSpec['findEffectiveCommand'] = (request, called) => {
-    const found = cached(scripting, request.text(1));
+    const found = cached(scripting, request);
     return scripting.declaredFlags.apply(called, typeof found === 'string' ? null : found.flags);
   };
   const readKeys = [keysCountedAt(2, 'RO', 'access')];
@@ -50,7 +50,7 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       keys,
       findEffectiveCommand: bySource,
       handler: (client, request) =>
-        evaluate(scripting, client, request.texts(), scripting.cache.load(request.text(1)), false),
+        evaluate(scripting, client, request, scripting.cache.load(request, 1), false),
     },
     {
       ...common,
@@ -62,7 +62,7 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       keys: readKeys,
       findEffectiveCommand: bySource,
       handler: (client, request) =>
-        evaluate(scripting, client, request.texts(), scripting.cache.load(request.text(1)), true),
+        evaluate(scripting, client, request, scripting.cache.load(request, 1), true),
     },
     {
       ...common,
@@ -73,8 +73,7 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: FLAGS,
       keys,
       findEffectiveCommand: bySha,
-      handler: (client, request) =>
-        evaluate(scripting, client, request.texts(), cached(scripting, request.text(1)), false),
+      handler: (client, request) => evaluate(scripting, client, request, cached(scripting, request), false),
     },
     {
       ...common,
@@ -85,29 +84,28 @@ export function evalCommands(scripting: Scripting): CommandSpec[] {
       flags: READ_ONLY_FLAGS,
       keys: readKeys,
       findEffectiveCommand: bySha,
-      handler: (client, request) =>
-        evaluate(scripting, client, request.texts(), cached(scripting, request.text(1)), true),
+      handler: (client, request) => evaluate(scripting, client, request, cached(scripting, request), true),
     },
   ];
 }
 
-function cached({ cache }: Scripting, sha: string): CachedScript | string {
-  return cache.find(sha) ?? cache.find(toLowerAscii(sha)) ?? NO_SCRIPT;
+function cached({ cache }: Scripting, request: Request): CachedScript | string {
+  return cache.find(request, 1) ?? NO_SCRIPT;
 }
 
 function evaluate(
   scripting: Scripting,
   client: Client,
-  args: string[],
+  request: Request,
   found: CachedScript | string,
   isReadOnly: boolean,
 ): void {
   const { server, reply } = client;
   // MONITOR shows the script before the commands that it calls.
-  if (server.monitors.size > 0) server.monitorFeed(client, args);
-  const given = readInvocationArguments(args, NOT_AN_INTEGER);
-  if (given.kind === 'invalid') {
-    reply.error(given.text);
+  if (server.monitors.size > 0) server.monitorFeed(client, request.texts());
+  const keyCount = readKeyCount(request, NOT_AN_INTEGER);
+  if (typeof keyCount === 'string') {
+    reply.error(keyCount);
     return;
   }
   if (typeof found === 'string') {
@@ -115,8 +113,8 @@ function evaluate(
     return;
   }
   const { engine } = scripting.cache;
-  engine.setGlobal('KEYS', engine.list(given.keys));
-  engine.setGlobal('ARGV', engine.list(given.values));
+  engine.setGlobal('KEYS', keysOf(engine, request, keyCount));
+  engine.setGlobal('ARGV', valuesOf(engine, request, keyCount));
   scripting.run({
     client,
     engine,

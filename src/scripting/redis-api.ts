@@ -3,6 +3,7 @@ import { REDIS_VERSION } from '../config/version.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
+import { InPlaceFunction } from './lua/function.js';
 import type { Machine } from './lua/machine.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
@@ -47,9 +48,9 @@ function versionNumber(version: string): number {
 /** The table `redis` of running scripts. Its functions for debugging do nothing, as in Redis without a debugger. */
 export function redisLibrary(engine: ScriptEngine, host: ScriptHost): LuaTable {
   const library = libraryWithoutCalls(engine, host);
+  library.set('call', callFunction(host, true));
+  library.set('pcall', callFunction(host, false));
   addFunctions(library, {
-    call: (args, machine) => [callRedis(host, machine, args, true)],
-    pcall: (args, machine) => [callRedis(host, machine, args, false)],
     error_reply: (args, machine) => [singleField(machine, args, 'err', errorText)],
     status_reply: (args, machine) => [singleField(machine, args, 'ok', (text) => text)],
     setresp: (args, machine) => setProtocol(host, machine, args),
@@ -86,34 +87,35 @@ function errorTable(machine: Machine, text: string): LuaTable {
   return table;
 }
 
-function callRedis(host: ScriptHost, machine: Machine, args: LuaValue[], raises: boolean): LuaValue {
-  const reply = callForReply(host, machine, args);
-  if (raises && reply instanceof LuaTable && reply.getString('err') !== undefined) {
-    throw new LuaError(reply, machine.position());
-  }
-  return reply;
+/** @param raises whether an error reply becomes an error of the script */
+function callFunction(host: ScriptHost, raises: boolean): InPlaceFunction {
+  return new InPlaceFunction((values, from, count, machine) => {
+    const reply = callForReply(host, machine, values, from, count);
+    if (raises && reply instanceof LuaTable && reply.getString('err') !== undefined) {
+      throw new LuaError(reply, machine.position());
+    }
+    return reply;
+  });
 }
 
-function callForReply({ running }: ScriptHost, machine: Machine, args: LuaValue[]): LuaValue {
+function callForReply(
+  { running }: ScriptHost,
+  machine: Machine,
+  values: readonly LuaValue[],
+  from: number,
+  count: number,
+): LuaValue {
   if (running === null)
     return errorTable(machine, 'ERR redis.call/pcall can only be called inside a script invocation');
-  if (args.length === 0) {
+  if (count === 0) {
     return errorTable(machine, 'ERR Please specify at least one argument for this redis lib call');
   }
-  if (args.every(isText)) return running.call(args);
-  const words: string[] = [];
-  for (const arg of args) {
-    const bytes = argumentBytes(arg);
-    if (bytes === undefined) {
+  for (let i = from; i < from + count; i++) {
+    if (typeof values[i] !== 'string' && typeof values[i] !== 'number') {
       return errorTable(machine, 'ERR Lua redis lib command arguments must be strings or integers');
     }
-    words.push(bytes);
   }
-  return running.call(words);
-}
-
-function isText(value: LuaValue): value is string {
-  return typeof value === 'string';
+  return running.call(values, from, count);
 }
 
 function errorText(text: string): string {

@@ -115,6 +115,7 @@ function withoutDash(text: string): string {
 export function argumentBytes(value: LuaValue): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') return undefined;
+  if (Number.isSafeInteger(value)) return String(value);
   const isWhole = Number.isInteger(value) && Math.abs(value) < 2 ** 63;
   return isWhole ? BigInt(value).toString() : formatGeneral(value, 17);
 }

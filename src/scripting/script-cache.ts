@@ -1,6 +1,9 @@
 /** The scripts of EVAL and SCRIPT LOAD by their SHA-1. SCRIPT FLUSH removes them. */
+import { toLowerAscii } from '../resp/ascii.js';
+import type { Request } from '../resp/request.js';
 import type { Closure } from './lua/function.js';
 import { LuaSyntaxError } from './lua/error.js';
+import { RecentScripts } from './recent-scripts.js';
 import { readDeclaration, type ScriptFlags } from './script-flags.js';
 import type { ScriptEngine } from './script-engine.js';
 import type { Scripting } from './scripting.js';
@@ -17,6 +20,8 @@ const SCRIPT_OVERHEAD_BYTES = 200;
 
 export class ScriptCache {
   private readonly scripts = new Map<string, CachedScript>();
+  private readonly recentBySha = new RecentScripts<CachedScript>();
+  private readonly recentBySource = new RecentScripts<CachedScript>();
   private createdEngine: ScriptEngine | null = null;
   private sourceBytes = 0;
 
@@ -45,12 +50,25 @@ export class ScriptCache {
     return engine;
   }
 
-  find(sha: string): CachedScript | undefined {
-    return this.scripts.get(sha);
+  /** The script whose SHA-1 is an argument, in either case. */
+  find(request: Request, index: number): CachedScript | undefined {
+    const recent = this.recentBySha.find(request, index);
+    if (recent !== undefined) return recent;
+    const script = this.scripts.get(toLowerAscii(request.text(index)));
+    if (script !== undefined) this.recentBySha.add(request, index, script);
+    return script;
   }
 
-  /** Returns the cached script of a source, which is compiled if it is new, or the text of an error. */
-  load(source: string): CachedScript | string {
+  /** Returns the script whose source is an argument, or the text of an error. A new script is compiled. */
+  load(request: Request, index: number): CachedScript | string {
+    const recent = this.recentBySource.find(request, index);
+    if (recent !== undefined) return recent;
+    const script = this.loadSource(request.text(index));
+    if (typeof script !== 'string') this.recentBySource.add(request, index, script);
+    return script;
+  }
+
+  private loadSource(source: string): CachedScript | string {
     const sha = this.scripting.sha1Hex(source);
     const known = this.scripts.get(sha);
     if (known !== undefined) return known;
@@ -73,6 +91,8 @@ export class ScriptCache {
   /** Removes all scripts, and the engine with the memory that it holds. */
   clear(): void {
     this.scripts.clear();
+    this.recentBySha.clear();
+    this.recentBySource.clear();
     this.sourceBytes = 0;
     this.createdEngine = null;
   }

@@ -4,6 +4,7 @@
  */
 import { Request } from '../resp/request.js';
 import { CommandWriter } from '../resp/command-writer.js';
+import { isError } from '../platform/is-error.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
@@ -12,15 +13,29 @@ import type { Server } from '../server/server.js';
 import type { Heap } from './lua/heap.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
+import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
+
+/** The handler of a command has thrown. This is no error of Lua, so the script cannot catch it and go on. */
+export class CommandFailure extends Error {
+  constructor(commandName: string, options: { cause: unknown }) {
+    super(
+      `'${commandName}' failed in a script: ${isError(options.cause) ? options.cause.stack : String(options.cause)}`,
+      options,
+    );
+  }
+}
 
 export class ScriptClient {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
   private readonly writer = new CommandWriter();
   private readonly request = new Request();
+  private run: ScriptRun | null = null;
+  private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
+    rulingOf(this.run!, rank, command);
 
   constructor(
     private readonly server: Server,
@@ -41,6 +56,7 @@ export class ScriptClient {
   begin(run: ScriptRun): void {
     const { client } = this;
     const caller = run.client;
+    this.run = run;
     client.caller = caller;
     client.tracking = caller.tracking;
     client.user = caller.user;
@@ -55,6 +71,7 @@ export class ScriptClient {
 
   /** Clears the state of the script that has ended. */
   end(): void {
+    this.run = null;
     this.collector.clear();
     this.writer.clear();
     this.request.clear();
@@ -63,10 +80,13 @@ export class ScriptClient {
     this.client.tracking = null;
   }
 
-  /** Runs a command of a script and returns its reply, which may be an error. */
-  call(run: ScriptRun, words: string[]): LuaValue {
+  /**
+   * Runs a command of a script and returns its reply, which may be an error. The words of the command are `count` values
+   * from `values[from]` on.
+   */
+  call(run: ScriptRun, values: readonly LuaValue[], from: number, count: number): LuaValue {
     const { client, collector, server } = this;
-    const request = this.writer.clear().words(words).locate(this.request);
+    const request = this.encode(values, from, count);
     const command = server.commands.findCalled(request);
     const refusal = this.refusal(run, command, request);
     if (refusal !== null || command === undefined) {
@@ -78,7 +98,7 @@ export class ScriptClient {
       return collector.takeValue();
     }
     if (command.isWrite) run.hasWritten = true;
-    server.dispatcher.execute(client, command, request);
+    this.execute(command, request);
     if (client.blocked !== null) server.blocking.forget(client);
     run.client.lastWriteOffset = server.replicationOffset;
     return collector.takeValue();
@@ -103,34 +123,55 @@ export class ScriptClient {
       return 'ERR Write commands are not allowed from read-only scripts.';
     }
     if (!server.gates.isEmpty && !caller.isTrusted) {
-      const refused = this.gateRefusal(run, command, request);
+      const writes = command.isWrite || command.mayReplicate;
+      const refused = server.gates.refusalInScript(this.client, command, request, writes, this.ruleOnGate);
       if (refused !== null) return refused;
     }
     return server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
   }
 
-  private gateRefusal(run: ScriptRun, command: Command, request: Request): string | null {
-    const { client, server } = this;
-    const { flags, isOutOfMemory } = run.parts;
-    const writes = command.isWrite || command.mayReplicate;
-    return server.gates.refusalInScript(client, command, request, writes, (rank) => {
-      switch (rank) {
-        // The call of the script has passed these gates. The slot rules check the keys of each command.
-        case GateRank.Cluster:
-        case GateRank.Loading:
-        case GateRank.Busy:
-          return 'ignore';
-        case GateRank.OutOfMemory:
-          return flags.allowsOutOfMemory || run.hasWritten || !isOutOfMemory ? 'ignore' : null;
-        case GateRank.StaleReplica:
-          return STALE;
-        case GateRank.NotLeading:
-        case GateRank.Misconfiguration:
-        case GateRank.NotEnoughReplicas:
-        case GateRank.ReadOnlyReplica:
-          // A script that has written goes on to its end, although these conditions may have changed meanwhile.
-          return command.isWrite && !run.hasWritten ? null : 'ignore';
-      }
-    });
+  private encode(values: readonly LuaValue[], from: number, count: number): Request {
+    const writer = this.writer.clear().begin(count);
+    for (let i = from; i < from + count; i++) {
+      const value = values[i];
+      if (typeof value === 'string') writer.text(value);
+      // The addition turns -0 into 0.
+      else if (typeof value === 'number' && Number.isSafeInteger(value)) writer.integer(value + 0);
+      else writer.text(argumentBytes(value) ?? '');
+    }
+    return writer.locate(this.request);
+  }
+
+  /** @throws CommandFailure if the handler has thrown */
+  private execute(command: Command, request: Request): void {
+    try {
+      this.server.dispatcher.execute(this.client, command, request);
+    } catch (cause) {
+      // The exception has skipped the dispatcher's return to the state of the script's own command.
+      this.server.dispatcher.suppressPropagation();
+      throw new CommandFailure(command.fullName, { cause });
+    }
+  }
+}
+
+/** What a script does with a gate; see `Gates.refusalInScript`. */
+function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | string | null {
+  const { flags, isOutOfMemory } = run.parts;
+  switch (rank) {
+    // The call of the script has passed these gates. The slot rules check the keys of each command.
+    case GateRank.Cluster:
+    case GateRank.Loading:
+    case GateRank.Busy:
+      return 'ignore';
+    case GateRank.OutOfMemory:
+      return !isOutOfMemory || run.hasWritten || flags.allowsOutOfMemory ? 'ignore' : null;
+    case GateRank.StaleReplica:
+      return STALE;
+    case GateRank.NotLeading:
+    case GateRank.Misconfiguration:
+    case GateRank.NotEnoughReplicas:
+    case GateRank.ReadOnlyReplica:
+      // A script that has written goes on to its end, although these conditions may have changed meanwhile.
+      return command.isWrite && !run.hasWritten ? null : 'ignore';
   }
 }

@@ -1,7 +1,6 @@
 /** SCRIPT: manages the cache of scripts and ends a script that runs too long. */
 import { writeHelp } from '../commands/help.js';
 import type { Request } from '../resp/request.js';
-import { isWord, toLowerAscii } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
 import type { Scripting } from './scripting.js';
@@ -27,7 +26,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         flags: ['noscript', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         handler: ({ reply }, request) => {
-          const script = scripting.cache.load(request.text(2));
+          const script = scripting.cache.load(request, 2);
           if (typeof script === 'string') reply.error(script);
           else reply.bulk(script.sha);
         },
@@ -43,10 +42,9 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         flags: ['noscript'],
         tips: ['request_policy:all_shards', 'response_policy:agg_logical_and'],
         handler: ({ reply }, request) => {
-          const args = request.texts();
-          reply.arrayHeader(args.length - 2);
-          for (let i = 2; i < args.length; i++) {
-            reply.integer(scripting.cache.find(toLowerAscii(args[i])) === undefined ? 0 : 1);
+          reply.arrayHeader(request.count - 2);
+          for (let i = 2; i < request.count; i++) {
+            reply.integer(scripting.cache.find(request, i) === undefined ? 0 : 1);
           }
         },
       },
@@ -61,7 +59,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         arity: -2,
         flags: ['noscript'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: (client, request) => flush(scripting, client, request.texts()),
+        handler: (client, request) => flush(scripting, client, request),
       },
       {
         name: 'kill',
@@ -106,9 +104,9 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
   };
 }
 
-function flush({ cache }: Scripting, { reply }: Client, args: readonly string[]): void {
+function flush({ cache }: Scripting, { reply }: Client, request: Request): void {
   const isRight =
-    args.length === 2 || (args.length === 3 && (isWord(args[2], 'sync') || isWord(args[2], 'async')));
+    request.count === 2 || (request.count === 3 && (request.isWord(2, 'sync') || request.isWord(2, 'async')));
   if (!isRight) {
     reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
     return;
@@ -119,9 +117,9 @@ function flush({ cache }: Scripting, { reply }: Client, args: readonly string[])
 
 /** Accepts the debug modes, so that programs that set them work, but there is no debugger. */
 function setDebugMode({ reply, server }: Client, request: Request): void {
-  if (isWord(request.text(2), 'yes') || isWord(request.text(2), 'sync')) {
+  if (request.isWord(2, 'yes') || request.isWord(2, 'sync')) {
     server.log.warning('SCRIPT DEBUG: there is no Lua debugger, scripts run without stopping');
     reply.ok();
-  } else if (isWord(request.text(2), 'no')) reply.ok();
+  } else if (request.isWord(2, 'no')) reply.ok();
   else reply.error('ERR Use SCRIPT DEBUG YES/SYNC/NO');
 }

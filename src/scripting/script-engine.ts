@@ -77,8 +77,8 @@ export class ScriptEngine {
     this.machine.globals.set(name, value);
   }
 
-  /** A table of these strings. It keeps the array. */
-  list(items: string[]): LuaTable {
+  /** A table of these values. It keeps the array. */
+  list(items: LuaValue[]): LuaTable {
     return new LuaTable(this.machine.heap, items);
   }
 

@@ -91,8 +91,8 @@ export class ScriptRun implements ScriptSlots {
   }
 
   /** redis.call: returns the reply, which may be an error. */
-  call(words: string[]): LuaValue {
-    return this.parts.engine.scriptClient.call(this, words);
+  call(values: readonly LuaValue[], from: number, count: number): LuaValue {
+    return this.parts.engine.scriptClient.call(this, values, from, count);
   }
 
   /** redis.acl_check_cmd: whether the user may run the command, or null for an unknown command. */
@@ -125,27 +125,36 @@ export class ScriptRun implements ScriptSlots {
 
   /** Runs the script for a while. Returns true when it has ended and its reply is written. */
   private advance(): boolean {
-    const { machine } = this.parts.engine;
+    const { client, engine } = this.parts;
     this.work += WORK_PER_CLOCK_READ;
     try {
-      if (!machine.run(WORK_PER_CLOCK_READ)) return false;
-      const [result] = machine.results;
-      this.end(() => this.writeResult(result));
+      if (!engine.machine.run(WORK_PER_CLOCK_READ)) return false;
     } catch (error) {
-      if (error instanceof LuaError) this.end(() => this.writeError(error));
-      else {
-        this.end(() => undefined);
-        throw error;
-      }
+      this.end();
+      if (!(error instanceof LuaError)) throw error;
+      if (!client.closed) this.writeError(error);
+      return true;
     }
+    this.end();
+    if (!client.closed) this.writeResult(engine.machine.results[0]);
     return true;
   }
 
-  private end(write: () => void): void {
+  /** Like {@link advance}, where no dispatcher is on the stack to handle an exception. */
+  private advanceSuspended(): boolean {
+    try {
+      return this.advance();
+    } catch (error) {
+      const { client } = this;
+      client.server.dispatcher.reportUnexpectedError(client, client.command!, error);
+      return true;
+    }
+  }
+
+  private end(): void {
     const { client, engine, onEnd } = this.parts;
     client.server.propagation.audience = 'all';
     engine.scriptClient.end();
-    if (!client.closed) write();
     onEnd(this);
   }
 
@@ -197,7 +206,7 @@ export class ScriptRun implements ScriptSlots {
     server.beginTurn();
     const endMs = clock.monotonicMs() + SLICE_MS;
     for (let work = 0; work < SLICE_MS * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
-      if (this.advance()) {
+      if (this.advanceSuspended()) {
         server.suspension.end(this.client);
         server.scheduleTurnEnd();
         return;

@@ -45,6 +45,7 @@ export interface Invocation {
   readonly args: readonly LuaValue[];
 }
 
+/** Stands for the writes of a script in the checks before it begins. */
 const ANY_WRITE = requestOf(['set', '', '']);
 
 export class Scripting implements ScriptHost {
@@ -54,6 +55,9 @@ export class Scripting implements ScriptHost {
   readonly functions: FunctionStore;
   readonly declaredFlags = new DeclaredFlags();
   private allowsDeniedCommands = false;
+  private readonly onRunEnd = (): void => {
+    this.running = null;
+  };
 
   constructor(readonly server: Server) {
     this.cache = new ScriptCache(this);
@@ -102,7 +106,7 @@ export class Scripting implements ScriptHost {
       isReadOnly: isReadOnly || flags.forbidsWrites,
       isOutOfMemory,
       killCommand,
-      onEnd: () => (this.running = null),
+      onEnd: this.onRunEnd,
     });
     this.running.begin(target, args);
   }
@@ -170,11 +174,9 @@ export class Scripting implements ScriptHost {
   /** The error with which a gate would refuse a write of the client, or null. */
   private gateRefusal(client: Client, rank: GateRank): string | null {
     const { gates, commands } = this.server;
-    const write = gates.has(rank) ? commands.find('set') : undefined;
-    if (client.isTrusted || write === undefined) return null;
-    return gates.refusalInScript(client, write, ANY_WRITE, true, (other) =>
-      other === rank ? null : 'ignore',
-    );
+    if (client.isTrusted || !gates.has(rank)) return null;
+    const write = commands.findRequested(ANY_WRITE);
+    return write === undefined ? null : gates.refusalOfRank(rank, client, write, ANY_WRITE, true);
   }
 
   private isOutOfMemory(client: Client): boolean {

@@ -1,11 +1,11 @@
 /** FCALL, FCALL_RO and FUNCTION. */
 import { writeHelp } from '../../commands/help.js';
-import { isWord } from '../../resp/ascii.js';
 import { matchesGlob } from '../../resp/glob.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { RestorePolicy } from '../../server/function-libraries.js';
 import { keysCountedAt, type CommandHandler, type CommandSpec } from '../../server/dispatch/command.js';
-import { readInvocationArguments } from '../invocation-arguments.js';
+import { keysOf, readKeyCount, valuesOf } from '../invocation-arguments.js';
 import type { Scripting } from '../scripting.js';
 import type { Library } from './library.js';
 
@@ -24,7 +24,7 @@ export function functionCommands(scripting: Scripting): CommandSpec[] {
       flags: ['noscript', 'stale', 'skip_monitor', 'may_replicate', 'no_mandatory_keys', 'movablekeys'],
       keys: [keysCountedAt(2, 'RW', 'access', 'update')],
       findEffectiveCommand,
-      handler: (client, request) => callFunction(scripting, client, request.texts(), false),
+      handler: (client, request) => callFunction(scripting, client, request, false),
     },
     {
       ...common,
@@ -34,7 +34,7 @@ export function functionCommands(scripting: Scripting): CommandSpec[] {
       flags: ['readonly', 'noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'movablekeys'],
       keys: [keysCountedAt(2, 'RO', 'access')],
       findEffectiveCommand,
-      handler: (client, request) => callFunction(scripting, client, request.texts(), true),
+      handler: (client, request) => callFunction(scripting, client, request, true),
     },
     functionCommand(scripting),
   ];
@@ -64,9 +64,9 @@ function functionCommand(scripting: Scripting): CommandSpec {
   const everywhere = ['request_policy:all_shards', 'response_policy:all_succeeded'];
   const once = ['request_policy:all_shards', 'response_policy:one_succeeded'];
   const bind =
-    (run: (owner: Scripting, client: Client, args: string[]) => void): CommandHandler =>
+    (run: (owner: Scripting, client: Client, request: Request) => void): CommandHandler =>
     (client, request) =>
-      run(scripting, client, request.texts());
+      run(scripting, client, request);
   return {
     name: 'function',
     summary: 'A container for commands about functions.',
@@ -145,17 +145,17 @@ function functionCommand(scripting: Scripting): CommandSpec {
   };
 }
 
-function callFunction(scripting: Scripting, client: Client, args: string[], isReadOnly: boolean): void {
+function callFunction(scripting: Scripting, client: Client, request: Request, isReadOnly: boolean): void {
   const { server, reply } = client;
-  if (server.monitors.size > 0) server.monitorFeed(client, args);
-  const found = scripting.functions.find(args[1]);
+  if (server.monitors.size > 0) server.monitorFeed(client, request.texts());
+  const found = scripting.functions.find(request.text(1));
   if (found === undefined) {
     reply.error('ERR Function not found');
     return;
   }
-  const given = readInvocationArguments(args, 'ERR Bad number of keys provided');
-  if (given.kind === 'invalid') {
-    reply.error(given.text);
+  const keyCount = readKeyCount(request, 'ERR Bad number of keys provided');
+  if (typeof keyCount === 'string') {
+    reply.error(keyCount);
     return;
   }
   const { engine } = scripting.functions;
@@ -167,17 +167,17 @@ function callFunction(scripting: Scripting, client: Client, args: string[], isRe
     flags: found.flags,
     isReadOnly,
     target: found.callback,
-    args: [engine.list(given.keys), engine.list(given.values)],
+    args: [keysOf(engine, request, keyCount), valuesOf(engine, request, keyCount)],
   });
 }
 
-function load({ functions }: Scripting, { reply, server }: Client, args: string[]): void {
-  const replaces = args.length === 4 && isWord(args[2], 'replace');
-  if (args.length > 3 && !replaces) {
-    reply.error(`ERR Unknown option given: ${args[2]}`);
+function load({ functions }: Scripting, { reply, server }: Client, request: Request): void {
+  const replaces = request.count === 4 && request.isWord(2, 'replace');
+  if (request.count > 3 && !replaces) {
+    reply.error(`ERR Unknown option given: ${request.text(2)}`);
     return;
   }
-  const outcome = functions.add(args[args.length - 1], replaces);
+  const outcome = functions.add(request.text(request.count - 1), replaces);
   if (outcome.kind === 'refused') {
     reply.error(outcome.text);
     return;
@@ -186,8 +186,8 @@ function load({ functions }: Scripting, { reply, server }: Client, args: string[
   reply.bulk(outcome.name);
 }
 
-function remove({ functions }: Scripting, { reply, server }: Client, args: string[]): void {
-  if (!functions.delete(args[2])) {
+function remove({ functions }: Scripting, { reply, server }: Client, request: Request): void {
+  if (!functions.delete(request.text(2))) {
     reply.error('ERR Library not found');
     return;
   }
@@ -195,12 +195,12 @@ function remove({ functions }: Scripting, { reply, server }: Client, args: strin
   reply.ok();
 }
 
-function flush({ functions }: Scripting, { reply, server }: Client, args: string[]): void {
-  if (args.length > 3) {
+function flush({ functions }: Scripting, { reply, server }: Client, request: Request): void {
+  if (request.count > 3) {
     reply.error(wrongArguments('flush'));
     return;
   }
-  if (args.length === 3 && !isWord(args[2], 'sync') && !isWord(args[2], 'async')) {
+  if (request.count === 3 && !request.isWord(2, 'sync') && !request.isWord(2, 'async')) {
     reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
     return;
   }
@@ -209,19 +209,19 @@ function flush({ functions }: Scripting, { reply, server }: Client, args: string
   reply.ok();
 }
 
-function list({ functions }: Scripting, { reply }: Client, args: string[]): void {
+function list({ functions }: Scripting, { reply }: Client, request: Request): void {
   let pattern: string | null = null;
   let withCode = false;
-  for (let i = 2; i < args.length; i++) {
-    if (!withCode && isWord(args[i], 'withcode')) withCode = true;
-    else if (pattern === null && isWord(args[i], 'libraryname')) {
-      if (i + 1 >= args.length) {
+  for (let i = 2; i < request.count; i++) {
+    if (!withCode && request.isWord(i, 'withcode')) withCode = true;
+    else if (pattern === null && request.isWord(i, 'libraryname')) {
+      if (i + 1 >= request.count) {
         reply.error('ERR library name argument was not given');
         return;
       }
-      pattern = args[++i];
+      pattern = request.text(++i);
     } else {
-      reply.error(`ERR Unknown argument ${args[i]}`);
+      reply.error(`ERR Unknown argument ${request.text(i)}`);
       return;
     }
   }
@@ -263,17 +263,17 @@ function dump({ functions }: Scripting, { reply, server }: Client): void {
   else reply.bulkBuffer(payload);
 }
 
-function restore({ functions }: Scripting, { reply, server }: Client, args: string[]): void {
-  if (args.length > 4) {
+function restore({ functions }: Scripting, { reply, server }: Client, request: Request): void {
+  if (request.count > 4) {
     reply.error(wrongArguments('restore'));
     return;
   }
-  const policy = args.length === 3 ? 'append' : RESTORE_POLICIES.find((word) => isWord(args[3], word));
+  const policy = request.count === 3 ? 'append' : RESTORE_POLICIES.find((word) => request.isWord(3, word));
   if (policy === undefined) {
     reply.error('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
     return;
   }
-  const sources = server.functionPayloads?.decode(args[2]) ?? null;
+  const sources = server.functionPayloads?.decode(request.text(2)) ?? null;
   if (sources === null) reply.error('ERR DUMP payload version or checksum are wrong');
   else if (sources === 'broken') reply.error('ERR failed loading functions from the payload');
   else {

@@ -227,9 +227,10 @@ export class Dispatcher {
    * Handles an exception of a command handler: a bug, or a reply larger than V8's limit. Part of a reply may have
    * been written, so the client is disconnected. All other clients are served as before. In a replication stream or
    * a file that is being loaded the exception is thrown on, because the dataset would differ from its source.
+   * In a script it is thrown on too, and becomes an exception of the command that called the script.
    */
-  private reportUnexpectedError(client: Client, command: Command, error: unknown): void {
-    if (client.isTrusted) throw error;
+  reportUnexpectedError(client: Client, command: Command, error: unknown): void {
+    if (client.isTrusted || client.isScript) throw error;
     const { log } = this.server;
     const story = isError(error) ? (error.stack ?? String(error)) : String(error);
     log.warning(

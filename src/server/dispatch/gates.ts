@@ -59,9 +59,22 @@ export class Gates {
 
   /** Whether a gate of this rank would refuse the command. */
   refuses(rank: GateRank, client: Client, command: Command, request: Request, writes: boolean): boolean {
-    return this.gates.some(
-      (gate) => gate.rank === rank && gate.refusal(client, command, request, writes) !== null,
-    );
+    return this.refusalOfRank(rank, client, command, request, writes) !== null;
+  }
+
+  /** Like {@link refusal}, for the gates of one rank. */
+  refusalOfRank(
+    rank: GateRank,
+    client: Client,
+    command: Command,
+    request: Request,
+    writes: boolean,
+  ): string | null {
+    for (const gate of this.gates) {
+      const text = gate.rank === rank ? gate.refusal(client, command, request, writes) : null;
+      if (text !== null) return text;
+    }
+    return null;
   }
 
   /**
@@ -74,10 +87,10 @@ export class Gates {
     command: Command,
     request: Request,
     writes: boolean,
-    ruling: (rank: GateRank) => 'ignore' | string | null,
+    ruling: (rank: GateRank, command: Command) => 'ignore' | string | null,
   ): string | null {
     for (const gate of this.gates) {
-      const ruled = ruling(gate.rank);
+      const ruled = ruling(gate.rank, command);
       if (ruled === 'ignore') continue;
       const text = gate.refusal(client, command, request, writes);
       if (text !== null) return ruled ?? text;

@@ -15,6 +15,33 @@ beforeEach(() => {
 const SHA = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
 
 describe('a script', () => {
+  test('scripts of the same length are told apart, and SCRIPT FLUSH forgets those that have run', () => {
+    const comment = `--${'x'.repeat(5000)}\n`;
+    for (const digit of [1, 2, 1, 3, 2]) {
+      expect(client.call('eval', `${comment}return ${digit} ${comment}`, 0)).toBe(digit);
+    }
+    expect(client.call('eval', 'return 1', 0)).toBe(1);
+    expect(client.call('evalsha', SHA.toUpperCase(), 0)).toBe(1);
+    client.call('script', 'flush');
+    expect(client.call('evalsha', SHA.toUpperCase(), 0)).toEqual(
+      errorReply('NOSCRIPT No matching script. Please use EVAL.'),
+    );
+    client.call('eval', 'return 1', 0);
+    expect(client.call('script', 'exists', SHA)).toEqual([1]);
+  });
+
+  test('numbers reach a command in the form that Redis gives them', () => {
+    client.call('eval', "redis.call('rpush', 'list', 0 * -1, -17, 2^53 - 1, 2^62, 0.5, 1e300)", 0);
+    expect(client.call('lrange', 'list', 0, -1)).toEqual([
+      '0',
+      '-17',
+      '9007199254740991',
+      '4611686018427387904',
+      '0.5',
+      '1.0000000000000001e+300',
+    ]);
+  });
+
   test('a script gets its keys and arguments, and its result becomes the reply', () => {
     expect(client.call('eval', 'return {KEYS[1], KEYS[2], ARGV[1], #ARGV}', 2, 'a', 'b', 'c')).toEqual([
       'a',
