@@ -5,7 +5,7 @@
  * blocked clients) through the hooks of its keyspace. Code that changes a value must first take its entry
  * through a `...ForWrite` method, because these methods save the old value for a running snapshot.
  */
-import { sliceBytes } from '../resp/short-bytes.js';
+import { MOST_HASHED_ARGUMENTS, type Request } from '../resp/request.js';
 import type { Keyspace } from './keyspace.js';
 import { Entry } from './store/entry.js';
 import { KeyTable } from './store/key-table.js';
@@ -88,14 +88,14 @@ export class Database {
   /**
    * As {@link read}, with the key as bytes. Returns the address of its record, or 0 if the key does not exist.
    */
-  findBytes(bytes: Buffer, start: number, end: number): number {
-    const address = this.entries.findBytes(bytes, start, end);
-    if (address === 0 && !this.keyspace.hooks.isListening()) {
+  findBytes(request: Request, index: number): number {
+    const address = this.findArgument(request, index, this.hashOf(request, index));
+    if (address === 0 && !this.keyspace.hooks.observesRange(request, index)) {
       this.keyspace.misses++;
       return 0;
     }
     if (address === 0 || this.hasExpired(address)) {
-      return this.findForRead(sliceBytes(bytes, start, end - start));
+      return this.findForRead(request.text(index));
     }
     this.keyspace.hits++;
     if (this.keyspace.marksAccess) this.markAccess(address);
@@ -104,13 +104,18 @@ export class Database {
 
   /**
    * The short way for the most frequent change: a string for a new key, or in the place of one that does not expire,
-   * while nobody waits for events of keys. Key and value are given as bytes. Returns false if {@link set} must be used.
+   * under the conditions of {@link findQuiet}. The value is the argument after the key.
+   * Returns false if {@link set} must be used.
    */
-  setBytes(bytes: Buffer, keyStart: number, keyEnd: number, start: number, end: number): boolean {
+  setBytes(request: Request, index: number): boolean {
     const { records } = this.entries;
-    const length = end - start;
+    const bytes = request.buffer;
+    const keyStart = request.startOf(index);
+    const keyEnd = request.endOf(index);
+    const start = request.startOf(index + 1);
+    const length = request.lengthOf(index + 1);
     if (!records.canHoldText(keyEnd - keyStart, length)) return false;
-    let address = this.findQuiet(bytes, keyStart, keyEnd);
+    let address = this.findQuiet(request, index);
     if (address === 0) {
       records.setBytes(this.addEmpty(bytes, keyStart, keyEnd, Packed.Not, length), bytes, start, length);
       this.keyspace.dirty++;
@@ -129,8 +134,8 @@ export class Database {
    * Adds to an integer, under the conditions of {@link findQuiet}. Returns the sum, or NaN if the short way is not
    * possible.
    */
-  addToInteger(bytes: Buffer, keyStart: number, keyEnd: number, amount: number): number {
-    const address = this.findQuiet(bytes, keyStart, keyEnd);
+  addToInteger(request: Request, index: number, amount: number): number {
+    const address = this.findQuiet(request, index);
     if (address === 0 || address === USE_STRINGS) return NaN;
     const sum = this.entries.records.addToInteger(address, amount);
     if (Number.isNaN(sum)) return NaN;
@@ -143,10 +148,12 @@ export class Database {
    * it for a snapshot. The caller changes the value in place, and then calls {@link changedQuietly}.
    * @returns its address; 0 if the key does not exist; {@link USE_STRINGS} if a change has other effects
    */
-  findQuiet(bytes: Buffer, start: number, end: number): number {
+  findQuiet(request: Request, index: number): number {
     const { entries, keyspace } = this;
-    if (this.watchers.size > 0 || keyspace.hooks.isListening()) return USE_STRINGS;
-    const address = entries.findBytes(bytes, start, end);
+    const hash = this.hashOf(request, index);
+    if (keyspace.observed.mayInclude(hash) || keyspace.hooks.observesRange(request, index))
+      return USE_STRINGS;
+    const address = this.findArgument(request, index, hash);
     if (address === 0) return 0;
     const isSaved =
       keyspace.snapshot === null || entries.records.snapshotNumber(address) === keyspace.snapshotNumber;
@@ -255,15 +262,21 @@ export class Database {
 
   watch(key: string, watcher: KeyWatcher): void {
     const watchers = this.watchers.get(key);
-    if (watchers === undefined) this.watchers.set(key, new Set([watcher]));
-    else watchers.add(watcher);
+    if (watchers !== undefined) {
+      watchers.add(watcher);
+      return;
+    }
+    this.watchers.set(key, new Set([watcher]));
+    this.keyspace.observed.add(key);
   }
 
   unwatch(key: string, watcher: KeyWatcher): void {
     const watchers = this.watchers.get(key);
     if (watchers === undefined) return;
     watchers.delete(watcher);
-    if (watchers.size === 0) this.watchers.delete(key);
+    if (watchers.size > 0) return;
+    this.watchers.delete(key);
+    this.keyspace.observed.remove(key);
   }
 
   /** True when the expire time of a stored entry has passed. */
@@ -314,6 +327,18 @@ export class Database {
   private live(key: string): number {
     const address = this.entries.find(key);
     return address !== 0 && this.hasExpired(address) ? this.seeExpired(key, address) : address;
+  }
+
+  /** The hash of an argument as a key. Prefetching may have computed it. */
+  private hashOf(request: Request, index: number): number {
+    const { keyHashes } = request;
+    if (keyHashes !== null && index < MOST_HASHED_ARGUMENTS && (request.hashedKeys & (1 << index)) !== 0)
+      return keyHashes[index];
+    return this.entries.hashOfBytes(request.buffer, request.startOf(index), request.endOf(index));
+  }
+
+  private findArgument(request: Request, index: number, hash: number): number {
+    return this.entries.findHashed(hash, request.buffer, request.startOf(index), request.endOf(index));
   }
 
   private seeExpired(key: string, address: number): number {

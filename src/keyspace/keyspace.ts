@@ -1,7 +1,9 @@
 /** All databases of a server, with their shared state: the time, the hooks, the snapshot and the counters. */
+import type { Request } from '../resp/request.js';
 import type { AccessFrequency } from './access-frequency.js';
 import { Database } from './database.js';
 import type { HiddenSlots } from './hidden-slots.js';
+import { ObservedKeys } from './observed-keys.js';
 import { SlotIndex } from './slot-index.js';
 import type { Entry } from './store/entry.js';
 import type { EncodingLimits, Value } from './values/value.js';
@@ -11,8 +13,11 @@ export type ExpiryMode = 'delete' | 'hide' | 'see';
 
 /** The events that a keyspace reports to the server. */
 export interface KeyspaceHooks {
-  /** False while no event but {@link keyExpired} has an effect. The others need not be reported then. */
-  isListening(): boolean;
+  /**
+   * Whether the key in an argument is observed together with a whole range of keys, for example by notifications. Otherwise, and
+   * if it is not in {@link Keyspace.observed}, no event but {@link keyExpired} has an effect.
+   */
+  observesRange(request: Request, index: number): boolean;
   keyAdded(database: Database, key: string, value: Value): void;
   /** A read did not find the key. */
   keyMissed(database: Database, key: string): void;
@@ -31,7 +36,7 @@ export interface SnapshotObserver {
 }
 
 const SILENT_HOOKS: KeyspaceHooks = {
-  isListening: () => false,
+  observesRange: () => false,
   keyAdded: () => undefined,
   keyMissed: () => undefined,
   keyRemoved: () => undefined,
@@ -48,6 +53,7 @@ export class Keyspace {
   hiddenSlots: HiddenSlots | null = null;
   /** The imports that were open when the loaded snapshot was taken; see src/cluster/slot-migration/. */
   loadedImports = '';
+  readonly observed: ObservedKeys;
   hooks: KeyspaceHooks = SILENT_HOOKS;
   expiryMode: ExpiryMode = 'delete';
   /** While writes are paused, a master hides expired keys instead of deleting them. */
@@ -89,6 +95,7 @@ export class Keyspace {
     /** Cluster mode: the keyspace maintains the keys of each slot. */
     hasSlots = false,
   ) {
+    this.observed = new ObservedKeys(limits.hashSeed | 0);
     if (hasSlots) this.slotIndex = new SlotIndex(this.databases);
     for (let index = 0; index < databaseCount; index++) this.databases.push(new Database(this, index));
   }
@@ -122,14 +129,16 @@ export class Keyspace {
   /** The memory of the tables, without keys and values. */
   get overheadBytes(): number {
     let bytes = 0;
-    for (const { entries } of this.databases) bytes += entries.overheadBytes;
+    for (const { entries } of this.databases) if (entries.size > 0) bytes += entries.overheadBytes;
     return bytes;
   }
 
   /** The estimated memory of the databases, including keys and values. */
   get memoryBytes(): number {
     let bytes = 0;
-    for (const { entries } of this.databases) bytes += entries.overheadBytes + entries.contentBytes;
+    // With `maxmemory` every command asks, and most databases are empty.
+    for (const { entries } of this.databases)
+      if (entries.size > 0) bytes += entries.overheadBytes + entries.contentBytes;
     return bytes;
   }
 

@@ -239,6 +239,7 @@ export class Server {
     this.memory = new MemoryUsage(this);
     this.tracking = new Tracking({
       gates: this.gates,
+      observed: this.keyspace.observed,
       findClient: (id) => this.clients.find(id),
       allClients: () => this.clients.all(),
       maxKeys: () => this.config.values['tracking-table-max-keys'],
@@ -501,12 +502,10 @@ export class Server {
 
   private keyspaceHooks(): KeyspaceHooks {
     return {
-      isListening: () =>
-        this.blocking.blockedClients > 0 ||
-        this.tracking.clientCount > 0 ||
-        !this.keyHolds.isIdle ||
+      observesRange: (request, index) =>
+        this.notifications.areEnabled ||
         this.targetCopies?.arePossible === true ||
-        this.notifications.areEnabled,
+        this.tracking.hasPrefixOf(request, index),
       keyAdded: (database, key) => {
         this.blocking.keyReady(database, key);
         this.notify(EventClass.NewKey, 'new', key, database.index);

@@ -29,7 +29,7 @@ export function setFieldsReplyOk(client: Client, request: Request): void {
 function setInPlace(database: Database, request: Request): number {
   const { buffer, count } = request;
   if (count % 2 === 1) return USE_STRINGS;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return USE_STRINGS;
   const hash = address === 0 ? null : database.entries.records.object(address);
   if (hash === null) return setPackedFields(database, address, request);
@@ -53,7 +53,7 @@ function setInPlace(database: Database, request: Request): number {
 
 export function getField({ database, reply }: Client, request: Request): void {
   const { buffer } = request;
-  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   const { records } = database.entries;
   if (address === 0) {
     reply.nullBulk();
@@ -73,8 +73,7 @@ export function getField({ database, reply }: Client, request: Request): void {
 }
 
 export function getAll({ database, reply }: Client, request: Request): void {
-  const { buffer } = request;
-  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   const { records } = database.entries;
   if (address === 0) return reply.mapHeader(0);
   if (records.packedKind(address) === Packed.Hash) {

@@ -24,7 +24,7 @@ export function push(end: ListEnd): (client: Client, request: Request) => void {
 
 function pushInPlace(database: Database, request: Request, toHead: boolean): number {
   const { buffer, count } = request;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return USE_STRINGS;
   const list = address === 0 ? null : database.entries.records.object(address);
   if (list === null) return pushPacked(database, address, request, toHead);
@@ -43,8 +43,7 @@ export function pop(end: ListEnd): (client: Client, request: Request) => void {
 }
 
 function popInPlace({ database, reply }: Client, request: Request, fromHead: boolean): boolean {
-  const { buffer } = request;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return false;
   if (address === 0) {
     reply.nullBulk();
@@ -70,7 +69,7 @@ export function elementRange(client: Client, request: Request): void {
   if (Number.isNaN(start)) return;
   const stop = integerArgument(client, request.text(3));
   if (Number.isNaN(stop)) return;
-  const address = database.findBytes(request.buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   const { records } = database.entries;
   if (address === 0) {
     reply.arrayHeader(0);

@@ -20,7 +20,7 @@ export function addMembers(client: Client, request: Request): void {
 
 function addInPlace(database: Database, request: Request): number {
   const { buffer, count } = request;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return USE_STRINGS;
   const set = address === 0 ? null : database.entries.records.object(address);
   if (set === null) return addPackedMembers(database, address, request);
@@ -33,7 +33,7 @@ function addInPlace(database: Database, request: Request): number {
 
 export function isMember({ database, reply }: Client, request: Request): void {
   const { buffer } = request;
-  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   if (address === 0) return reply.integer(0);
   const kind = database.entries.records.packedKind(address);
   const set = database.entries.records.object(address);

@@ -24,7 +24,7 @@ export function popMembers(client: Client, request: Request): void {
 
 function popOneInPlace(client: Client, request: Request): boolean {
   const { database, reply, server } = client;
-  const address = database.findQuiet(request.buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === 0) {
     reply.nullBulk();
     return true;

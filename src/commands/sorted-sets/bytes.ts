@@ -24,7 +24,7 @@ function addInPlace(database: Database, request: Request): number {
   const { buffer } = request;
   const score = request.double(2);
   if (Number.isNaN(score)) return USE_STRINGS;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return USE_STRINGS;
   const set = address === 0 ? null : database.entries.records.object(address);
   if (set === null) return setPackedScore(database, address, request, score);
@@ -39,8 +39,7 @@ export function popMinimum(client: Client, request: Request): void {
 }
 
 function popInPlace({ database, reply }: Client, request: Request): boolean {
-  const { buffer } = request;
-  const address = database.findQuiet(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findQuiet(request, 1);
   if (address === USE_STRINGS) return false;
   if (address === 0) {
     reply.arrayHeader(0);
@@ -66,7 +65,7 @@ function popInPlace({ database, reply }: Client, request: Request): boolean {
 
 export function memberScore({ database, reply }: Client, request: Request): void {
   const { buffer } = request;
-  const address = database.findBytes(buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   const { records } = database.entries;
   if (address === 0) return reply.nullBulk();
   if (records.packedKind(address) === Packed.SortedSet) {

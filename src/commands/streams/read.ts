@@ -9,6 +9,7 @@ import {
 } from '../../keyspace/values/stream-id.js';
 import type { StreamEntry } from '../../keyspace/values/stream-node.js';
 import type { StreamValue } from '../../keyspace/values/stream-value.js';
+import { isStringValue, type Value } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
 import { requestOf } from '../../resp/command-writer.js';
 import type { Client } from '../../server/clients/client.js';
@@ -74,8 +75,23 @@ function run(client: Client, args: string[], forGroup: boolean): void {
     type: 'stream',
     timeoutMs: request.timeoutMs,
     wakeOnDelete: forGroup,
+    keepsWaiting: (value) => request.group !== null && isGroupServed(client, value, request.group),
     onTimeout: nullArray,
   });
+}
+
+/** Whether other consumers have got all entries. The waiting one counts as seen, as if it had tried to read. */
+function isGroupServed(
+  client: Client,
+  stream: Value,
+  { name, consumer }: NonNullable<ReadRequest['group']>,
+): boolean {
+  if (isStringValue(stream) || stream.type !== 'stream') return false;
+  const group = stream.group(name);
+  const waiting = group?.consumer(consumer);
+  if (group === undefined || waiting === undefined || group.lastDeliveredId < stream.lastId) return false;
+  waiting.seenAtMs = client.server.keyspace.nowMs;
+  return true;
 }
 
 /**

@@ -33,7 +33,7 @@ function replyWithValue(client: Client, key: string): boolean {
 
 export function get(client: Client, request: Request): void {
   const { database, reply } = client;
-  const address = database.findBytes(request.buffer, request.startOf(1), request.endOf(1));
+  const address = database.findBytes(request, 1);
   const { records } = database.entries;
   if (address === 0) {
     reply.nullBulk();

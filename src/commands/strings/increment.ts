@@ -31,8 +31,7 @@ export function decrement(client: Client, request: Request): void {
 }
 
 function addToRequested(client: Client, request: Request, amount: number): void {
-  const { buffer } = request;
-  const sum = client.database.addToInteger(buffer, request.startOf(1), request.endOf(1), amount);
+  const sum = client.database.addToInteger(request, 1, amount);
   if (Number.isNaN(sum)) addTo(client, request.text(1), amount);
   else client.reply.integer(sum);
 }

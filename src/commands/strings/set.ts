@@ -20,20 +20,11 @@ interface SetOptions {
 }
 
 export function set(client: Client, request: Request): void {
-  const { buffer } = request;
   if (request.count > 3) {
     setWithOptions(client, request.texts());
     return;
   }
-  if (
-    !client.database.setBytes(
-      buffer,
-      request.startOf(1),
-      request.endOf(1),
-      request.startOf(2),
-      request.endOf(2),
-    )
-  ) {
+  if (!client.database.setBytes(request, 1)) {
     store(client, request.text(1), request.text(2));
   }
   client.reply.ok();
@@ -162,21 +153,13 @@ export function getSet(client: Client, args: string[]): void {
 }
 
 export function setMany(client: Client, request: Request): void {
-  const { buffer, count } = request;
+  const { count } = request;
   if (count % 2 === 0) {
     client.reply.error(wrongArgumentCount('mset'));
     return;
   }
   for (let i = 1; i < count; i += 2) {
-    if (
-      !client.database.setBytes(
-        buffer,
-        request.startOf(i),
-        request.endOf(i),
-        request.startOf(i + 1),
-        request.endOf(i + 1),
-      )
-    ) {
+    if (!client.database.setBytes(request, i)) {
       store(client, request.text(i), request.text(i + 1));
     }
   }

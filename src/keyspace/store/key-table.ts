@@ -74,8 +74,11 @@ export class KeyTable implements Prefetchable {
   }
 
   findBytes(bytes: Buffer, start: number, end: number): number {
+    return this.findHashed(hashBytes(bytes, start, end, this.hashSeed), bytes, start, end);
+  }
+
+  findHashed(hash: number, bytes: Buffer, start: number, end: number): number {
     const { index, records } = this;
-    const hash = hashBytes(bytes, start, end, this.hashSeed);
     let slot = index.find(hash, -1);
     while (slot !== -1) {
       const address = index.referenceAt(hash, slot);
@@ -94,6 +97,7 @@ export class KeyTable implements Prefetchable {
     for (let i = 0; i < count; i++) if (hashes[i] !== 0) this.records.touch(hashes[i]);
   }
 
+  /** The table of a large hash or set, for prefetching; null for any other key. */
   membersOf(bytes: Buffer, start: number, end: number): Prefetchable | null {
     const address = this.findBytes(bytes, start, end);
     const value = address === 0 ? null : this.records.object(address);

@@ -7,12 +7,15 @@
  * blocked in the same place. There is no polling.
  */
 import type { Database } from '../../keyspace/database.js';
-import { typeOf, type ValueType } from '../../keyspace/values/value.js';
+import { typeOf, type Value, type ValueType } from '../../keyspace/values/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
+
+/** True if the command would surely block again on this value of a ready key, so that it need not be executed. */
+export type KeepsWaiting = (value: Value) => boolean;
 
 /**
  * The state of a wait. A `keys` wait is served by executing the command again, an `other` wait (WAIT, FAILOVER and
@@ -28,6 +31,7 @@ export interface BlockedState {
   readonly type: ValueType | null;
   /** The client is also woken when a key is deleted or changes its type (XREADGROUP). */
   readonly wakeOnDelete: boolean;
+  readonly keepsWaiting: KeepsWaiting | null;
   readonly timer: Timer | null;
   /** Writes the reply after a timeout. Null: CLIENT UNBLOCK cannot end the wait. */
   readonly onTimeout: ((client: Client) => void) | null;
@@ -43,6 +47,7 @@ export interface BlockOnKeysOptions {
   /** 0: no timeout. */
   readonly timeoutMs: number;
   readonly wakeOnDelete?: boolean;
+  readonly keepsWaiting?: KeepsWaiting;
   /** The arguments for the next execution, if they differ from the first. */
   readonly request?: Request;
   readonly onTimeout: (client: Client) => void;
@@ -104,6 +109,7 @@ export class Blocking {
       keys: options.keys,
       type: options.type,
       wakeOnDelete: options.wakeOnDelete ?? false,
+      keepsWaiting: options.keepsWaiting ?? null,
       timer: this.timeout(client, options.timeoutMs),
       onTimeout: options.onTimeout,
       onRelease: null,
@@ -114,8 +120,10 @@ export class Blocking {
     this.waiting.set(client.database, byKey);
     for (const key of options.keys) {
       const clients = byKey.get(key);
-      if (clients === undefined) byKey.set(key, new Set([client]));
-      else clients.add(client);
+      if (clients === undefined) {
+        byKey.set(key, new Set([client]));
+        this.server.keyspace.observed.add(key);
+      } else clients.add(client);
     }
   }
 
@@ -134,6 +142,7 @@ export class Blocking {
       keys: [],
       type: null,
       wakeOnDelete: false,
+      keepsWaiting: null,
       timer: this.timeout(client, timeoutMs),
       onTimeout,
       onRelease,
@@ -166,7 +175,9 @@ export class Blocking {
     for (const key of state.keys) {
       const clients = byKey?.get(key);
       clients?.delete(client);
-      if (clients?.size === 0) byKey?.delete(key);
+      if (clients?.size !== 0) continue;
+      byKey?.delete(key);
+      this.server.keyspace.observed.remove(key);
     }
     state.onRelease?.(client);
     if (client.closed) return;
@@ -236,16 +247,17 @@ export class Blocking {
   private serveKey(database: Database, key: string): void {
     const clients = this.waiting.get(database)?.get(key);
     if (clients === undefined) return;
+    let value = liveValue(database, key);
     for (const client of [...clients]) {
       const state = client.blocked;
       if (state === null || state.command === null) continue;
-      const entry = database.entries.get(key);
-      const canServe =
-        entry !== undefined && !database.isExpired(entry) && typeOf(entry.value) === state.type;
-      if (!canServe && !state.wakeOnDelete) continue;
+      if (value === undefined || typeOf(value) !== state.type) {
+        if (!state.wakeOnDelete) continue;
+      } else if (state.keepsWaiting?.(value) === true) continue;
       const { keyHolds } = this.server;
       if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
       this.server.dispatcher.executeAgain(client, state);
+      value = liveValue(database, key);
     }
   }
 
@@ -256,4 +268,10 @@ export class Blocking {
       this.unblock(client, null);
     });
   }
+}
+
+/** The value of a key that has not expired. The key is not deleted, and the access is not counted. */
+function liveValue(database: Database, key: string): Value | undefined {
+  const entry = database.entries.get(key);
+  return entry === undefined || database.isExpired(entry) ? undefined : entry.value;
 }

@@ -76,6 +76,7 @@ export class KeyHolds {
     }
     const hold = new KeyHold(database, key);
     this.held.set(key, hold);
+    this.server.keyspace.observed.add(key);
     return hold;
   }
 
@@ -86,6 +87,7 @@ export class KeyHolds {
   release(hold: KeyHold): void {
     if (this.held.get(hold.key) !== hold) return;
     this.held.delete(hold.key);
+    this.server.keyspace.observed.remove(hold.key);
     if (hold.waiting !== null) for (const client of hold.waiting) this.resume(client);
     if (hold.onReleased !== null) for (const retry of hold.onReleased) retry();
     if (this.unserved.length > 0) this.serveAgain();

@@ -3,6 +3,7 @@
  * invalidations when the keys change. It has no cost while no client uses it. The command itself is in
  * commands/client/tracking.ts.
  */
+import type { ObservedKeys } from '../../keyspace/observed-keys.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import { writeInvalidation, writeRedirectionBroken } from '../clients/message.js';
@@ -45,6 +46,7 @@ interface Prefix {
 /** The parts of the server that tracking uses. */
 export interface TrackingContext {
   readonly gates: Gates;
+  readonly observed: ObservedKeys;
   findClient(id: number): Client | undefined;
   allClients(): Iterable<Client>;
   /** `tracking-table-max-keys`; 0: no limit. */
@@ -81,6 +83,13 @@ export class Tracking implements Gate {
 
   get prefixCount(): number {
     return this.prefixes.size;
+  }
+
+  /** Whether a client follows a prefix of the key in an argument. */
+  hasPrefixOf(request: Request, index: number): boolean {
+    if (this.prefixes.size === 0) return false;
+    for (const prefix of this.prefixes.keys()) if (request.startsWith(index, prefix)) return true;
+    return false;
   }
 
   /** @param prefixes for broadcast mode, added to the client's existing ones; empty: all keys */
@@ -148,6 +157,7 @@ export class Tracking implements Gate {
       const readers = this.readers.get(key);
       if (readers === undefined) {
         this.readers.set(key, new Set([client.id]));
+        this.server.observed.add(key);
         this.readerCount++;
       } else if (!readers.has(client.id)) {
         readers.add(client.id);
@@ -158,7 +168,7 @@ export class Tracking implements Gate {
 
   /** Called when the running command changed a key. */
   keyTouched(key: string): void {
-    if (this.clientCount > 0) this.invalidate(key, this.running);
+    if (this.clientCount > 0 || this.readers.size > 0) this.invalidate(key, this.running);
   }
 
   /** Called when a key expired. */
@@ -181,6 +191,7 @@ export class Tracking implements Gate {
     const readers = this.readers.get(key);
     if (readers === undefined) return;
     this.readers.delete(key);
+    this.server.observed.remove(key);
     this.readerCount -= readers.size;
     for (const id of readers) {
       const client = this.server.findClient(id);
@@ -195,6 +206,7 @@ export class Tracking implements Gate {
     if (this.clientCount > 0) {
       for (const client of this.server.allClients()) if (client.tracking !== null) this.sendTo(client, null);
     }
+    for (const key of this.readers.keys()) this.server.observed.remove(key);
     this.readers.clear();
     this.readerCount = 0;
   }
