@@ -2,9 +2,9 @@
  * Finds values of one type. The functions return `undefined` when the key does not exist, and `null` after an
  * error reply when it holds another type.
  */
-import type { Collection, StringValue, Value } from '../keyspace/values/value.js';
-import { isStringValue } from '../keyspace/values/value.js';
+import { isStringValue, type Collection, type StringValue, type Value } from '../keyspace/values/value.js';
 import type { Client } from '../server/clients/client.js';
+import type { CommandHandler } from '../server/dispatch/command.js';
 import { EventClass } from '../server/keys/notifications.js';
 import { WRONG_TYPE } from './error-texts.js';
 
@@ -36,6 +36,17 @@ export function collectionForWrite<Type extends Collection['type']>(
   type: Type,
 ): CollectionOf<Type> | undefined | null {
   return checkedCollection(client, client.database.valueForWrite(key), type);
+}
+
+/** LLEN, HLEN, SCARD and ZCARD. A packed collection is counted where it lies. */
+export function sizeOf(type: Collection['type']): CommandHandler {
+  return ({ database, reply }, request) => {
+    const address = database.findBytes(request, 1);
+    const { records } = database.entries;
+    if (address === 0) reply.integer(0);
+    else if (records.typeOf(address) === type) reply.integer(records.sizeOf(address));
+    else reply.error(WRONG_TYPE);
+  };
 }
 
 /** Checks the type of a value; null after an error reply when it is another one. */

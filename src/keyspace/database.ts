@@ -68,8 +68,8 @@ export class Database {
   }
 
   /**
-   * The entry for a change of its value or expire time. A running snapshot has saved it when this method
-   * returns.
+   * The entry for replacing its value or changing its expire time. A running snapshot has saved it when this method returns. A
+   * packed collection stays packed, so a change of a collection in place needs {@link valueForWrite}.
    */
   entryForWrite(key: string): Entry | undefined {
     return this.entryAt(key, this.findForWrite(key));
@@ -78,7 +78,7 @@ export class Database {
   /** The value for a change in place. */
   valueForWrite(key: string): Value | undefined {
     const address = this.findForWrite(key);
-    return address === 0 ? undefined : this.entries.records.value(address);
+    return address === 0 ? undefined : this.entries.records.value(this.entries.unpack(address));
   }
 
   exists(key: string): boolean {
@@ -379,7 +379,7 @@ export class Database {
     const address = this.liveForWrite(key);
     if (address === 0) return 0;
     this.markAccess(address);
-    const saved = this.entries.unpack(this.saveForSnapshot(key, address));
+    const saved = this.saveForSnapshot(key, address);
     this.entries.records.openValue(saved);
     return saved;
   }

@@ -1,5 +1,5 @@
 /** Commands about keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, MOVE, KEYS, RANDOMKEY. */
-import { copyOf, typeOf } from '../../keyspace/values/value.js';
+import { copyOf } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
 import { matchesGlob } from '../../resp/glob.js';
 import { freeEffort, LAZY_FREE_EFFORT } from '../../keyspace/values/free-effort.js';
@@ -56,7 +56,7 @@ export function touch(client: Client, args: string[]): void {
 
 export function type(client: Client, args: string[]): void {
   const entry = client.database.readEntry(args[1]);
-  client.reply.simple(entry === undefined ? 'none' : typeOf(entry.value));
+  client.reply.simple(entry === undefined ? 'none' : entry.type);
 }
 
 export function rename(client: Client, args: string[]): void {

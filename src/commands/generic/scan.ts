@@ -1,5 +1,4 @@
 /** SCAN: iterates over the keys of a database in steps. */
-import { typeOf } from '../../keyspace/values/value.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
 import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
@@ -19,7 +18,7 @@ export function scan(client: Client, args: string[]): void {
   // peek() deletes expired keys, which is not possible while the dictionary is being scanned.
   const found = visited.filter((key) => {
     const entry = database.peek(key);
-    return entry !== undefined && (options.type === null || isWord(options.type, typeOf(entry.value)));
+    return entry !== undefined && (options.type === null || isWord(options.type, entry.type));
   });
   writeScanReply(client, next, found);
 }

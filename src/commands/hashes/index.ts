@@ -1,5 +1,6 @@
 /** The declarations of the hash commands. */
 import { keyAt, withTexts, type CommandSpec } from '../../server/dispatch/command.js';
+import { sizeOf } from '../lookups.js';
 import { getAll, getField, setFields, setFieldsReplyOk } from './bytes.js';
 import {
   deleteFields,
@@ -10,7 +11,7 @@ import {
   incrementFieldByFloat,
   setFieldIfMissing,
 } from './fields.js';
-import { fieldNames, fieldValues, hashLength, randomFields, scanFields } from './whole.js';
+import { fieldNames, fieldValues, randomFields, scanFields } from './whole.js';
 
 export const hashCommands: readonly CommandSpec[] = [
   {
@@ -125,7 +126,7 @@ export const hashCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: withTexts(hashLength),
+    handler: sizeOf('hash'),
   },
   {
     name: 'hexists',

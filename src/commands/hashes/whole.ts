@@ -1,4 +1,4 @@
-/** Commands about all fields of a hash: HGETALL, HKEYS, HVALS, HLEN, HSCAN, HRANDFIELD. */
+/** Commands about all fields of a hash: HKEYS, HVALS, HSCAN, HRANDFIELD. */
 import type { HashValue } from '../../keyspace/values/hash-value.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
@@ -6,11 +6,6 @@ import { SYNTAX_ERROR } from '../error-texts.js';
 import { readCollection } from '../lookups.js';
 import { distinctPositions, pickCountArgument, writeRepeatedPicks } from '../random-picks.js';
 import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
-
-export function hashLength(client: Client, args: string[]): void {
-  const hash = readCollection(client, args[1], 'hash');
-  if (hash !== null) client.reply.integer(hash?.size ?? 0);
-}
 
 export function fieldNames(client: Client, args: string[]): void {
   const hash = readCollection(client, args[1], 'hash');

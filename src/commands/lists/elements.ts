@@ -8,11 +8,6 @@ import { integerArgument, integerInRange } from '../arguments.js';
 import { INDEX_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../error-texts.js';
 import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';
 
-export function listLength(client: Client, args: string[]): void {
-  const list = readCollection(client, args[1], 'list');
-  if (list !== null) client.reply.integer(list === undefined ? 0 : list.length);
-}
-
 export function elementAt(client: Client, args: string[]): void {
   const list = readCollection(client, args[1], 'list');
   if (list === null) return;

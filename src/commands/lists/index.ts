@@ -6,16 +6,9 @@ import {
   withTexts,
   type CommandSpec,
 } from '../../server/dispatch/command.js';
+import { sizeOf } from '../lookups.js';
 import { elementRange, pop, push } from './bytes.js';
-import {
-  elementAt,
-  findPositions,
-  insertElement,
-  listLength,
-  removeElements,
-  setElement,
-  trimList,
-} from './elements.js';
+import { elementAt, findPositions, insertElement, removeElements, setElement, trimList } from './elements.js';
 import { HEAD, pushToExisting, TAIL } from './ends.js';
 import {
   blockingMoveBetweenEnds,
@@ -116,7 +109,7 @@ export const listCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: withTexts(listLength),
+    handler: sizeOf('list'),
   },
   {
     name: 'lindex',

@@ -6,8 +6,9 @@ import {
   withTexts,
   type CommandSpec,
 } from '../../server/dispatch/command.js';
+import { sizeOf } from '../lookups.js';
 import { addMembers, isMember } from './bytes.js';
-import { areMembers, members, moveMember, removeMembers, scanMembers, setSize } from './members.js';
+import { areMembers, members, moveMember, removeMembers, scanMembers } from './members.js';
 import { countIntersection, difference, intersection, reply, store, union } from './operations.js';
 import { popMembers, randomMembers } from './random.js';
 
@@ -84,7 +85,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: withTexts(setSize),
+    handler: sizeOf('set'),
   },
   {
     name: 'smembers',

@@ -76,11 +76,6 @@ export function areMembers(client: Client, args: string[]): void {
   for (let i = 2; i < args.length; i++) client.reply.integer(set?.has(args[i]) === true ? 1 : 0);
 }
 
-export function setSize(client: Client, args: string[]): void {
-  const set = readCollection(client, args[1], 'set');
-  if (set !== null) client.reply.integer(set?.size ?? 0);
-}
-
 export function members(client: Client, args: string[]): void {
   const set = readCollection(client, args[1], 'set');
   if (set !== null) writeSet(client, set);

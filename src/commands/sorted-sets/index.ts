@@ -6,15 +6,9 @@ import {
   withTexts,
   type CommandSpec,
 } from '../../server/dispatch/command.js';
+import { sizeOf } from '../lookups.js';
 import { addMembers, memberScore, popMinimum } from './bytes.js';
-import {
-  incrementMember,
-  memberCount,
-  memberRank,
-  memberScores,
-  removeMembers,
-  scanMembers,
-} from './members.js';
+import { incrementMember, memberRank, memberScores, removeMembers, scanMembers } from './members.js';
 import { countIntersection, reply, store } from './operations.js';
 import { blockingPop, blockingPopFromFirst, MAXIMUM, MINIMUM, popFromFirst, popMaximum } from './pops.js';
 import { randomMembers } from './random.js';
@@ -74,7 +68,7 @@ export const sortedSetCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: [keyAt(1, 'RO')],
-    handler: withTexts(memberCount),
+    handler: sizeOf('zset'),
   },
   {
     name: 'zscore',

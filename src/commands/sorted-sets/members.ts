@@ -138,11 +138,6 @@ export function removeMembers(client: Client, args: string[]): void {
   client.reply.integer(removed);
 }
 
-export function memberCount(client: Client, args: string[]): void {
-  const set = readCollection(client, args[1], 'zset');
-  if (set !== null) client.reply.integer(set?.size ?? 0);
-}
-
 export function memberScores(client: Client, args: string[]): void {
   const set = readCollection(client, args[1], 'zset');
   if (set === null) return;

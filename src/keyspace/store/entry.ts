@@ -5,7 +5,7 @@
  * A record can move when any value of its table changes. The view then finds it again by its key. When the key has been
  * removed, the view must not be used any more.
  */
-import type { Value } from '../values/value.js';
+import type { Value, ValueType } from '../values/value.js';
 import type { KeyTable } from './key-table.js';
 import type { StoredValue } from './packed-collections.js';
 
@@ -18,6 +18,10 @@ export class Entry {
     private address: number,
   ) {
     this.moves = table.moves;
+  }
+
+  get type(): ValueType {
+    return this.table.records.typeOf(this.locate());
   }
 
   get value(): Value {

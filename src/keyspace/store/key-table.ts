@@ -206,12 +206,15 @@ export class KeyTable implements Prefetchable {
   /** Sets or removes the expire time of a record, and returns the record's address afterwards. */
   setExpiry(address: number, atMs: number | null): number {
     const { records } = this;
-    if (records.hasExpiry(address)) {
-      if (atMs === null) return this.move(address, records.value(address), null);
-      records.setExpiresAtMs(address, atMs);
-      return address;
+    const expires = atMs !== null;
+    let now = address;
+    if (records.hasExpiry(address) !== expires) {
+      if (!records.isPacked(address)) return this.move(address, records.value(address), atMs);
+      now = records.createResized(address, records.valueLength(address), expires);
+      this.replaceRecord(address, now);
     }
-    return atMs === null ? address : this.move(address, records.value(address), atMs);
+    if (expires) records.setExpiresAtMs(now, atMs);
+    return now;
   }
 
   /** Makes a packed collection an object that can be changed. Returns the record's address afterwards. */

@@ -7,8 +7,9 @@ import { HashValue } from '../values/hash-value.js';
 import { ListValue } from '../values/list-value.js';
 import { SetValue } from '../values/set-value.js';
 import { SortedSetValue, type ScoredMember } from '../values/sorted-set-value.js';
-import type { Collection } from '../values/value.js';
+import type { Collection, ValueType } from '../values/value.js';
 import {
+  countIn,
   elementEnd,
   packedElementBytes,
   packedScoreBytes,
@@ -18,7 +19,7 @@ import {
   writeScore,
   writeText,
 } from './packed-elements.js';
-import { packIntegers, unpackIntegers } from './packed-integers.js';
+import { countOf, packIntegers, unpackIntegers } from './packed-integers.js';
 
 /** The kinds of packed collections. */
 export const enum Packed {
@@ -116,6 +117,22 @@ function unpackMembers(bytes: Buffer, start: number, end: number): ScoredMember[
   }
   return members;
 }
+
+/** The number of elements, fields or members of a packed collection. */
+export function sizeOfPacked(kind: Packed, bytes: Buffer, start: number, end: number): number {
+  if (kind === Packed.IntegerSet) return countOf(bytes, start);
+  const count = countIn(bytes, start, end);
+  return kind === Packed.Hash || kind === Packed.SortedSet ? count / 2 : count;
+}
+
+export const TYPES_OF_KINDS: Readonly<Record<Packed, ValueType>> = {
+  [Packed.Not]: 'string',
+  [Packed.Hash]: 'hash',
+  [Packed.List]: 'list',
+  [Packed.Set]: 'set',
+  [Packed.SortedSet]: 'zset',
+  [Packed.IntegerSet]: 'set',
+};
 
 const KINDS: Readonly<Record<Exclude<Collection['type'], 'stream'>, Packed>> = {
   hash: Packed.Hash,

@@ -16,8 +16,15 @@ import { copyBytes, equalBytes } from '../../resp/byte-ranges.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import type { EncodingLimits } from '../values/encoding-limits.js';
-import { isStringValue, type Value } from '../values/value.js';
-import { pack, unpack, type Packed, type StoredValue } from './packed-collections.js';
+import { isStringValue, typeOf, type Collection, type Value, type ValueType } from '../values/value.js';
+import {
+  pack,
+  sizeOfPacked,
+  TYPES_OF_KINDS,
+  unpack,
+  type Packed,
+  type StoredValue,
+} from './packed-collections.js';
 import { touchWords } from './prefetchable.js';
 import { CHUNK_BITS, CHUNK_MASK, LARGEST_SHARED_BYTES, SlabMemory } from './slab-memory.js';
 import { ValueObjects, type ValueObject } from './value-objects.js';
@@ -94,8 +101,8 @@ export class Records {
   }
 
   /** Writes a record with a string or a packed collection to another address, with room for so many bytes. */
-  createResized(from: number, length: number): number {
-    const to = this.copyHead(from, this.packedKind(from), length);
+  createResized(from: number, length: number, expires = this.hasExpiry(from)): number {
+    const to = this.copyHead(from, this.packedKind(from), length, expires);
     const start = this.valueStart(from);
     const copied = Math.min(length, this.valueLength(from));
     copyBytes(this.bytes(from), start, this.bytes(to), this.valueStart(to), copied);
@@ -120,9 +127,8 @@ export class Records {
   }
 
   /** A record with the key and the properties of another one, and room for a packed collection. */
-  private copyHead(from: number, kind: Packed, length: number): number {
-    const expires = this.hasExpiry(from);
-    const headBytes = this.headBytes(from);
+  private copyHead(from: number, kind: Packed, length: number, expires = this.hasExpiry(from)): number {
+    const headBytes = this.expiryAt + (expires ? EXPIRY_BYTES : 0) + this.keyLength(from);
     const address = this.memory.allocate(headBytes + length);
     this.writeHead(
       address,
@@ -134,7 +140,7 @@ export class Records {
       this.snapshotNumber(from),
       expires,
     );
-    if (expires) this.setExpiresAtMs(address, this.expiresAtMs(from));
+    if (expires && this.hasExpiry(from)) this.setExpiresAtMs(address, this.expiresAtMs(from));
     this.setPacked(address, kind, length);
     return address;
   }
@@ -223,6 +229,25 @@ export class Records {
     }
     const text = sliceBytes(this.bytes(address), this.keyStart(address) + this.keyLength(address), stored);
     return (flags & IS_INTEGER) === 0 ? text : Number(text);
+  }
+
+  typeOf(address: number): ValueType {
+    const object = this.object(address);
+    return object === null ? TYPES_OF_KINDS[this.packedKind(address)] : typeOf(object);
+  }
+
+  /** The number of elements, fields or members of a collection. */
+  sizeOf(address: number): number {
+    const collection = this.object(address) as Collection | null;
+    if (collection !== null)
+      return collection.type === 'list' || collection.type === 'stream' ? collection.length : collection.size;
+    const start = this.valueStart(address);
+    return sizeOfPacked(
+      this.packedKind(address),
+      this.bytes(address),
+      start,
+      start + this.valueLength(address),
+    );
   }
 
   /** The bytes of the value; null if it is an object. */

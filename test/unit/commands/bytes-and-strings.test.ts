@@ -96,7 +96,7 @@ const command = fc.oneof(
   fc.tuple(fc.constantFrom('LPOP', 'ZPOPMIN'), key, fc.constantFrom('0', '2', 'x')),
   fc.tuple(fc.constant('LRANGE'), key, position, position),
   fc.tuple(fc.constant('ZRANGE'), key, position, position, fc.constant('WITHSCORES')),
-  fc.tuple(fc.constantFrom('DEL', 'PERSIST'), key),
+  fc.tuple(fc.constantFrom('DEL', 'PERSIST', 'TYPE', 'TTL', 'LLEN', 'HLEN', 'SCARD', 'ZCARD'), key),
   fc.tuple(fc.constantFrom('EXPIRE'), key, fc.constantFrom('0', '1000')),
   fc.tuple(fc.constant('MSET'), key, element, key, element),
   fc.tuple(fc.constant('OBJECT'), fc.constant('ENCODING'), key),
@@ -149,6 +149,30 @@ test.each([10, 11] as const)(
     expect(kinds.size).toBe(6);
   },
 );
+
+test.each([
+  ['LLEN', 'list', ['RPUSH', 'k', 'a', 'b']],
+  ['HLEN', 'hash', ['HSET', 'k', 'a', '1', 'b', '2']],
+  ['SCARD', 'set', ['SADD', 'k', '1', '2']],
+  ['ZCARD', 'zset', ['ZADD', 'k', '1', 'a', '2', 'b']],
+])('%s, TYPE, EXPIRE and PERSIST leave a packed collection packed', (size, type, creation) => {
+  const server = new TestServer();
+  const client = server.connect();
+  const { entries } = server.server.keyspace.databases[0];
+  client.call(...creation);
+  entries.packOld(0);
+  const commands = [
+    ['EXPIRE', 'k', '100'],
+    ['TTL', 'k'],
+    [size, 'k'],
+    ['PERSIST', 'k'],
+    ['TTL', 'k'],
+    [size, 'k'],
+  ];
+  expect(commands.map((words) => client.call(...words))).toEqual([1, 100, 2, 1, -1, 2]);
+  expect(entries.get('k')?.type).toBe(type);
+  expect(entries.get('k')?.stored).not.toBeNull();
+});
 
 test('INCR and DECR are exact next to the largest safe integer', () => {
   const client = new TestServer().connect();
