@@ -19,7 +19,7 @@ export const LAYERS = [
   ['scripting'],
   ['persistence'],
   ['replication'],
-  ['migration'],
+  ['migration', 'sessions'],
   ['sentinel', 'cluster'],
   ['launch'],
   ['cli', 'check', 'monitoring'],

@@ -5,6 +5,7 @@
  * A record is a line of words, of which the first one is its kind. Each state ignores the kinds that it does not know.
  */
 import type { Persistence } from '../persistence/persistence.js';
+import { OPEN_IMPORTS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
 import { SLOT_RECORD_PREFIX } from '../replication/commands/sync-commands.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../server/server.js';
@@ -42,7 +43,7 @@ export class MoveRecords {
       if (event === 'synchronised') this.takeLoaded();
       else this.discard();
     });
-    snapshots.openImports = () => this.all.join('\n');
+    snapshots.ownFields.set(OPEN_IMPORTS_FIELD, () => this.all.join('\n'));
     snapshots.beginListeners.push(() => this.repeat());
   }
 
@@ -75,8 +76,8 @@ export class MoveRecords {
     const { keyspace } = this.server;
     if (!this.awaitsSnapshot) return;
     this.awaitsSnapshot = false;
-    const lines = keyspace.loadedImports.split('\n');
-    keyspace.loadedImports = '';
+    const lines = (keyspace.loadedFields.get(OPEN_IMPORTS_FIELD) ?? '').split('\n');
+    keyspace.loadedFields.delete(OPEN_IMPORTS_FIELD);
     for (const record of lines) this.apply(record, false);
   }
 
@@ -87,7 +88,7 @@ export class MoveRecords {
 
   private discard(): void {
     this.clear();
-    this.server.keyspace.loadedImports = '';
+    this.server.keyspace.loadedFields.delete(OPEN_IMPORTS_FIELD);
     this.awaitsSnapshot = true;
   }
 

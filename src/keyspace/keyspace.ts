@@ -51,8 +51,8 @@ export class Keyspace {
   readonly slotIndex: SlotIndex | null = null;
   /** The slots that this cluster node is importing as a whole; null: there are none. */
   hiddenSlots: HiddenSlots | null = null;
-  /** The imports that were open when the loaded snapshot was taken; see src/cluster/slot-migration/. */
-  loadedImports = '';
+  /** By name: Vedette's own fields of the snapshot that was loaded last, until their owners have taken them. */
+  loadedFields = new Map<string, string>();
   readonly observed: ObservedKeys;
   hooks: KeyspaceHooks = SILENT_HOOKS;
   expiryMode: ExpiryMode = 'delete';

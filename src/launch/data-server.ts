@@ -20,6 +20,7 @@ import { Persistence } from '../persistence/persistence.js';
 import { Replication } from '../replication/replication.js';
 import { Scripting } from '../scripting/scripting.js';
 import { Server } from '../server/server.js';
+import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
@@ -50,10 +51,12 @@ export function composeDataServer(parts: ServiceParts): DataService {
     persistence,
     onRoleChange: (role) => {
       migration.roleChanged();
+      sessions.roleChanged();
       cluster?.roleChanged();
       onRoleChange(role);
     },
   });
+  const sessions = new Sessions(server, replication, persistence);
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);

@@ -8,12 +8,7 @@ import type { RestorePolicy } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { accessReader } from './access-marks.js';
 import type { WritableRdbVersion } from '../rdb/format.js';
-import {
-  auxFields,
-  OPEN_IMPORTS_FIELD,
-  SnapshotFrame,
-  type StreamPosition,
-} from './snapshot/snapshot-frame.js';
+import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
 
 export class Snapshots {
@@ -21,8 +16,10 @@ export class Snapshots {
   private keptFunctions: readonly string[] = [];
   /** Returns the current position of the replication stream. Replication sets this function. */
   streamPosition: () => StreamPosition | null = () => null;
-  /** Returns the imports of slots that the dataset contains a part of; empty: none. The cluster sets this function. */
-  openImports: () => string = () => '';
+  /** By name: functions that return the fields of states that travel with the dataset. An empty field is left out. */
+  readonly ownFields = new Map<string, () => string>();
+  /** Returns the commands that stand for such fields in a base of commands. */
+  baseCommands: () => readonly (readonly string[])[] = () => [];
   /** Called whenever a snapshot has begun. */
   readonly beginListeners: (() => void)[] = [];
   /** Called whenever a snapshot has ended and another may begin. */
@@ -83,8 +80,10 @@ export class Snapshots {
       position,
       isAofBase,
     });
-    const openImports = this.openImports();
-    if (openImports !== '') aux.push([OPEN_IMPORTS_FIELD, openImports]);
+    for (const [name, read] of this.ownFields) {
+      const value = read();
+      if (value !== '') aux.push([name, value]);
+    }
     return new SnapshotFrame({
       version: this.version,
       aux,

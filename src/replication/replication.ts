@@ -180,6 +180,9 @@ export class Replication {
   /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
   onSlotRecord: (record: string, isLive: boolean) => void = () => undefined;
 
+  /** The same for a record about sessions. */
+  onSessionRecord: (record: string, isLive: boolean) => void = () => undefined;
+
   /** FAILOVER. The caller has checked the options. */
   beginFailover(options: FailoverOptions): void {
     this.failover.begin(options);

@@ -97,6 +97,11 @@ export class OutputBuffer implements ReplySink {
     this.header(58, value);
   }
 
+  /** A line with a number, of a type that RESP does not have. */
+  numberLine(type: number, value: number): void {
+    this.header(type, value);
+  }
+
   bigInteger(value: bigint): void {
     this.line(58, value.toString());
   }
@@ -211,6 +216,18 @@ export class OutputBuffer implements ReplySink {
     this.pool.release(this.chunk);
     this.forgetChunk();
     this.clearPieces();
+  }
+
+  /** Copies the last bytes that were written and not yet flushed. */
+  copyLast(length: number, target: Buffer, at: number): void {
+    const { pieces, used } = this;
+    let missing = Math.max(0, length - used);
+    copyBytes(this.chunk, used - length + missing, target, at + missing, length - missing);
+    for (let i = pieces.length - 1; missing > 0; i--) {
+      const copied = Math.min(missing, pieces[i].length);
+      missing -= copied;
+      pieces[i].copy(target, at + missing, pieces[i].length - copied);
+    }
   }
 
   /** Removes and returns all bytes, so that the caller can send them later. */

@@ -36,6 +36,7 @@ export const INFO_ORDER = {
   persistence: 40,
   stats: 50,
   replication: 60,
+  sessions: 65,
   cpu: 70,
   modules: 80,
   commandstats: 90,

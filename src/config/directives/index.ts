@@ -13,6 +13,7 @@ import { persistenceDirectives } from './persistence.js';
 import { processDirectives } from './process.js';
 import { replicationDirectives } from './replication.js';
 import { securityDirectives } from './security.js';
+import { sessionDirectives } from './sessions.js';
 import { tlsDirectives } from './tls.js';
 
 /** All directives by their newer name. */
@@ -25,6 +26,7 @@ export const DIRECTIVES = {
   ...memoryDirectives,
   ...persistenceDirectives,
   ...replicationDirectives,
+  ...sessionDirectives,
   ...clusterDirectives,
   ...encodingDirectives,
 };

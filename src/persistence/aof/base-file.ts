@@ -23,11 +23,15 @@ const CHECKSUM_BYTES = 8;
 
 /** The header and trailer of a base of commands. The header loads the function libraries, the trailer has the position. */
 export class CommandFrame implements FileFrame {
-  /** @param timestamp seconds; null without `aof-timestamp-enabled` */
+  /**
+   * @param timestamp seconds; null without `aof-timestamp-enabled`
+   * @param commands further commands of the header
+   */
   constructor(
     private readonly functions: readonly string[],
     private readonly timestamp: number | null,
     private readonly position: StreamPosition | null,
+    private readonly commands: readonly (readonly string[])[] = [],
   ) {}
 
   header(): Buffer {
@@ -35,6 +39,7 @@ export class CommandFrame implements FileFrame {
     return Buffer.concat([
       lines,
       ...this.functions.map((source) => encodeCommands([['FUNCTION', 'LOAD', source]])),
+      encodeCommands(this.commands),
     ]);
   }
 

@@ -160,7 +160,7 @@ export class Rewrite {
     const position = snapshots.streamPosition();
     const frame = values['aof-use-rdb-preamble']
       ? snapshots.newBaseFrame(position)
-      : new CommandFrame(snapshots.functions, timestamp, position);
+      : new CommandFrame(snapshots.functions, timestamp, position, snapshots.baseCommands());
     const file = new SnapshotFile(
       server.platform,
       { createTemporary: () => directory.temporaries.create('base'), path: directory.pathOf(base.name) },

@@ -14,7 +14,7 @@ import { parseSafeInteger } from '../../resp/numbers.js';
 import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
-import { OPEN_IMPORTS_FIELD } from '../snapshot/snapshot-frame.js';
+import { OPEN_IMPORTS_FIELD, SESSIONS_FIELD } from '../snapshot/snapshot-frame.js';
 
 export interface LoadOptions {
   /** `rdbchecksum`. */
@@ -102,8 +102,8 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB age ${ageSeconds} seconds`);
     } else if (name === 'used-mem') {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
-    } else if (name === OPEN_IMPORTS_FIELD) {
-      this.keyspace.loadedImports = value;
+    } else if (name === OPEN_IMPORTS_FIELD || name === SESSIONS_FIELD) {
+      this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {
       this.log.notice(`RDB '${name}': ${value}`);
     }

@@ -68,6 +68,8 @@ export interface Origin {
 
 /** A field of Vedette: the imports of slots that were open. Redis ignores fields that it does not know. */
 export const OPEN_IMPORTS_FIELD = 'slot-imports';
+/** A field of Vedette: the sessions of proxies. */
+export const SESSIONS_FIELD = 'sessions';
 
 /** The aux fields in Redis's order. */
 export function auxFields(origin: Origin): [string, string][] {

@@ -15,6 +15,8 @@ import type { Replication } from '../replication.js';
 
 /** Begins a capability that is a record about a slot move. */
 export const SLOT_RECORD_PREFIX = 'slot-move ';
+/** Begins a capability that is a record about the sessions of proxies. */
+export const SESSION_RECORD_PREFIX = 'session ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const BETWEEN_SERVERS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
@@ -89,6 +91,10 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
     }
     if (option === 'group' && client.isTrusted) {
       applyRecord(replication.group, args[i + 1]);
+      return;
+    }
+    if (option === 'capa' && client.isTrusted && args[i + 1].startsWith(SESSION_RECORD_PREFIX)) {
+      replication.onSessionRecord(args[i + 1], client.kind === 'master');
       return;
     }
     const record = client.isTrusted ? slotRecordIn(option, args[i + 1]) : null;

@@ -99,7 +99,7 @@ export class DisklessLoad implements SnapshotLoad {
     server.keyspace.databases.forEach((database, index) => {
       database.replaceContents(this.built.databases[index].entries);
     });
-    server.keyspace.loadedImports = this.built.loadedImports;
+    server.keyspace.loadedFields = this.built.loadedFields;
     announceDataset(context);
     this.listener.onLoaded({ streamDatabase: loader.facts.streamDatabase });
   }

@@ -15,6 +15,7 @@ import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
+import type { ClientSession } from './client-session.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
 import type { Transaction } from '../dispatch/transaction.js';
@@ -72,6 +73,8 @@ export class Client implements ConnectionHandler {
   secretArguments: number[] | null = null;
 
   transaction: Transaction | null = null;
+  /** Set while the client is a proxy's connection with a session. */
+  session: ClientSession | null = null;
   subscriptions: Subscriptions | null = null;
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
@@ -329,6 +332,7 @@ export class Client implements ConnectionHandler {
   /** Called when no further command is executed now, before the input buffer is used again. */
   endInput(): void {
     this.server.dispatcher.timing.endRun();
+    this.session?.endUnit();
     if (this.blocked === null) this.request = NO_REQUEST;
   }
 
@@ -388,6 +392,7 @@ export class Client implements ConnectionHandler {
       this.reply.clear();
       return;
     }
+    this.session?.beforeFlush();
     if (this.holds > 0 || (this.isStalled && !this.closeAfterReply)) return;
     const { heldReplies } = this.server;
     if (heldReplies.isHolding && heldReplies.mustHold(this)) {
@@ -447,7 +452,8 @@ export class Client implements ConnectionHandler {
   closeWithError(text: string): void {
     if (this.closed) return;
     const { connection } = this;
-    const canReply = this.mode === 'on' && !this.mayHaveHalfReply;
+    // A proxy with a session asks for the outcome instead.
+    const canReply = this.mode === 'on' && !this.mayHaveHalfReply && this.session === null;
     this.leaveServer();
     if (canReply) connection?.write(Buffer.from(`-${text}\r\n`, 'latin1'));
     connection?.end();

@@ -29,6 +29,11 @@ export class CommandTable {
     }
   }
 
+  /** Adds a command that COMMAND, COMMAND COUNT and the lists of ACL leave out, so that they stay those of Redis. */
+  registerUnlisted(spec: CommandSpec): void {
+    this.setName(spec.name, new Command(spec, null, () => this.nextId++));
+  }
+
   /** `rename-command`: the command is available under the new name only. An empty name removes it. */
   rename(name: string, newName: string): boolean {
     const lower = toLowerAscii(name);

@@ -87,6 +87,8 @@ export class Dispatcher {
    * @param named the entry for the command's name in the table
    */
   process(client: Client, request: Request, named = this.server.commands.findRequested(request)): void {
+    const { session } = client;
+    if (session !== null && !session.beginCommand(request, named)) return;
     client.scheduleFlush();
     const isMuted = client.replyMode !== 'on';
     if (isMuted) client.muteCommand();
@@ -94,15 +96,18 @@ export class Dispatcher {
     if (command !== null && this.mayRun(client, command, request))
       this.processAllowed(client, command, request);
     if (isMuted) client.commandEnded();
+    session?.endCommand();
   }
 
   /** Replies with an error to a command whose encoding exceeds a limit. */
   refuse(client: Client, request: Request, text: string): void {
+    client.session?.beginCommand(request, undefined);
     client.scheduleFlush();
     if (client.replyMode !== 'on') client.muteCommand();
     const command = this.resolve(client, request, this.server.commands.findRequested(request));
     if (command !== null) this.reject(client, command, text);
     client.commandEnded();
+    client.session?.endCommand();
   }
 
   private processAllowed(client: Client, command: Command, request: Request): void {
@@ -309,10 +314,15 @@ export class Dispatcher {
     this.server.blocking.serveReadyKeys();
   }
 
-  /** Propagates the unit and records in the client the positions of its last write. */
   private endUnitOf(client: Client, separate: boolean): void {
+    if (this.depth > 0) return;
+    if (client.session !== null) client.session.endCommand();
+    else if (!this.server.propagation.isEmpty) this.propagateUnit(client, separate);
+  }
+
+  /** Propagates the unit and records in the client the positions of its last write. */
+  propagateUnit(client: Client, separate: boolean): void {
     const { server } = this;
-    if (this.depth > 0 || server.propagation.isEmpty) return;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
     server.propagation.endUnit(separate);
     client.lastWriteOffset = server.replicationOffset;

@@ -17,7 +17,7 @@ export type Destination = 'log' | 'replicas';
 /** The destinations that receive a command. */
 export type Audience = 'all' | Destination | 'nobody';
 
-/** In the place of a database: the command is MULTI or EXEC, which need no SELECT. */
+/** In the place of a database: the command needs no SELECT, like MULTI and EXEC. */
 export const NO_DATABASE = -1;
 
 /** Receives encoded commands in order. */
@@ -27,6 +27,12 @@ export interface PropagationSink {
   append(databaseIndex: number, bytes: Buffer, start: number, end: number): void;
 }
 
+/** A session whose commands are adding to the unit. */
+export interface UnitOwner {
+  /** Called when the unit is about to end. Returns true if it has added a command that must not be separated from the others. */
+  completeUnit(): boolean;
+}
+
 const MULTI = withView(encodeCommands([['MULTI']]));
 const EXEC = withView(encodeCommands([['EXEC']]));
 const MOST_KEPT_COMMANDS = 4096;
@@ -34,6 +40,7 @@ const MOST_KEPT_COMMANDS = 4096;
 export class Propagation {
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
+  owner: UnitOwner | null = null;
   private sinks: PropagationSink[] = [];
   private readonly writer = new CommandWriter();
   /** The commands of the unit. */
@@ -54,6 +61,11 @@ export class Propagation {
   /** False without sinks: commands need not be collected then. */
   get isActive(): boolean {
     return this.sinks.length > 0;
+  }
+
+  /** The number of commands in the unit. */
+  get length(): number {
+    return this.count;
   }
 
   /** True if no command was added since the last unit ended. */
@@ -84,10 +96,11 @@ export class Propagation {
    * expiry).
    */
   endUnit(separate = false): void {
+    if (this.count === 0) return;
+    const isMarked = this.owner !== null && this.owner.completeUnit();
     const { sinks, count } = this;
-    if (count === 0) return;
     this.starts[count] = this.writer.length;
-    for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate);
+    for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
     this.discardUnit();
   }
 

@@ -1,0 +1,13 @@
+/** Directives for the sessions that a server keeps for proxies. */
+
+import type { DirectiveTable } from '../directive.js';
+import { INT_MAX, integer, memory } from '../value-types.js';
+
+const MEGABYTE = 1024 * 1024;
+
+/** All sessions are one string in a snapshot, so the upper bounds keep them below V8's limit for strings. */
+export const sessionDirectives = {
+  'session-max-reply-bytes': memory({ default: 4 * MEGABYTE, min: 0, max: 64 * MEGABYTE, hidden: true }),
+  'session-max-memory': memory({ default: 64 * MEGABYTE, min: 0, max: 256 * MEGABYTE, hidden: true }),
+  'session-timeout': integer({ default: 300, min: 1, max: INT_MAX, hidden: true }),
+} satisfies DirectiveTable;

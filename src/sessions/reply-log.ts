@@ -1,0 +1,172 @@
+/**
+ * The replies of consecutive commands of a session, as bytes.
+ *
+ * Each command has one entry: `<length>:<reply>`, or `-` if its reply was not kept. Records carry the entries in the same form.
+ * A position counts all bytes that were ever appended, so it stays valid when the oldest entries are dropped.
+ */
+import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from '../resp/byte-ranges.js';
+import { integerLength, writeInteger } from '../resp/number-bytes.js';
+import type { OutputBuffer } from '../resp/output-buffer.js';
+
+const COLON = 58;
+const MISSING = 45;
+const ZERO = 48;
+const SMALLEST_BYTES = 256;
+/** A larger buffer is freed when the log becomes empty. */
+const LARGEST_IDLE_BYTES = 32 * 1024;
+/** The most bytes that an entry has in front of its reply. */
+export const ENTRY_HEADER_BYTES = 11;
+
+/** The memory of all sessions of a server. */
+export interface MemoryAccount {
+  usedBytes: number;
+}
+
+export class ReplyLog {
+  /** The numbers of the first and the last command with an entry. `first` is `last + 1` in an empty log. */
+  first = 1;
+  last = 0;
+  private buffer = NO_BYTES;
+  private capacity = 0;
+  private start = 0;
+  private end = 0;
+  /** The position of the buffer's first byte. */
+  private base = 0;
+
+  constructor(private readonly account: MemoryAccount) {}
+
+  get sizeBytes(): number {
+    return this.end - this.start;
+  }
+
+  get startPosition(): number {
+    return this.base + this.start;
+  }
+
+  get endPosition(): number {
+    return this.base + this.end;
+  }
+
+  /** Whether this many further bytes need no more memory. */
+  hasRoomFor(bytes: number): boolean {
+    return this.sizeBytes + bytes <= this.capacity;
+  }
+
+  /** Appends the reply of the next command, which is the last `length` bytes of the output. */
+  append(output: OutputBuffer, length: number): void {
+    this.reserve(length + ENTRY_HEADER_BYTES);
+    const at = writeInteger(this.buffer, this.end, length, integerLength(length));
+    this.buffer[at] = COLON;
+    output.copyLast(length, this.buffer, at + 1);
+    this.end = at + 1 + length;
+    this.last++;
+  }
+
+  appendMissing(): void {
+    this.reserve(1);
+    this.buffer[this.end++] = MISSING;
+    this.last++;
+  }
+
+  /** Appends the entries of the commands from `first` to `last`. They replace entries with the same numbers. */
+  appendEntries(first: number, last: number, entries: string): void {
+    if (first <= this.first || first > this.last + 1) this.restartAt(first);
+    else if (first <= this.last) this.end = this.indexOf(first);
+    this.reserve(entries.length);
+    this.end = writeLatin1(this.buffer, this.end, entries);
+    this.last = last;
+  }
+
+  /** Drops the entries before that of a command. */
+  dropBefore(number: number): void {
+    if (number > this.last) {
+      this.restartAt(this.last + 1);
+    } else if (number > this.first) {
+      this.start = this.indexOf(number);
+      this.first = number;
+    }
+  }
+
+  /** Drops all entries. The next one belongs to this command. */
+  restartAt(number: number): void {
+    this.base += this.end;
+    this.start = this.end = 0;
+    this.first = number;
+    this.last = number - 1;
+    if (this.capacity > LARGEST_IDLE_BYTES) this.useBuffer(NO_BYTES);
+  }
+
+  free(): void {
+    this.restartAt(this.last + 1);
+    this.useBuffer(NO_BYTES);
+  }
+
+  /** Copies the entries between two positions. Returns the index after them in the target. */
+  copyEntries(from: number, to: number, target: Buffer, at: number): number {
+    copyBytes(this.buffer, from - this.base, target, at, to - from);
+    return at + to - from;
+  }
+
+  /** The replies from a command on, up to the first one that was not kept. They are valid until the log changes. */
+  repliesFrom(number: number): Buffer[] {
+    const replies: Buffer[] = [];
+    if (number < this.first || number > this.last) return replies;
+    for (let at = this.indexOf(number); at < this.end && this.buffer[at] !== MISSING;) {
+      const next = this.endOfEntry(at);
+      replies.push(this.buffer.subarray(this.buffer.indexOf(COLON, at) + 1, next));
+      at = next;
+    }
+    return replies;
+  }
+
+  private indexOf(number: number): number {
+    let at = this.start;
+    for (let skipped = this.first; skipped < number; skipped++) at = this.endOfEntry(at);
+    return at;
+  }
+
+  private endOfEntry(from: number): number {
+    const { buffer } = this;
+    if (buffer[from] === MISSING) return from + 1;
+    let length = 0;
+    let at = from;
+    while (buffer[at] !== COLON) length = length * 10 + buffer[at++] - ZERO;
+    return at + 1 + length;
+  }
+
+  private reserve(bytes: number): void {
+    if (this.end + bytes <= this.capacity) return;
+    const { buffer, start, end, sizeBytes } = this;
+    // Moving the entries is worth its time only if it frees much of the buffer.
+    if (2 * sizeBytes + bytes > this.capacity)
+      this.useBuffer(allocateBytes(2 * sizeBytes + bytes + SMALLEST_BYTES));
+    buffer.copy(this.buffer, 0, start, end);
+    this.base += start;
+    this.start = 0;
+    this.end = sizeBytes;
+  }
+
+  private useBuffer(buffer: Buffer): void {
+    this.account.usedBytes += buffer.length - this.capacity;
+    this.buffer = buffer;
+    this.capacity = buffer.length;
+  }
+}
+
+/** The number of entries in a text; -1 if it is no sequence of whole entries. */
+export function countEntries(text: string): number {
+  let count = 0;
+  for (let at = 0; at < text.length; count++) {
+    at = text.charCodeAt(at) === MISSING ? at + 1 : endOfPrefixed(text, at);
+    if (at < 0) return -1;
+  }
+  return count;
+}
+
+/** The index after `<length>:<bytes>`; -1 if the text has something else at this index. */
+export function endOfPrefixed(text: string, from: number): number {
+  let length = 0;
+  let at = from;
+  for (let digit; (digit = text.charCodeAt(at) - ZERO) >= 0 && digit <= 9; at++) length = length * 10 + digit;
+  return at > from && text.charCodeAt(at) === COLON && at + length < text.length ? at + 1 + length : -1;
+}

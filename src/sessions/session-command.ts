@@ -1,0 +1,114 @@
+/** SESSION: the command that a proxy sends to a master. docs/proxy.md describes the protocol. */
+import type { Request } from '../resp/request.js';
+import type { Client } from '../server/clients/client.js';
+import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
+import type { Sessions } from './sessions.js';
+import { formatToken, parseToken } from './token.js';
+
+const INVALID_TOKEN = 'ERR invalid session token';
+
+export function sessionCommand(sessions: Sessions): CommandSpec {
+  return {
+    ...declare('session', 'Lets a proxy learn the outcome of its commands after a failover.', -2, []),
+    subcommands: [
+      subcommand(
+        'open',
+        'Numbers the following commands and keeps their replies.',
+        2,
+        ['may_replicate'],
+        (client) => open(sessions, client),
+      ),
+      // With `may_replicate` the answer waits for the replicas of a durable group, and for the end of a hand-over.
+      subcommand(
+        'resume',
+        'Stops a session and tells its outcome.',
+        4,
+        ['may_replicate'],
+        (client, request) => resume(sessions, client, request),
+      ),
+      subcommand('forget', 'Drops a session whose outcome the proxy knows.', 3, [], (client, request) =>
+        forget(sessions, client, request),
+      ),
+      subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
+      subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
+    ],
+  };
+}
+
+function declare(name: string, summary: string, arity: number, flags: readonly CommandFlag[]): CommandSpec {
+  return { name, summary, since: '7.2.0', group: 'connection', arity, flags };
+}
+
+/** With `no_auth` ACL rules do not apply, so every user can have sessions. The login is checked here instead. */
+function subcommand(
+  name: string,
+  summary: string,
+  arity: number,
+  flags: readonly CommandFlag[],
+  handler: CommandHandler,
+): CommandSpec {
+  return {
+    ...declare(name, summary, arity, [
+      'no_auth',
+      'noscript',
+      'no_multi',
+      'skip_monitor',
+      'skip_slowlog',
+      ...flags,
+    ]),
+    handler: (client, request) => {
+      const { server, reply } = client;
+      if (!client.authenticated && !server.acl.defaultUser.isOpen)
+        reply.error('NOAUTH Authentication required.');
+      else if (server.mode === 'cluster') reply.error('ERR Sessions are not available in cluster mode');
+      else if (server.role === 'replica')
+        reply.error("READONLY You can't write against a read only replica.");
+      else handler(client, request);
+    },
+  };
+}
+
+function open(sessions: Sessions, client: Client): void {
+  if (client.session !== null || client.kind !== 'normal') {
+    client.reply.error('ERR This connection cannot open another session');
+    return;
+  }
+  const token = sessions.open(client);
+  const { reply } = client;
+  if (token === null) return reply.error("OOM No room for a session within 'session-max-memory'.");
+  reply.arrayHeader(2);
+  reply.bulk(formatToken(token));
+  // The proxy needs the id for CLIENT UNBLOCK, and a later command that asks for it would get a number.
+  reply.integer(client.id);
+}
+
+function resume(sessions: Sessions, client: Client, request: Request): void {
+  const { reply } = client;
+  const token = parseToken(request.text(2));
+  const received = request.safeInteger(3);
+  if (token === null) return reply.error(INVALID_TOKEN);
+  if (!(received >= 0)) return reply.error('ERR value is not an integer or out of range');
+  if (client.session !== null) return reply.error('ERR A connection with a session cannot resume one');
+  const outcome = sessions.resume(client, token, received);
+  if (outcome === null)
+    return reply.error('NOSESSION No such session. Its commands may or may not have run.');
+  reply.arrayHeader(3);
+  reply.integer(outcome.last);
+  reply.integer(outcome.writes);
+  reply.arrayHeader(outcome.replies.length);
+  for (const bytes of outcome.replies) reply.bulkBuffer(bytes);
+}
+
+function forget(sessions: Sessions, client: Client, request: Request): void {
+  const token = parseToken(request.text(2));
+  if (token === null) return client.reply.error(INVALID_TOKEN);
+  sessions.forget(client, token);
+  client.reply.ok();
+}
+
+/** A valid CONFIRM or END on a connection with a session does not get here (recorder.ts). */
+function refuseNotice({ reply, session }: Client): void {
+  reply.error(
+    session === null ? 'ERR This connection has no session' : 'ERR value is not an integer or out of range',
+  );
+}
