@@ -5,6 +5,7 @@ import type { ProxyClient } from './clients/proxy-client.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { ScriptStore } from './script-store.js';
+import type { Term } from './servers/watched-server.js';
 import type { CompleteSettings } from './settings.js';
 
 export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash'>;
@@ -19,6 +20,8 @@ export interface ProxyContext {
   readonly scripts: ScriptStore;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
   readonly clientsById: Map<number, ProxyClient>;
+  /** Servers that do not know the command SESSION. */
+  readonly termsWithoutSessions: WeakSet<Term>;
 }
 
 /** A client can always have this much in the proxy, whatever the limits are. It is the size of one read. */

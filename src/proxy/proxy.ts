@@ -52,6 +52,7 @@ export class Proxy {
       memory: { usedBytes: 0 },
       scripts: new ScriptStore(),
       clientsById: new Map(),
+      termsWithoutSessions: new WeakSet(),
     };
     const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
     this.masterRoute = new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {

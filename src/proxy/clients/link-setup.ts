@@ -5,7 +5,7 @@
 import { refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { PROTECTED } from '../own-replies.js';
-import type { LostLink } from './in-flight.js';
+import { OPEN } from '../sessions/proxy-session.js';
 import type { ProxyClient } from './proxy-client.js';
 import type { ServerLink } from './server-link.js';
 import { idInHello } from './state-changes.js';
@@ -14,6 +14,8 @@ import { withReceiverId } from './tracking.js';
 export class LinkSetup {
   private pendingReplies = 0;
   private afterReplies: () => void = () => undefined;
+  /** The command that frees the client's earlier session. */
+  private forgetting: readonly string[] | null = null;
 
   constructor(
     private readonly client: ProxyClient,
@@ -22,24 +24,30 @@ export class LinkSetup {
 
   /** Ends with `onReady` of the client's upstream, or with the end of the link. */
   start(): void {
-    const { upstream } = this.client;
     this.step(
       () => this.checkProtection(),
       () =>
         this.step(
           () => this.logIn(),
-          () => (upstream.lost === null ? this.restore() : this.recover(upstream.lost)),
+          () =>
+            this.step(
+              () => this.recover(),
+              () => this.restore(),
+            ),
         ),
     );
   }
 
   /**
-   * The one place that learns which commands in flight have run. A server without sessions cannot tell, so any command that was
+   * The one place that learns which commands in flight have run. Without a session the server cannot tell, so any command that was
    * sent may have run.
    */
-  private recover(lost: LostLink): void {
-    this.client.upstream.settle(lost.sentEnd);
-    if (!this.link.isClosed) this.restore();
+  private recover(): void {
+    const { client, link } = this;
+    const { session, upstream } = client;
+    const { question } = session;
+    if (question === null) return upstream.settle(upstream.lost?.sentEnd ?? 0);
+    this.ask(question, (reply) => (this.forgetting = session.onOutcome(link, reply)));
   }
 
   private restore(): void {
@@ -96,6 +104,7 @@ export class LinkSetup {
   }
 
   private restoreIdentity(): void {
+    if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
     const { protocol, name, database, settings, toldId } = this.client.state;
     if (protocol !== 2 || name !== '' || toldId !== null) {
       const hello = ['HELLO', String(protocol), ...(name === '' ? [] : ['SETNAME', name])];
@@ -107,7 +116,12 @@ export class LinkSetup {
   }
 
   private restoreActivity(): void {
-    const { subscriptions, isMonitor } = this.client.state;
+    const { client, link } = this;
+    const { subscriptions, isMonitor, transaction, caching } = client.state;
+    // Later there is no place for SESSION OPEN before the next write.
+    const opens =
+      (transaction !== null || caching?.number === client.queue.head) && client.session.mayOpen(link);
+    if (opens) this.ask(OPEN, (reply) => client.session.onOpened(link, reply, this.pendingReplies - 1));
     this.restoreTracking();
     if (isMonitor) this.demand(['MONITOR']);
     for (const [command, channels] of Object.entries(subscriptions)) {

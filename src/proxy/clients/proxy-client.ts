@@ -11,6 +11,7 @@ import { exceedsLimits, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { errorReply, READ_ONLY_PORT } from '../own-replies.js';
 import type { Route } from '../servers/route.js';
+import { ProxySession } from '../sessions/proxy-session.js';
 import { CommandQueue } from './command-queue.js';
 import { ConnectionState } from './connection-state.js';
 import { ReplyRouter } from './reply-router.js';
@@ -30,13 +31,14 @@ export class ProxyClient implements ConnectionHandler {
   readonly sender: Sender;
   readonly replies: ReplyRouter;
   readonly upstream: Upstream;
+  readonly session = new ProxySession(this);
   /** The clients whose invalidations are redirected to this one. */
   readonly trackers = new Set<ProxyClient>();
   /** Bytes are passed on without a look, and the client ends with its link. */
   isTunnel = false;
   isClosed = false;
 
-  private readonly name: string;
+  readonly name: string;
   private hasHadLink = false;
   /** The client has sent all that it will send. */
   private hasEnded = false;
@@ -68,7 +70,7 @@ export class ProxyClient implements ConnectionHandler {
 
   /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
   get needsLink(): boolean {
-    return !this.hasHadLink || this.hasCommands || this.state.isListening;
+    return !this.hasHadLink || this.hasCommands || this.state.isListening || this.session.isOverdue;
   }
 
   /** Whether the client does not take its replies. */
@@ -165,6 +167,7 @@ export class ProxyClient implements ConnectionHandler {
   }
 
   becomeTunnel(link: ServerLink): void {
+    this.session.end(link);
     this.isTunnel = true;
     this.queue.sendRest(link.output);
     link.output.flush();
@@ -188,6 +191,7 @@ export class ProxyClient implements ConnectionHandler {
     this.queue.trim();
     this.output.trim();
     this.upstream.link?.trim();
+    this.session.checkOverdue();
   }
 
   private sendCommands(): void {
@@ -228,7 +232,7 @@ export class ProxyClient implements ConnectionHandler {
     if (queue.partialKind !== Kind.ByArguments && kindWithoutArguments(queue.partialKind) === null) {
       queue.protocolError = 'too big request for the proxy';
     } else if (sender.canSendPartial) {
-      queue.sendPartial(link.output);
+      if (sender.admitsPartial(link)) queue.sendPartial(link.output);
       link.output.flush();
       queue.forgetSent();
     } else {
@@ -268,6 +272,7 @@ export class ProxyClient implements ConnectionHandler {
   private release(): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.session.end(this.upstream.link);
     this.upstream.close();
     this.queue.free();
     this.output.free();

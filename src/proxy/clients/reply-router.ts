@@ -33,6 +33,7 @@ export class ReplyRouter {
   onReply(link: ServerLink, bytes: Buffer, start: number, end: number): void {
     const { queue, output } = this.client;
     const type: ReplyType = bytes[start];
+    if (type === ReplyType.WriteCount) return this.client.session.noteWrites(bytes, start, end);
     if (
       this.isPlain &&
       type !== ReplyType.Error &&

@@ -73,9 +73,11 @@ export class Sender {
 
   /** Writes the commands that can be sent. This is the only place where a client's whole commands go to a server. */
   send(link: ServerLink): void {
-    const { queue } = this.client;
+    const { queue, session } = this.client;
     while (queue.sent < queue.tail && (this.blocking === null || this.blockedKind === null)) {
+      if (!session.prepare(link)) break;
       queue.sendUpTo(this.endOfPlainCommands(), link.output);
+      session.noteSent();
       if (queue.sent === queue.tail || !this.sendNext(link)) break;
     }
     link.output.flush();
@@ -91,12 +93,18 @@ export class Sender {
     );
   }
 
-  /** The reply for the client, given the server's reply to the oldest command. */
-  replyInPlaceOf(reply: Buffer): Buffer {
-    const { queue, state, upstream } = this.client;
-    const abort = this.aborted.get(queue.head);
+  /** Returns false if the session lets such a command wait. */
+  admitsPartial(link: ServerLink): boolean {
+    const { queue, session } = this.client;
+    return session.prepare(link) && session.admits(link, queue.partialKind, this.isInTransaction);
+  }
+
+  /** The reply for the client, given the server's reply to a command. */
+  replyInPlaceOf(reply: Buffer, number = this.client.queue.head): Buffer {
+    const { state, upstream } = this.client;
+    const abort = this.aborted.get(number);
     if (abort === undefined) return reply;
-    this.aborted.delete(queue.head);
+    this.aborted.delete(number);
     // The user may lack the permission for DISCARD. Then only the end of the link ends the transaction.
     if (isErrorReply(reply)) upstream.leaveAtOnce();
     if (abort === 'failed' || state.transaction?.hasFailed === true) return TRANSACTION_FAILED;
@@ -130,12 +138,13 @@ export class Sender {
   }
 
   private endOfPlainCommands(): number {
-    const { queue } = this.client;
+    const { queue, session } = this.client;
+    const lastPlainKind = session.admitsWrites ? this.lastPlainKind : Kind.Read;
     const hasSettled = queue.settled.size > 0;
     let number = queue.sent;
     for (; number < queue.tail; number++) {
       const kind = queue.kindOf(number);
-      if (kind > this.lastPlainKind || (hasSettled && queue.settled.has(number))) break;
+      if (kind > lastPlainKind || (hasSettled && queue.settled.has(number))) break;
       if (kind !== Kind.Read) this.hasWritten = true;
     }
     return number;
@@ -191,6 +200,7 @@ export class Sender {
       return false;
     }
     if (kind === Kind.Scan && this.movesToServerOfCursor(link)) return false;
+    if (!client.session.admits(link, kind, this.isInTransaction)) return false;
     if (effectOf(kind) !== Effect.None) this.hasWritten = true;
     const replacement =
       isBlocking(kind) && !this.isInTransaction
@@ -202,6 +212,7 @@ export class Sender {
       link.output.add(replacement);
       queue.skip();
     }
+    client.session.noteSent();
     return true;
   }
 

@@ -216,6 +216,7 @@ export class Upstream {
   }
 
   private endLink(): void {
+    this.client.session.onLinkEnded();
     this.link?.close();
     this.link = null;
     this.verdict = 'use';

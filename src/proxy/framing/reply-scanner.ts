@@ -18,6 +18,8 @@ export const enum ReplyType {
   Push = 62,
   Map = 37,
   Attribute = 124,
+  /** No reply: a master tells a session its count of writes in such a line. */
+  WriteCount = 64,
 }
 
 export class ReplyScanner extends Scanner {
@@ -47,6 +49,7 @@ export class ReplyScanner extends Scanner {
       case ReplyType.Null:
       case ReplyType.Double:
       case ReplyType.Boolean:
+      case ReplyType.WriteCount:
       case ReplyType.BigNumber: {
         const next = endOfLine(bytes, at + 1, end);
         if (next === INCOMPLETE) return this.stopAt(at);

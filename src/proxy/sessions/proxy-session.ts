@@ -1,0 +1,221 @@
+/**
+ * A client's session at its master (src/sessions/): opens it before the first write, confirms replies, and asks the next master
+ * for the outcome.
+ *
+ * The master numbers the commands on the link, and the proxy maps these numbers to those of the client's queue by one difference.
+ * When that would not hold any more, or the user changes, the proxy waits for the outstanding replies and ends the session.
+ */
+import { encodeCommand } from '../../client/command-link.js';
+import type { ProxyClient } from '../clients/proxy-client.js';
+import type { ServerLink } from '../clients/server-link.js';
+import { Effect, effectOf, Kind } from '../commands/kinds.js';
+import { refusalOf } from '../commands/refusals.js';
+import { errorTextOf } from '../framing/reply-scanner.js';
+import type { Term } from '../servers/watched-server.js';
+import { parseOpening, parseOutcome } from './answers.js';
+import { settleByOutcome } from './recovery.js';
+
+/** After a refusal, for example for lack of memory, writes go without a session for this long. */
+const RETRY_MS = 1000;
+const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
+const ZERO = 48;
+const CR = 13;
+
+export const OPEN = encodeCommand(['SESSION', 'OPEN']);
+const END = encodeCommand(['SESSION', 'END']);
+const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
+
+export class ProxySession {
+  /** Whether writes can be sent without a look at the session. */
+  admitsWrites = false;
+  /** Whether the client needs a link although it has no command, so that a loss of its writes is noticed. */
+  isOverdue = false;
+
+  /** It is kept after the end of its link, until the outcome of the commands does not matter any more. */
+  private opened: { readonly token: string; readonly term: Term } | null = null;
+  private phase: 'detached' | 'opening' | 'attached' = 'detached';
+  private retryAtMs = 0;
+  /** The number in the queue of the session's command 0, which does not exist. */
+  private base = 0;
+  /** The session has got the commands before this number in the queue. */
+  private sentEnd = 0;
+  private confirmedEnd = 0;
+  /** The commands that the master has reported as changes of its dataset. */
+  private writes = 0;
+  private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
+
+  constructor(private readonly client: ProxyClient) {}
+
+  /** Called before commands are added to the link's output. Returns false if they have to wait. */
+  prepare(link: ServerLink): boolean {
+    const { queue } = this.client;
+    if (this.phase !== 'attached') return this.phase === 'detached';
+    if (this.isInsideCommand) return true;
+    // The proxy has answered a command itself.
+    if (queue.sent !== this.sentEnd) return this.endWhenAnswered(link);
+    if (queue.head > this.confirmedEnd) this.confirm(link);
+    return true;
+  }
+
+  /** Called after {@link prepare} for a command that is not sent without a look. Returns false if it has to wait. */
+  admits(link: ServerLink, kind: Kind, isInTransaction: boolean): boolean {
+    if (this.isInsideCommand) return true;
+    if (endsSession(kind)) {
+      this.retryAtMs = 0;
+      return this.phase !== 'attached' || this.endWhenAnswered(link);
+    }
+    if (this.admitsWrites || !needsSession(kind)) return true;
+    if (isInTransaction || !this.mayOpen(link)) {
+      this.opened = null;
+      return true;
+    }
+    this.phase = 'opening';
+    link.request(OPEN, (reply) => {
+      const earlier = this.opened;
+      if (refusalOf(reply) !== null) return this.client.upstream.lose(errorTextOf(reply));
+      this.onOpened(link, reply, 0);
+      if (earlier !== null) link.request(['SESSION', 'FORGET', earlier.token], () => undefined);
+    });
+    return false;
+  }
+
+  /** Called after commands were added to the link's output. */
+  noteSent(): void {
+    if (this.phase === 'attached') this.sentEnd = this.client.queue.sent;
+  }
+
+  /** Takes the line `@<count>`. */
+  noteWrites(bytes: Buffer, start: number, end: number): void {
+    let count = 0;
+    for (let at = start + 1; at < end && bytes[at] !== CR; at++) count = count * 10 + bytes[at] - ZERO;
+    this.writes = count;
+  }
+
+  mayOpen({ term }: ServerLink): boolean {
+    const { route, context } = this.client;
+    if (route.isReadOnly || context.termsWithoutSessions.has(term)) {
+      this.admitsWrites = this.opened === null;
+      return false;
+    }
+    return context.platform.clock.monotonicMs() >= this.retryAtMs;
+  }
+
+  /**
+   * Takes the answer to SESSION OPEN. No command of the client is in flight.
+   * @param ownCount the commands that the proxy itself has sent after it
+   */
+  onOpened(link: ServerLink, reply: Buffer, ownCount: number): void {
+    const { queue, context } = this.client;
+    const opening = parseOpening(reply);
+    this.reset();
+    if (opening === null) {
+      if (NOT_SUPPORTED.test(errorTextOf(reply))) context.termsWithoutSessions.add(link.term);
+      this.retryAtMs = context.platform.clock.monotonicMs() + RETRY_MS;
+      return;
+    }
+    link.clientId = opening.clientId;
+    this.opened = { token: opening.token, term: link.term };
+    this.phase = 'attached';
+    this.admitsWrites = true;
+    this.base = queue.sent - 1 - ownCount;
+    this.sentEnd = this.confirmedEnd = queue.sent;
+  }
+
+  onLinkEnded(): void {
+    this.phase = 'detached';
+    this.admitsWrites = false;
+    this.retryAtMs = 0;
+  }
+
+  /** Called once a second. Clients with commands have had their turn at a new master by then. */
+  checkOverdue(): void {
+    if (this.phase !== 'detached' || this.writes === 0 || this.client.upstream.link !== null) return;
+    this.isOverdue = true;
+    this.client.advance();
+  }
+
+  /** The command that asks a new link for the outcome; null without a session. */
+  get question(): readonly string[] | null {
+    if (this.opened === null) return null;
+    const received = Math.min(this.client.queue.head, this.sentEnd) - 1 - this.base;
+    return ['SESSION', 'RESUME', this.opened.token, String(received)];
+  }
+
+  /**
+   * Settles the commands in flight by the answer to {@link question}.
+   *
+   * That a command has not run holds only for the master that says so. So the session is kept until another one has taken over
+   * the commands, and each further link asks again.
+   * @returns the command that frees the session at the master; null if the session is still needed, or unknown there
+   */
+  onOutcome(link: ServerLink, reply: Buffer): readonly string[] | null {
+    const { client, opened, sentEnd } = this;
+    if (opened === null) return null;
+    const outcome = parseOutcome(reply);
+    this.isOverdue = false;
+    if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
+    this.writes = 0;
+    const known = outcome && { executedEnd: this.base + outcome.last + 1, replies: outcome.replies };
+    settleByOutcome(client, { term: opened.term, sentEnd, refused: null }, known);
+    if (outcome !== null && client.queue.head < sentEnd) return null;
+    this.reset();
+    return outcome === null ? null : ['SESSION', 'FORGET', opened.token];
+  }
+
+  /** Frees the session at the master, because the client leaves or its link becomes a tunnel. */
+  end(link: ServerLink | null): void {
+    if (link !== null && this.phase === 'attached' && !this.isInsideCommand) {
+      link.output.add(END);
+      link.output.flush();
+    }
+    this.reset();
+  }
+
+  /** Whether the start of the next command was sent, because the command is too large to keep. */
+  private get isInsideCommand(): boolean {
+    const { queue } = this.client;
+    return !queue.isKept(queue.sent);
+  }
+
+  private endWhenAnswered(link: ServerLink): boolean {
+    const { queue } = this.client;
+    if (queue.head < queue.sent) return false;
+    this.end(link);
+    return true;
+  }
+
+  private confirm(link: ServerLink): void {
+    const { confirmation } = this;
+    this.confirmedEnd = this.client.queue.head;
+    const number = String(this.confirmedEnd - 1 - this.base);
+    const tail = `$${number.length}\r\n${number}\r\n`;
+    for (let i = 0; i < tail.length; i++) confirmation[CONFIRM_HEAD.length + i] = tail.charCodeAt(i);
+    link.output.add(confirmation, 0, CONFIRM_HEAD.length + tail.length);
+  }
+
+  private reportLoss({ server }: ServerLink, count: number): void {
+    const { context, name } = this.client;
+    context.counters.lostWrites += count;
+    context.log.warning(
+      `Lost writes: ${count} that the client ${name} got replies for are missing at ${server.name}`,
+    );
+  }
+
+  private reset(): void {
+    this.opened = null;
+    this.phase = 'detached';
+    this.admitsWrites = this.isOverdue = false;
+    this.writes = 0;
+  }
+}
+
+/** SESSION OPEN cannot be sent inside a transaction, nor between CLIENT CACHING and its command. */
+function needsSession(kind: Kind): boolean {
+  const effect = effectOf(kind);
+  return effect === Effect.Data || effect === Effect.Message || kind === Kind.Multi || kind === Kind.Caching;
+}
+
+/** A session belongs to one user. */
+function endsSession(kind: Kind): boolean {
+  return kind === Kind.Login || kind === Kind.Reset || kind === Kind.Quit;
+}
