@@ -13,6 +13,7 @@ import { nameMutations } from './name-mutations.js';
 import { mutations } from './mutations.js';
 import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
+import { sessionMutations } from './session-mutations.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
@@ -35,6 +36,7 @@ const chosen = [
   ...refusalMutations,
   ...fileMutations,
   ...reshardingMutations,
+  ...sessionMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 
 describe('the simulator finds a violation if', () => {

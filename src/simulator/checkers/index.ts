@@ -9,6 +9,7 @@ import { checkConfigEpochs } from './config-epochs.js';
 import { checkDurableVotes } from './durable-votes.js';
 import { checkDurableWrites } from './durable-writes.js';
 import { checkEarlySuspicion } from './early-suspicion.js';
+import { checkEachCommandOnce } from './each-command-once.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkLinearizable } from './linearizable.js';
@@ -69,4 +70,5 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkAcknowledgedWrites(scene, onLost);
   checkDurableWrites(scene);
   checkLinearizable(scene);
+  checkEachCommandOnce(scene);
 }

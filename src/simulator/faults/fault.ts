@@ -55,8 +55,13 @@ export type FaultDetail =
   /** No data passes between the two sides. `right` null: all other members and clients. */
   | { readonly kind: 'partition'; readonly left: readonly string[]; readonly right: readonly string[] | null }
   | { readonly kind: 'one-way'; readonly from: readonly string[]; readonly to: readonly string[] }
-  /** All connections between the two sides break at once. */
-  | { readonly kind: 'cut'; readonly left: readonly string[]; readonly right: readonly string[] | null }
+  /** All connections between the two sides break at once. With `isOneSided` the right side still gets what was sent to it. */
+  | {
+      readonly kind: 'cut';
+      readonly left: readonly string[];
+      readonly right: readonly string[] | null;
+      readonly isOneSided?: true;
+    }
   /** A firewall resets the connections of some members to the target and refuses new ones, as if its process had died. */
   | { readonly kind: 'firewall'; readonly target: string; readonly rejected: readonly string[] }
   | {

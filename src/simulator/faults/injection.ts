@@ -202,6 +202,7 @@ export class Injection {
         network.cut(
           this.targets.namesOf(fault.left),
           fault.right === null ? null : this.targets.namesOf(fault.right),
+          fault.isOneSided,
         );
         return nothing;
       case 'firewall':

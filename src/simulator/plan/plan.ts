@@ -111,6 +111,8 @@ interface Conditions {
 export type SentinelPlan = Conditions & {
   readonly kind: 'sentinel';
   readonly topology: PlannedSentinelGroup;
+  /** The number of further clients, which reach the master through a proxy; absent: there is no proxy. */
+  readonly proxyClients?: number;
 };
 export type ReplicationPlan = Conditions & {
   readonly kind: 'replication';

@@ -63,6 +63,11 @@ export function countCoverage(scene: Scene): Coverage {
       if (isOvertaken) count('snapshots with values that changed meanwhile');
     });
   });
+  scene.on('proxied', ({ reply }) => {
+    count(
+      reply instanceof ReplyError ? `errors through the proxy: ${reply.code}` : 'commands through the proxy',
+    );
+  });
   scene.on('mixed', (_command, reply) => {
     count(reply instanceof ReplyError ? 'commands on shared keys refused' : 'commands on shared keys');
   });

@@ -9,7 +9,7 @@ import { Injection } from '../faults/injection.js';
 import type { Plan } from '../plan/plan.js';
 import { countCoverage, type Coverage } from '../report/coverage.js';
 import { recordTimeline, type TimelineEntry } from '../report/timeline.js';
-import type { WorkloadClient } from '../workload/client.js';
+import type { RunClient } from '../workload/client.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedClusterTopology } from './cluster-topology.js';
 import { findMissingMember } from './groups.js';
@@ -90,7 +90,7 @@ function createTopology(plan: Plan, logLevel: LogLevel): SimulatedTopology {
 /** The steps of a run. A violation ends it early. */
 class RunSequence {
   private readonly injection: Injection;
-  private clients: readonly WorkloadClient[] = [];
+  private clients: readonly RunClient[] = [];
 
   constructor(
     private readonly topology: SimulatedTopology,

@@ -14,6 +14,7 @@ import type { SettingChange } from '../faults/settings.js';
 import type { Plan } from '../plan/plan.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
+import type { ProxiedCommand } from '../workload/pipelining-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { WriteLedger } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -50,6 +51,8 @@ export interface SceneEvents {
   snapshot: (member: SimulatedMember, service: DataService) => void;
   /** A client got the reply to a command on shared keys. */
   mixed: (command: readonly string[], reply: Reply) => void;
+  /** A client of the proxy got the reply to a command or a transaction. */
+  proxied: (command: ProxiedCommand) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

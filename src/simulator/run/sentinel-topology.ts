@@ -2,9 +2,11 @@
 import type { Epoch } from '../../failover/epoch.js';
 import type { LogLevel } from '../../log/logger.js';
 import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
-import type { WorkloadClient } from '../workload/client.js';
+import type { RunClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
+import { PipeliningClient } from '../workload/pipelining-client.js';
 import { OtherMasters } from '../world/other-masters.js';
+import { startSimulatedProxy } from '../world/simulated-proxy.js';
 import { MASTER_NAME, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
@@ -22,6 +24,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   readonly recoveryLimitMs: number;
   private readonly lossAcceptance: LossAcceptance;
   private readonly otherMasters: OtherMasters;
+  private proxyClients: readonly PipeliningClient[] = [];
 
   constructor(
     private readonly plan: SentinelPlan,
@@ -91,11 +94,19 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     });
   }
 
-  clients(scene: Scene): WorkloadClient[] {
-    return Array.from({ length: this.plan.workload.clients }, (_, index) => {
+  clients(scene: Scene): RunClient[] {
+    const direct = Array.from({ length: this.plan.workload.clients }, (_, index) => {
       const process = this.world.virtualWorld.createProcess(`client-${index + 1}`);
       return new DiscoveringClient(scene, process, this.sentinelNames);
     });
+    const { proxyClients } = this.plan;
+    if (proxyClients === undefined) return direct;
+    const proxy = startSimulatedProxy(this.world, this.sentinelNames, this.logLevel);
+    this.proxyClients = Array.from({ length: proxyClients }, (_, index) => {
+      const process = this.world.virtualWorld.createProcess(`proxy-client-${index + 1}`);
+      return new PipeliningClient(scene, process, proxy);
+    });
+    return [...direct, ...this.proxyClients];
   }
 
   master(): string | null {
@@ -168,7 +179,8 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       // Sentinels may know more peers than exist, because of forged hellos.
       if (group.peers.size < this.knownPeers) return `${name} knows ${group.peers.size} sentinels`;
     }
-    return this.serversProblem();
+    const waiting = this.proxyClients.find(({ awaitsLastReplies }) => awaitsLastReplies);
+    return waiting === undefined ? this.serversProblem() : `${waiting.name} has not got all replies`;
   }
 
   /** The reason why the servers do not all follow the present master; null: they do. */

@@ -1,6 +1,6 @@
 /** The interface of a run to its topology, for all kinds of topologies. */
 import type { Operators } from '../faults/injection.js';
-import type { WorkloadClient } from '../workload/client.js';
+import type { RunClient } from '../workload/client.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import type { Scene } from './scene.js';
 
@@ -10,7 +10,7 @@ export interface SimulatedTopology extends Operators {
   readonly recoveryLimitMs: number;
   /** Starts all members and waits until they work together. */
   build(): void;
-  clients(scene: Scene): WorkloadClient[];
+  clients(scene: Scene): RunClient[];
   /**
    * Operator actions that only operators can do. They are called when all faults have ended, and again until everything
    * is in order.

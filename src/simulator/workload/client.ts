@@ -9,7 +9,15 @@ import { Writer, type ClientLoop, type Ways } from './writer.js';
 
 const CALL_TIMEOUT_MS = 1000;
 
-export abstract class WorkloadClient {
+/** What a run needs of a client. */
+export interface RunClient {
+  readonly name: string;
+  readonly acknowledgedCount: number;
+  start(): void;
+  stop(): void;
+}
+
+export abstract class WorkloadClient implements RunClient {
   private readonly loop: ClientLoop;
 
   constructor(

@@ -216,10 +216,10 @@ export class ConnectionEnd implements Connection {
   }
 
   /** Breaks the connection at both ends at once, without a message through the network. */
-  cut(): void {
+  cut(isOneSided = false): void {
     const { peer } = this;
     this.fail(systemError('ECONNRESET', 'read'));
-    peer?.fail(systemError('ECONNRESET', 'read'));
+    if (!isOneSided) peer?.fail(systemError('ECONNRESET', 'read'));
   }
 
   /** Called when the process has ended. */

@@ -95,14 +95,14 @@ export class VirtualNetwork {
     this.releaseHeld();
   }
 
-  /** Resets all connections between two sides, or all of one side, at both ends at once. */
-  cut(left: Names, right: Names | null = null): void {
+  /** Resets all connections between two sides, or all of one side, at both ends at once or only at the left one. */
+  cut(left: Names, right: Names | null = null, isOneSided = false): void {
     const onLeft = toSet(left);
     const onRight = right === null ? null : toSet(right);
     for (const connection of [...this.connections]) {
       const { party, peerParty } = connection;
       if (peerParty === null || !isNamed(party, onLeft)) continue;
-      if (onRight === null || isNamed(peerParty, onRight)) connection.cut();
+      if (onRight === null || isNamed(peerParty, onRight)) connection.cut(isOneSided);
     }
   }
 

@@ -10,6 +10,7 @@ import type { Family } from './family.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
+import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { modeChanges, settings } from './settings.js';
 import { shutdowns, snapshotRaces } from './shutdowns.js';
@@ -30,6 +31,7 @@ const FAMILIES: readonly Family[] = [
   manyMasters,
   nameOutages,
   downWhenRefused,
+  proxy,
 ];
 
 export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);

@@ -1,0 +1,35 @@
+/** A proxy in front of a group with sentinels, clients that send pipelines through it, and faults of its connections. */
+import type { SeededRandom } from '../../../platform/virtual/index.js';
+import { MASTER, type FaultDetail } from '../../faults/fault.js';
+import { between, oneOf } from '../draw.js';
+import { PROXY } from '../server-names.js';
+import { drawTimes, withFaults, type Family } from './family.js';
+
+export const proxy: Family = {
+  name: 'proxy',
+  // Only on request, because its clients make a run slower.
+  share: 0,
+  add(plan, random) {
+    if (plan.kind !== 'sentinel') return plan;
+    const faults = Array.from({ length: between(random, 2, 8) }, () => ({
+      ...drawFault(random),
+      ...drawTimes(random, plan),
+    }));
+    return withFaults({ ...plan, proxyClients: between(random, 1, 3) }, faults);
+  },
+};
+
+function drawFault(random: SeededRandom): FaultDetail {
+  const [left, right] = [[PROXY], [MASTER]];
+  return oneOf<FaultDetail>(random, [
+    { kind: 'cut', left, right },
+    { kind: 'cut', left, right, isOneSided: true },
+    { kind: 'partition', left, right },
+    { kind: 'one-way', from: left, to: right },
+    { kind: 'one-way', from: right, to: left },
+    { kind: 'slow-link', left, right, minMs: 5, maxMs: 200 },
+    { kind: 'kill', target: MASTER },
+    { kind: 'pause', target: MASTER },
+    { kind: 'command', target: MASTER, args: ['CLIENT', 'KILL', 'TYPE', 'normal'] },
+  ]);
+}

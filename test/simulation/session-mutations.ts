@@ -1,0 +1,97 @@
+/** Deliberate faults in the sessions that a master keeps for a proxy. */
+import type { Client } from '../../src/server/clients/client.js';
+import type { Server } from '../../src/server/server.js';
+import { Recorder } from '../../src/sessions/recorder.js';
+import { Sessions } from '../../src/sessions/sessions.js';
+import { MASTER, type Fault } from '../../src/simulator/faults/fault.js';
+import type { Plan } from '../../src/simulator/plan/plan.js';
+import { PROXY } from '../../src/simulator/plan/server-names.js';
+import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
+import { at, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
+import type { Command } from '../../src/server/dispatch/command.js';
+import type { Session } from '../../src/sessions/session.js';
+import { patch, type Mutation } from './mutation.js';
+
+function proxyPlan(seed: string, faults: readonly Fault[]): Plan {
+  const plan = asDurable(sentinelScenario(seed, faults, { downAfterMs: 300 }), 1);
+  return { ...plan, workload: { ...plan.workload, clients: 1, thinkMs: 20 }, proxyClients: 3 };
+}
+
+/** The master dies when its replicas have writes whose replies have not reached the proxy. */
+const REPLIES_LOST = [
+  at(500, 400, { kind: 'one-way', from: ['server-1'], to: [PROXY] }),
+  at(700, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
+];
+
+/** The proxy's connections are reset while their commands are on a slow way, and its new connections are faster. */
+const COMMANDS_OVERTAKEN = [
+  at(500, 100, { kind: 'slow-link', left: [PROXY], right: [MASTER], minMs: 800, maxMs: 800 }),
+  at(610, 0, { kind: 'cut', left: [PROXY], right: [MASTER], isOneSided: true }),
+  at(2000, 0, { kind: 'command', target: MASTER, args: ['PING'] }),
+];
+
+interface RecorderInside {
+  readonly server: Server;
+  readonly session: Session;
+  readonly command: Command | undefined;
+}
+
+export const sessionMutations: readonly Mutation[] = [
+  {
+    name: 'SESSION RESUME leaves the old connection open',
+    apply: () =>
+      patch(
+        Sessions,
+        'resume',
+        (original) =>
+          function (this: Sessions, client: Client, token, received) {
+            const older = [...client.server.clients.all()].filter(({ session }) => session !== null);
+            for (const other of older) other.close = () => undefined;
+            const outcome = original.call(this, client, token, received);
+            for (const other of older) Reflect.deleteProperty(other, 'close');
+            return outcome;
+          },
+      ),
+    plan: (seed) => proxyPlan(seed, COMMANDS_OVERTAKEN),
+    seeds: 1,
+    rules: ['each-command-once'],
+  },
+  {
+    name: 'a mark leaves out the replies of earlier reads',
+    apply: () =>
+      patch(
+        Recorder,
+        'record' as never,
+        ((original: (isWrite: boolean) => void) =>
+          function (this: RecorderInside, isWrite: boolean): void {
+            const { replies } = this.session;
+            if (this.command?.isReadOnly === true) replies.append = () => replies.appendMissing();
+            original.call(this, isWrite);
+            Reflect.deleteProperty(replies, 'append');
+          }) as never,
+      ),
+    plan: (seed) => proxyPlan(seed, REPLIES_LOST),
+    seeds: 1,
+    rules: ['program-order', 'true-replies', 'proxy-errors'],
+  },
+  {
+    name: 'a mark follows its unit instead of being in it',
+    apply: () =>
+      patch(
+        Recorder,
+        'completeUnit',
+        (original) =>
+          function (this: Recorder): boolean {
+            const { server } = this as unknown as RecorderInside;
+            server.platform.timers.after(200, () => {
+              if (server.role === 'master' && original.call(this)) server.dispatcher.endUnit();
+              server.scheduleTurnEnd();
+            });
+            return false;
+          },
+      ),
+    plan: (seed) => proxyPlan(seed, REPLIES_LOST),
+    seeds: 1,
+    rules: ['each-command-once'],
+  },
+];
