@@ -28,6 +28,11 @@ const PROGRAMS = {
     // Other versions have other replies and file formats than the tests expect.
     isInstalled: () => REDIS_PROGRAMS.every(isOnPath) && versionText('redis-server').includes(' v=7.0.'),
   },
+  'redis-py': {
+    name: 'redis-py',
+    howToGet: 'apt-get install python3-redis',
+    isInstalled: () => spawnSync('/usr/bin/python3', ['-c', 'import redis']).status === 0,
+  },
   chromium: {
     name: 'Chromium',
     howToGet: 'apt-get install chromium',

@@ -29,7 +29,12 @@ export class RefusedReplies {
     this.replies.set(this.next++, Buffer.from(reply));
     this.totalBytes += reply.length;
     while (queue.settled.has(this.next)) this.next++;
-    const isComplete = this.next >= queue.sent || queue.kindOf(this.next) === Kind.Subscription;
+    const isComplete = this.next >= queue.sent || !isAwaited(queue.kindOf(this.next));
     if (isComplete || exceedsLimits(context, this.totalBytes)) upstream.lose(this.text);
   }
+}
+
+/** These commands have several replies, or may have none for a long time. They can be sent again in any case. */
+function isAwaited(kind: Kind): boolean {
+  return kind !== Kind.Subscription && kind !== Kind.BlockingRead && kind !== Kind.Wait;
 }

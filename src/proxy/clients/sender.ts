@@ -43,7 +43,7 @@ export class Sender {
    */
   private blocking: { readonly number: number; readonly startedAtMs: number } | null = null;
   private hasAskedForId = false;
-  /** Whether a write was sent since the last WAIT: on this link, and on an earlier one. */
+  /** Whether a write was sent on this link, and on an earlier one since the last WAIT. */
   private hasWritten = false;
   private hasWrittenElsewhere = false;
 
@@ -156,12 +156,11 @@ export class Sender {
     const { queue } = client;
     const number = queue.sent;
     const kind = queue.kindOf(number);
-    if (!queue.settled.has(number)) {
-      const ownReply = this.ownReplyTo(link, kind);
-      if (ownReply === null) return this.sendUnsettled(link, kind);
-      queue.settled.set(number, ownReply);
-      if (this.isInTransaction && isErrorReply(ownReply)) this.abort = 'failed';
-    }
+    const reply = queue.settled.get(number) ?? this.ownReplyTo(link, kind);
+    if (reply === null) return this.sendUnsettled(link, kind);
+    queue.settled.set(number, reply);
+    // The server does not see this error, and would run the transaction without the command.
+    if (this.isInTransaction && isErrorReply(reply)) this.abort = 'failed';
     queue.skip();
     return true;
   }

@@ -25,7 +25,7 @@ export function refusalOf(reply: Buffer): Refusal | null {
 
 /** Whether the reply proves that its command or transaction was not executed. */
 export function isNotExecuted(reply: Buffer): boolean {
-  return refusalOf(reply) !== null || beginningOf(reply).startsWith('-EXECABORT ');
+  return refusalOf(reply) !== null || /^-(?:EXECABORT|UNBLOCKED) /.test(beginningOf(reply));
 }
 
 /** Whether the first reply on a connection says that the server does not accept the connection. */

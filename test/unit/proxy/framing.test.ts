@@ -1,0 +1,96 @@
+/** The scanners of the proxy find the same boundaries however the bytes are cut, and the table of names agrees with the server. */
+import { describe, expect, it } from 'vitest';
+import { CommandQueue } from '../../../src/proxy/clients/command-queue.js';
+import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
+import { Kind } from '../../../src/proxy/commands/kinds.js';
+import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
+import { argumentsOf } from '../../../src/proxy/framing/command-scanner.js';
+import { ReplyScanner } from '../../../src/proxy/framing/reply-scanner.js';
+import { encodeRequest, parseReply } from '../../support/resp.js';
+
+function queueOf(bytes: Buffer, pieceBytes = bytes.length): CommandQueue {
+  const queue = new CommandQueue({ usedBytes: 0 });
+  for (let at = 0; at < bytes.length; at += pieceBytes) queue.append(bytes.subarray(at, at + pieceBytes));
+  return queue;
+}
+
+describe('commands', () => {
+  const input = Buffer.concat([
+    encodeRequest(['set', 'k', 'a\r\n*1\r\n'.repeat(300)]),
+    Buffer.from('\r\nGeT "a b"\n*0\r\n*-1\r\n'),
+    encodeRequest(['XREAD', 'BLOCK', '5', 'STREAMS', 's', '$']),
+    encodeRequest(['XREADGROUP', 'GROUP', 'block', 'c', 'STREAMS', 's', '>']),
+    encodeRequest(['client', 'REPLY', 'off']),
+    encodeRequest(['x'.repeat(40), '']),
+  ]);
+
+  it.each([1, 2, 3, 7, 1000, input.length])('are found in pieces of %i bytes', (pieceBytes) => {
+    const queue = queueOf(input, pieceBytes);
+    const numbers = Array.from({ length: queue.tail }, (_, number) => number);
+    expect(numbers.map((number) => queue.kindOf(number))).toEqual([
+      ...[Kind.Write, Kind.Empty, Kind.Read, Kind.Empty, Kind.Empty],
+      ...[Kind.BlockingRead, Kind.Write, Kind.ReplyMode, Kind.Other],
+    ]);
+    expect(Buffer.concat(numbers.map((number) => queue.bytesOf(number)))).toEqual(input);
+    expect(argumentsOf(queue.bytesOf(2))).toEqual(['GeT', 'a b']);
+  });
+
+  it.each([
+    ['*x\r\n', 'invalid multibulk length'],
+    ['*01\r\n', 'invalid multibulk length'],
+    ['*3000000000\r\n', 'invalid multibulk length'],
+    ['*1\r\n$-1\r\n', 'invalid bulk length'],
+    ['*1\r\nfoo\r\n', "expected '$', got 'f'"],
+    ['get "a\r\n', 'unbalanced quotes in request'],
+  ])('%j is refused', (text, problem) => {
+    expect(queueOf(Buffer.from(text)).protocolError).toBe(problem);
+  });
+});
+
+describe('replies', () => {
+  const replies = [
+    '+OK',
+    '$-1',
+    '*-1',
+    '*0',
+    '$4\r\n\r\n\r\n',
+    '%1\r\n+a\r\n~2\r\n#t\r\n_',
+    '|1\r\n+a\r\n,1.5\r\n(12',
+    '>1\r\n=5\r\ntxt:a',
+  ];
+  const bytes = Buffer.from(replies.map((reply) => `${reply}\r\n`).join(''));
+
+  it.each([1, 2, 5, bytes.length])('are found in pieces of %i bytes', (pieceBytes) => {
+    const scanner = new ReplyScanner();
+    const found: string[] = [];
+    for (let start = 0, at = 0, end = 0; start < bytes.length;) {
+      const next = at < end ? scanner.scan(bytes, at, end) : null;
+      if (next !== null && next >= 0) {
+        found.push(bytes.toString('latin1', start, next - 2));
+        start = at = next;
+      } else {
+        if (next !== null) at = scanner.position;
+        end = Math.min(bytes.length, end + pieceBytes);
+      }
+    }
+    expect(found).toEqual(replies);
+  });
+});
+
+it('a cursor continues at its server, and starts again at another one', () => {
+  const [cursor] = parseReply(withTaggedCursor(Buffer.from('*2\r\n$2\r\n17\r\n*0\r\n'), 5))!
+    .value as string[];
+  expect(withServerCursor(['HSCAN', 'k', cursor], 5)).toEqual(['HSCAN', 'k', '17']);
+  expect(withServerCursor(['SCAN', cursor], 6)).toEqual(['SCAN', '0']);
+  expect(withServerCursor(['SCAN', '17'], 6)).toEqual(['SCAN', '17']);
+});
+
+it.each([
+  ['BLPOP a b 2', 'BLPOP a b 0.5'],
+  ['BLPOP a 0', 'BLPOP a 0'],
+  ['BLPOP a 1', 'BLPOP a 0.01'],
+  ['BLMPOP 3 1 a LEFT', 'BLMPOP 1.5 1 a LEFT'],
+  ['XREAD COUNT 1 BLOCK 2000 STREAMS s 0', 'XREAD COUNT 1 BLOCK 500 STREAMS s 0'],
+])('after 1.5 seconds %s becomes %s', (command, expected) => {
+  expect(withRemainingTimeout(command.split(' '), 1500).join(' ')).toBe(expected);
+});
