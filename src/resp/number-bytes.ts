@@ -12,7 +12,7 @@ export const LONGEST_SAFE_INTEGER = 17;
 /** The length of the longest 64-bit integer with its sign. */
 export const LONGEST_INTEGER = 20;
 /** The room for {@link writeHeader}. */
-export const LONGEST_HEADER_BYTES = 24;
+export const LONGEST_HEADER_BYTES = 28;
 /** Redis reads no longer text as a floating-point number. */
 const LONGEST_DOUBLE = 5000;
 const POWERS_OF_TEN = Float64Array.from({ length: SAFE_DIGITS + 1 }, (_, exponent) =>
@@ -59,9 +59,10 @@ export function doubleIn(bytes: Buffer, start: number, end: number): number {
   return isNegative ? -value : value;
 }
 
-/** The length of an integer of up to 64 bits as text. */
+/** The length of an integer as text. */
 export function integerLength(value: number): number {
   const magnitude = value < 0 ? -value : value;
+  if (!(magnitude <= Number.MAX_SAFE_INTEGER)) return String(value).length;
   let length = value < 0 ? 2 : 1;
   for (let bound = 10; bound <= magnitude; bound *= 10) length++;
   return length;

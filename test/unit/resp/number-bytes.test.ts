@@ -35,10 +35,13 @@ test('bytes are read as the same numbers as their text', () => {
 test('integers are written with the digits of their text', () => {
   const nearPowers = fc.tuple(fc.nat(18), fc.integer({ min: -1, max: 1 })).map(([n, step]) => 10 ** n + step);
   fc.assert(
-    fc.property(fc.oneof(fc.maxSafeInteger(), fc.integer(), nearPowers, fc.constant(2 ** 63)), (value) => {
-      const bytes = Buffer.alloc(24);
-      expect(bytes.latin1Slice(1, writeInteger(bytes, 1, value, integerLength(value)))).toBe(String(value));
-    }),
+    fc.property(
+      fc.oneof(fc.maxSafeInteger(), fc.integer(), nearPowers, fc.constantFrom(2 ** 63, -1e30, Infinity)),
+      (value) => {
+        const bytes = Buffer.alloc(24);
+        expect(bytes.latin1Slice(1, writeInteger(bytes, 1, value, integerLength(value)))).toBe(String(value));
+      },
+    ),
     { numRuns: 1000 },
   );
 });
