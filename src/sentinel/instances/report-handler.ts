@@ -123,6 +123,8 @@ export class ReportHandler {
       master.failoverInProgress ||
       master.address.ip === '' ||
       server.masterLinkDownMs !== 0 ||
+      // INFO counts whole seconds, and an early failover is over before the first one.
+      (master.isDownWhenRefused && !server.masterLinkUp) ||
       server.reportedRole === 'master';
     return urgent ? Math.min(URGENT_INFO_MS, infoMs) : infoMs;
   }

@@ -30,6 +30,18 @@ describe('a dead master', () => {
     expect(group.has('+down-when-refused')).toBe(true);
   });
 
+  it('leaves no sentinel with an old view of the other replica', () => {
+    const group = groupOf(3);
+    failoverMs(group);
+    group.advance(1500);
+    for (const sentinel of SENTINELS) {
+      const links = group
+        .maps(sentinel, 'REPLICAS', MASTER_NAME)
+        .map((fields) => fields['master-link-status']);
+      expect(links).toContain('ok');
+    }
+  });
+
   it('is replaced after a short wait if one replica hangs', () => {
     const group = groupOf(3);
     group.pause('server-3');
