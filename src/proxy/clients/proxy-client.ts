@@ -43,7 +43,11 @@ export class ProxyClient implements ConnectionHandler {
   /** The client has sent all that it will send. */
   private hasEnded = false;
   private isStopping = false;
+  /** The proxy is stopping and has dropped input, so it must drop all further input. */
+  private dropsInput = false;
   private isPaused = false;
+  /** The replies that the connection holds, as they are counted in the proxy's memory. */
+  private unreadBytes = 0;
 
   constructor(
     readonly context: ProxyContext,
@@ -70,7 +74,8 @@ export class ProxyClient implements ConnectionHandler {
 
   /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
   get needsLink(): boolean {
-    return !this.hasHadLink || this.hasCommands || this.state.isListening || this.session.isOverdue;
+    const isListening = this.state.isListening || this.trackers.size > 0;
+    return !this.hasHadLink || this.hasCommands || isListening || this.session.isOverdue;
   }
 
   /** Whether the client does not take its replies. */
@@ -88,6 +93,8 @@ export class ProxyClient implements ConnectionHandler {
     const { queue } = this;
     if (this.isTunnel) {
       this.upstream.link?.output.add(chunk);
+    } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.sender.isInTransaction))) {
+      this.dropsInput = true;
     } else if (queue.protocolError === null) {
       const { tail } = queue;
       queue.append(chunk);
@@ -138,7 +145,7 @@ export class ProxyClient implements ConnectionHandler {
     if (!this.isClosed) this.applyBackPressure(isFull);
   }
 
-  /** Closes the connection as soon as no command is in progress. */
+  /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
   stop(): void {
     this.isStopping = true;
     this.advance();
@@ -244,6 +251,7 @@ export class ProxyClient implements ConnectionHandler {
     const { connection, upstream, context } = this;
     const { link } = upstream;
     const unreadBytes = connection.bufferedBytes;
+    if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     // The replies of a server that is being left are fetched while they can be had.
     link?.setPaused(upstream.isLeaving || !link.isReady ? hasTooMuch && link.isReady : unreadBytes > 0);
@@ -255,14 +263,20 @@ export class ProxyClient implements ConnectionHandler {
     else connection.resume();
   }
 
+  private countUnread(bytes: number): void {
+    this.context.memory.usedBytes += bytes - this.unreadBytes;
+    this.unreadBytes = bytes;
+  }
+
   private closeIfDone(): void {
     const { queue, upstream, state } = this;
     const isIdle = queue.isEmpty && upstream.link?.isStreaming !== true;
+    // As a server does, the proxy takes a client that has closed its side for gone. A blocked command must not take an element for it.
+    const isGone = this.hasEnded && (isIdle || this.isBlocked() || upstream.hasNoServer);
+    const expectsMore = !this.dropsInput && (queue.hasPartial || state.transaction !== null);
     if (queue.protocolError !== null && isIdle)
       this.close(errorReply(`ERR Protocol error: ${queue.protocolError}`));
-    // As a server does, the proxy takes a client that has closed its side for gone. A blocked command must not take an element for it.
-    else if (this.hasEnded && (isIdle || this.isBlocked() || upstream.hasNoServer)) this.close();
-    else if (this.isStopping && isIdle && !queue.hasPartial && state.transaction === null) this.close();
+    else if (isGone || (this.isStopping && isIdle && !expectsMore)) this.close();
   }
 
   private isBlocked(): boolean {
@@ -276,6 +290,7 @@ export class ProxyClient implements ConnectionHandler {
     this.upstream.close();
     this.queue.free();
     this.output.free();
+    this.countUnread(0);
     this.state.endTransaction();
     endTracking(this);
     forgetToldId(this);

@@ -33,7 +33,7 @@ export class Sender {
   /** The commands up to this kind are sent without a look. */
   private readonly lastPlainKind: Kind;
   /** The state at the server after the commands that were sent. */
-  private isInTransaction = false;
+  isInTransaction = false;
   private abort: Abort | null = null;
   /** The transactions for which DISCARD was sent, by the number of their EXEC. */
   private readonly aborted = new Map<number, Abort>();
@@ -156,6 +156,7 @@ export class Sender {
     const { queue } = client;
     const number = queue.sent;
     const kind = queue.kindOf(number);
+    if (kind === Kind.Monitor && queue.head < number) return false;
     const reply = queue.settled.get(number) ?? this.ownReplyTo(link, kind);
     if (reply === null) return this.sendUnsettled(link, kind);
     queue.settled.set(number, reply);
@@ -166,8 +167,9 @@ export class Sender {
   }
 
   private ownReplyTo(link: ServerLink, kind: Kind): Buffer | null {
-    const { queue, route } = this.client;
-    if (kind === Kind.Empty) return NO_REPLY;
+    const { queue, route, state } = this.client;
+    // A server does not reply to a second MONITOR.
+    if (kind === Kind.Empty || (kind === Kind.Monitor && state.isMonitor)) return NO_REPLY;
     if (kind === Kind.Reserved) return RESERVED_COMMAND;
     if (route.isReadOnly && this.isRefusedOnReplicaPort(link, kind)) return READ_ONLY_PORT;
     if (kind !== Kind.Wait || this.isInTransaction) return null;

@@ -31,7 +31,7 @@ export class Upstream {
   private preferred: WatchedServer | null = null;
   /** The server of a link that has ended must confirm its role before it gets another one. */
   private suspect: WatchedServer | null = null;
-  private isRechecking = false;
+  private rechecked: WatchedServer | null = null;
   private problem = '';
 
   private attempts = 0;
@@ -178,6 +178,7 @@ export class Upstream {
     );
     client.replies.deliverSettled();
     this.stopWaiting();
+    this.attempts = 0;
     if (changesState) client.abandon('no master has taken its login or its choice of a database');
   }
 
@@ -206,10 +207,10 @@ export class Upstream {
   }
 
   private recheck(server: WatchedServer): void {
-    if (this.isRechecking) return;
-    this.isRechecking = true;
+    if (this.rechecked === server) return;
+    this.rechecked = server;
     server.recheck(() => {
-      this.isRechecking = false;
+      if (this.rechecked === server) this.rechecked = null;
       if (this.suspect === server) this.suspect = null;
       this.client.advance();
     });

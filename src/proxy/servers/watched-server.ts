@@ -12,6 +12,8 @@ import type { ProxyContext } from '../context.js';
 import { readRole, type RoleReport } from './role-report.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
+/** After this time the connection is made again, because TCP may need minutes to notice that a path works again. */
+const REPLY_TIMEOUT_MS = 5000;
 /** A server that has not answered for this long is taken for frozen when clients leave it. */
 const SILENCE_MS = 500;
 /** The errors of a server that will accept the command later. */
@@ -111,6 +113,7 @@ export class WatchedServer {
       address: this.address,
       ...credentialsFromText(settings.masterUsername, settings.masterPassword),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      callTimeoutMs: REPLY_TIMEOUT_MS,
     });
     connection.once('close', (error) => {
       if (this.isClosed) return;

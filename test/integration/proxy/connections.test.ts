@@ -74,6 +74,7 @@ describe('after the death of the master', () => {
     expect(await muted.next()).toBe('heard');
     await reset.pipeline('SELECT 5', 'RESET');
     await monitor.call('MONITOR');
+    monitor.send('MONITOR');
 
     await killMaster(group);
 
@@ -245,9 +246,11 @@ describe('while the master lives', () => {
     await expect.poll(() => master.call('INFO', 'clients'), PATIENTLY).toContain('blocked_clients:1');
     const stopped = proxy.stop();
     await once(idle.socket, 'close');
+    blocked.send('SET late 1');
     await master.call('RPUSH', 'last', 'x');
     expect(await blocked.take(2)).toEqual([['last', 'x'], CLOSED]);
     await stopped;
+    expect(await master.call('GET', 'late')).toBeNull();
   });
 
   test('a server without a password is not reachable from another machine', async () => {
