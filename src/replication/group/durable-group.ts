@@ -110,6 +110,12 @@ export class DurableGroup implements AcknowledgingGroup {
     return this.machine.member.record;
   }
 
+  /** A change of members is not complete. It begins when the master saves its next record. */
+  get isChangingMembers(): boolean {
+    const { record, proposal } = this.machine.member;
+    return [record, proposal].some((each) => each !== null && each.former !== null);
+  }
+
   get memberId(): MemberId {
     return this.machine.member.id;
   }

@@ -20,7 +20,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   // A master can die before it has told the sentinels of its newest replicas.
   info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
   // Until a change is complete, each decision also needs a quorum of the old members.
-  info.field('durable_members_changing', record !== null && record.former !== null);
+  info.field('durable_members_changing', group.isChangingMembers);
   info.field(
     'durable_answers_needed',
     record === null ? 0 : Math.max(...membershipsOf(record).map(answersNeeded)),

@@ -37,7 +37,7 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
     if (serversIn(scene, groupOf(name)).every(isPlain)) return true;
     // The last record of the change may be on the master alone.
     const isChanging = ({ dataService }: SimulatedMember): boolean =>
-      (dataService?.replication.group.record?.former ?? null) !== null;
+      dataService?.replication.group.isChangingMembers === true;
     if (serversIn(scene, groupOf(name)).some(isChanging)) return false;
     return record?.former === null && !record.members.some(({ host }) => hosts.includes(host));
   }
