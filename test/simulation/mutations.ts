@@ -431,9 +431,9 @@ export const mutations: readonly Mutation[] = [
           CommandBuffer,
           'add',
           (original) =>
-            function (this: CommandBuffer, databaseIndex, encoded) {
-              lengths.set(this, encoded.length);
-              original.call(this, databaseIndex, encoded);
+            function (this: CommandBuffer, databaseIndex, bytes, start = 0, end = bytes.length) {
+              lengths.set(this, end - start);
+              original.call(this, databaseIndex, bytes, start, end);
             },
         ),
         patch(
