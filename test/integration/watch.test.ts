@@ -1,17 +1,22 @@
 /** `vedette watch` and `vedette up --watch`: the commands of docs/monitoring.md, health, metrics, access, and the page. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
+import { get as getWithTls, type RequestOptions } from 'node:https';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
+import type { Failover } from '../../src/monitoring/history/failovers.js';
+import type { Status } from '../../src/monitoring/model/status.js';
 import { ROOT, shellBlocks } from '../support/documentation.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
 import { freeFirstPort, freePort, freePorts } from '../support/ports.js';
 import { needs, pathOf } from '../support/programs.js';
+import { certificates } from '../support/tls-settings.js';
 
 const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
 
@@ -67,9 +72,73 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   const metrics = async () => (await fetch(`${url}metrics`, { headers })).text();
   await expect.poll(metrics, WAIT).toContain('vedette_failover_phase_seconds_count{phase="announcement"} 1');
   expect(await metrics()).toContain(`redis_up{addr="${master}"} 0`);
-  const source = readFileSync(join(ROOT, 'src/monitoring/web/metrics.ts'), 'utf8');
+  expect(await metrics()).toContain('vedette_failovers_total 1');
+  const source = ['metrics', 'failover-counters']
+    .map((name) => readFileSync(join(ROOT, `src/monitoring/web/${name}.ts`), 'utf8'))
+    .join();
   for (const [name] of readFileSync(join(ROOT, 'conf/alerts.yml'), 'utf8').matchAll(/(vedette|redis)_\w+/g))
     expect(source).toContain(`'${name}'`);
+});
+
+test('status and the page work with TLS, and the page can require a certificate', async () => {
+  const topology = stopped(await startSentinelTopology({ replicas: 1, sentinels: 1, tls: true }));
+  const directory = mkdtempSync(join(tmpdir(), 'vedette-watch-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((name) => {
+    writeFileSync(join(directory, name), topology.tls![name]);
+    return join(directory, name);
+  });
+  const target = ['--sentinel', addressOf(topology.sentinels[0])];
+  const tls = ['--tls', '--cacert', ca, '--cert', cert, '--cert-key', key];
+  await expect.poll(async () => (await vedette('status', ...target, ...tls)).exit, WAIT).toBe(0);
+  expect((await vedette('status', ...target)).exit).toBe(2);
+
+  const identity = join(directory, 'page.pem');
+  writeFileSync(identity, certificates.server.certificate + certificates.server.key);
+  const listen = ['--port', await freePort(), '--listen-cert', identity, '--listen-cacert', ca];
+  const url = await serve(['vedette watch', ...target, ...tls, ...listen].join(' '));
+  const health = (options: RequestOptions) =>
+    new Promise((resolve, reject) =>
+      getWithTls(`${url}health/failover`, { ca: certificates.ca, ...options }, (response) =>
+        resolve(response.resume().statusCode),
+      ).on('error', reject),
+    );
+  await expect.poll(() => health({ cert: readFileSync(cert), key: readFileSync(key) }), WAIT).toBe(200);
+  await expect(health({})).rejects.toThrow(/certificate required|ECONNRESET|socket hang up/);
+});
+
+test('the buttons freeze, restart and cut off, and a node that is cut off begins no failover of others', async () => {
+  const port = await freeFirstPort(3, 10_000);
+  const url = await serve(`vedette up cluster --watch --replicas 0 --port ${port}`);
+  const [first, second] = [port, port + 1].map((each) => `127.0.0.1:${each}`);
+  const press = async (button: string, member: string) =>
+    (await fetch(`${url}lab/${button}?member=${member}`, { method: 'POST' })).status;
+  const read = async <Value>(path: string) => (await (await fetch(url + path)).json()) as Value;
+  const rowOf = (member: string) => async () =>
+    (await read<Status>('status.json')).members.find(({ address }) => address === member);
+  const open = async () =>
+    (await read<{ failovers: Failover[] }>('history.json')).failovers
+      .filter(({ outcome }) => outcome === 'open')
+      .map(({ master }) => master);
+
+  if (process.platform === 'linux') {
+    expect(await press('cut', first)).toBe(200);
+    await expect
+      .poll(async () => (await vedette('status', '--cluster', first)).output, WAIT)
+      .toContain('holds');
+    await expect.poll(rowOf(first), WAIT).toMatchObject({ state: 'suspected' });
+    await expect.poll(open, WAIT).toEqual([first]);
+    expect(await press('heal', first)).toBe(200);
+    await expect.poll(open, WAIT).toEqual([]);
+  }
+  expect(await press('resume', second)).toBe(409);
+  for (const repair of ['resume', 'restart']) {
+    expect(await press('freeze', second)).toBe(200);
+    await expect.poll(rowOf(second), WAIT).toMatchObject({ state: 'down' });
+    expect(await press(repair, second)).toBe(200);
+    await expect.poll(rowOf(second), WAIT).toMatchObject({ state: 'up' });
+    await expect.poll(open, WAIT).toEqual([]);
+  }
 });
 
 test('the proxy has metrics', async () => {

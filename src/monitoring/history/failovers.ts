@@ -49,7 +49,9 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
   for (const step of steps.toSorted((a, b) => a.timeMs - b.timeMs)) {
     let draft = current.get(step.master);
     const isLate = step.timeMs - (draft?.switched?.timeMs ?? Infinity) > LATE_STEPS_MS;
-    if (draft === undefined || (isLate && step.event === 'attempt-started')) {
+    // A member that is cut off may have suspected the master long before it failed.
+    const isNewFault = step.event === 'fault' && draft !== undefined && isOnlySuspicion(draft);
+    if (draft === undefined || isNewFault || (isLate && step.event === 'attempt-started')) {
       if (!OPENING.includes(step.event)) continue;
       drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
       current.set(step.master, draft);
@@ -79,6 +81,11 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
       switched !== null ? 'replaced' : current.get(master)?.steps === own ? 'open' : 'recovered';
     return { master, successor: switched?.replica ?? null, outcome, startMs, phases, steps: own };
   });
+}
+
+/** Whether members have missed the master, and nothing has come of it. */
+export function isOnlySuspicion({ steps }: Pick<Failover, 'steps'>): boolean {
+  return steps.every(({ event }) => event === 'suspected' || event === 'cleared');
 }
 
 /** Joins equal steps of several members into one, at the time of the first. */

@@ -86,6 +86,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     }
     // The others may know why it has stopped answering.
     if (previous?.answer && answer === null) this.readAllSoon();
+    // A suspicion is shown only while the master does not answer.
+    if (!previous?.answer !== !answer) this.showFailovers();
     this.subscribe(probe);
     this.plan('status', SETTLING_MS.status + this.survey.probes.size, () => {
       this.status = assess(this.survey.readings, this.cli);

@@ -1,7 +1,6 @@
 /** The metrics of a topology in the format of Prometheus. Those that redis_exporter has bear its names. */
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import type { HttpResponse } from '../../platform/http.js';
-import type { Failover } from '../history/failovers.js';
 import { certificateEnds } from '../model/findings/member-rules.js';
 import { listedReplicas } from '../model/replica-facts.js';
 import { FINDING_CODES, type Status } from '../model/status.js';
@@ -64,7 +63,6 @@ const INFO_METRICS = Object.entries({
   keyspace_hits: 'keyspace_hits_total',
   keyspace_misses: 'keyspace_misses_total',
 });
-const BUCKETS_SECONDS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 15, 30, 60];
 
 /** The values of one scrape. A name that ends with `_total` is a counter. */
 export class Scrape {
@@ -84,7 +82,7 @@ export class Scrape {
   }
 }
 
-export function scrapeTopology(status: Status, readings: Readings, failovers: readonly Failover[]): Scrape {
+export function scrapeTopology(status: Status, readings: Readings): Scrape {
   const scrape = new Scrape();
   scrape.add(
     'vedette_health',
@@ -115,7 +113,6 @@ export function scrapeTopology(status: Status, readings: Readings, failovers: re
     });
     if (answer !== null) scrapeMember(scrape, addr, answer, readings.timeMs);
   }
-  scrapeFailovers(scrape, failovers);
   return scrape;
 }
 
@@ -149,25 +146,4 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
       { addr, use },
     );
   }
-}
-
-function scrapeFailovers(scrape: Scrape, failovers: readonly Failover[]): void {
-  const replaced = failovers.filter(({ outcome }) => outcome === 'replaced');
-  scrape.add('vedette_failovers_total', 'The failovers that the members remember.', replaced.length);
-  for (const kind of ['held-back', 'aborted', 'choice-refused']) {
-    const count = failovers.flatMap(({ steps }) => steps).filter(({ event }) => event === kind).length;
-    scrape.add(
-      'vedette_failover_refusals_total',
-      'Failovers not begun, given up, or refused by the replica.',
-      count,
-      { kind },
-    );
-  }
-  const options = { labelNames: ['phase'], buckets: BUCKETS_SECONDS, registers: [scrape.registry] };
-  const times = new Histogram({
-    name: 'vedette_failover_phase_seconds',
-    help: 'The time of each phase of a failover.',
-    ...options,
-  });
-  for (const { phase, ms } of replaced.flatMap(({ phases }) => phases)) times.observe({ phase }, ms / 1000);
 }

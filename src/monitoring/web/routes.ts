@@ -1,8 +1,9 @@
 /** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
 import { fileURLToPath } from 'node:url';
 import type { EventEmitter } from 'eventemitter3';
-import type { Disk } from '../../platform/platform.js';
+import type { Platform } from '../../platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
+import { FailoverCounters } from './failover-counters.js';
 import { healthOf } from './health.js';
 import type { LabState } from './messages.js';
 import { scrapeTopology } from './metrics.js';
@@ -27,7 +28,15 @@ function built(name: string): URL {
   return new URL(`../../page/${name}`, import.meta.url);
 }
 
-export function routesOf(disk: Disk, monitor: Monitor, lab: Lab | null): Route {
+export function routesOf(
+  { disk, clock }: Pick<Platform, 'disk' | 'clock'>,
+  monitor: Monitor,
+  lab: Lab | null,
+): Route {
+  const counters = new FailoverCounters();
+  const count = (): void => counters.take(monitor.failovers, clock.monotonicMs());
+  count();
+  monitor.on('failovers', count);
   return async ({ pathname: path, searchParams: query }, method) => {
     if (method === 'POST' && lab !== null && path.startsWith('/lab/')) {
       const problem = await lab.act(path.slice('/lab/'.length), query.get('member') ?? '');
@@ -39,8 +48,11 @@ export function routesOf(disk: Disk, monitor: Monitor, lab: Lab | null): Route {
       const [status, reason] = healthOf(monitor.status, path.slice('/health/'.length), query);
       return respond(status, `${reason}\n`);
     }
-    if (path === '/metrics')
-      return scrapeTopology(monitor.status, monitor.survey.readings, monitor.failovers).response();
+    if (path === '/metrics') {
+      const scrape = scrapeTopology(monitor.status, monitor.survey.readings);
+      for (const metric of counters.metricsAt(clock.monotonicMs())) scrape.registry.registerMetric(metric);
+      return scrape.response();
+    }
     if (path === '/status.json') return respond(200, JSON.stringify(monitor.status), 'application/json');
     if (path === '/history.json')
       return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');

@@ -17,7 +17,7 @@ export async function watch(
   const ending = untilAskedToEnd(machine);
   try {
     await monitor.start();
-    const site = await listenAs(machine, flags, port, routesOf(machine.disk, monitor, null));
+    const site = await listenAs(machine, flags, port, routesOf(machine, monitor, null));
     screen.field('page', site.url);
     screen.field('metrics', `${site.url}metrics`);
     screen.field('health', `${site.url}health/failover`);

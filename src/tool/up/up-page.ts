@@ -24,7 +24,8 @@ export async function openPage(
   const access = accessTo(platform, topology);
   const monitor = new Monitor(access.machine, access.target, access.cli);
   const buttons = new Buttons(access, topology, monitor, printer);
-  const listen = (at: number) => listenAs(platform, {}, at, routesOf(platform.disk, monitor, buttons));
+  const route = routesOf(platform, monitor, buttons);
+  const listen = (at: number) => listenAs(platform, {}, at, route);
   const site = await listen(port ?? DEFAULT_PAGE_PORT).catch((error: unknown) => {
     if (port !== undefined || !(error instanceof LabError)) throw error;
     return listen(0);

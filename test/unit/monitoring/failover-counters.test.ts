@@ -1,0 +1,34 @@
+/** The counters of failovers count each one once, whatever the members remember. */
+import { expect, test } from 'vitest';
+import { failoversOf, type Step } from '../../../src/monitoring/history/failovers.js';
+import { FailoverCounters } from '../../../src/monitoring/web/failover-counters.js';
+
+function step(timeMs: number, observer: string, event: string, master = 'a:1', replica = 'b:1'): Step {
+  return { timeMs, observer, event, master, replica, name: 'm', text: event };
+}
+
+test('steps that come late or are forgotten change no count', async () => {
+  const counters = new FailoverCounters();
+  const valuesAfter = async (nowMs: number, steps: readonly Step[]) => {
+    counters.take(failoversOf(steps), nowMs);
+    const metrics = await Promise.all(counters.metricsAt(nowMs).map((metric) => metric.get()));
+    const [failovers, refusals, times] = metrics.map(({ values }) => values);
+    const sums = times.filter((value) => 'metricName' in value && String(value.metricName).endsWith('_sum'));
+    return [failovers, refusals, sums].map((values) => values.map(({ value }) => value));
+  };
+  const follower = [step(0, 's:1', 'suspected'), step(750, 's:1', 'switched')];
+  const leader = [step(250, 's:2', 'confirmed'), step(300, 's:2', 'aborted'), step(500, 's:2', 'switched')];
+  const counted = [[1], [0, 1, 0], [0.25, 0.25]];
+
+  expect(await valuesAfter(0, follower)).toEqual([[1], [0, 0, 0], []]);
+  expect(await valuesAfter(10, [...follower, ...leader])).toEqual([[1], [0, 1, 0], []]);
+  expect(await valuesAfter(2000, leader)).toEqual(counted);
+  expect(await valuesAfter(3000, [])).toEqual(counted);
+  expect(await valuesAfter(4000, leader)).toEqual(counted);
+  expect((await valuesAfter(5000, [step(9000, 's:1', 'switched', 'b:1', 'a:1')]))[0]).toEqual([2]);
+});
+
+test('an old suspicion does not lengthen the detection of a later fault', () => {
+  const steps = [step(0, 's:1', 'suspected'), step(9000, 'a:1', 'fault'), step(9500, 's:2', 'confirmed')];
+  expect(failoversOf(steps).at(-1)?.phases).toEqual([{ phase: 'detection', ms: 500 }]);
+});
