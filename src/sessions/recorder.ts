@@ -22,6 +22,8 @@ const SHARED_UNIT_REPLY_BYTES = 32 * 1024;
 const SHARED_UNIT_COMMANDS = 256;
 /** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
 const WRITE_COUNT = 64;
+/** After these errors the proxy sends a command again. */
+const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING) /;
 
 const enum State {
   Idle,
@@ -35,10 +37,11 @@ export class Recorder implements ClientSession, UnitOwner {
   private readonly encoder: StateEncoder;
   private state = State.Idle;
   private command: Command | undefined;
-  /** The output, the dataset's changes and the unit's commands, as counted before the present command. */
+  /** Counts from before the present command. */
   private outputBefore = 0;
   private dirtyBefore = 0;
   private unitLengthBefore = 0;
+  private errorsBefore = 0;
   /** The end of the last mark, and the last command that has added to a unit. */
   private readonly marked: Place = { number: 0, position: 0 };
   private readonly changed: Place = { number: 0, position: 0 };
@@ -71,6 +74,7 @@ export class Recorder implements ClientSession, UnitOwner {
     this.command = command;
     this.outputBefore = client.totalBytesOut + client.heldBytes + client.reply.pendingBytes;
     this.dirtyBefore = keyspace.dirty;
+    this.errorsBefore = client.reply.errorCount;
     this.unitLengthBefore = propagation.length;
     return true;
   }
@@ -154,7 +158,9 @@ export class Recorder implements ClientSession, UnitOwner {
 
   private record(isWrite: boolean): void {
     const { client, session, table } = this;
-    const { pendingBytes } = client.reply;
+    const { pendingBytes, errorCount, lastError } = client.reply;
+    // Later commands of the pipeline must not overtake a command that is sent again.
+    if (errorCount !== this.errorsBefore && TEMPORARY_REFUSAL.test(lastError)) client.closeAfterReply = true;
     let length = client.totalBytesOut + client.heldBytes + pendingBytes - this.outputBefore;
     // Output that was written during a wait consists of messages.
     if (this.state === State.Waiting && !client.mayHaveHalfReply) length = Math.min(length, pendingBytes);

@@ -143,6 +143,33 @@ it('without a session reads are sent again, and writes get an error', () => {
   expect(group.call('GET n')).toEqual(['2']);
 });
 
+it('a write that is refused for the moment is not overtaken by a later one', () => {
+  const group = new Group();
+  const { world, network } = group;
+  world.call(MASTER, 'CONFIG', 'SET', 'min-replicas-to-write', 2);
+  const heal = network.partitionOneWay([MASTER], ['proxy']);
+  group.send('RPUSH list a');
+  world.call(MASTER, 'CONFIG', 'SET', 'min-replicas-to-write', 0);
+  group.send('RPUSH list b');
+  heal();
+  expect(group.call('LRANGE list 0 -1')).toEqual([1, 2, ['a', 'b']]);
+});
+
+it('a further link asks again while no new session has taken over the commands', () => {
+  const group = new Group();
+  const { world, network } = group;
+  group.sendWithoutArrival('INCR n');
+  world.losePower(MASTER);
+  const resumed = (): boolean =>
+    world.service(REPLICA).server.info.render(['sessions']).includes('resumed:1');
+  world.until(resumed);
+  // The answer arrives, and the connection breaks before that to SESSION OPEN.
+  world.advance(0.7);
+  network.cut(['proxy'], [REPLICA]);
+  expect(group.call()).toEqual([2]);
+  expect(world.service(REPLICA).server.info.render(['sessions'])).toContain('resumed:2');
+});
+
 it('a command that is not replicated is never sent again', () => {
   const group = new Group();
   group.sendWithoutArrival('CONFIG SET maxclients 500', 'INCR n');
