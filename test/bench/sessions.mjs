@@ -44,8 +44,9 @@ async function runClient(port, index, depth, pipelines, hasSession) {
   const pipeline = Buffer.concat(keys.map((key) => encodeCommand(['SET', key, 'x'.repeat(16)])));
   let answered = 0;
   const send = () => {
-    const confirmation = hasSession ? [encodeCommand(['SESSION', 'CONFIRM', String(answered)])] : [];
-    socket.write(Buffer.concat([...confirmation, pipeline]));
+    // The clients do the same work in both cases. With slower clients the master would serve fewer requests in each turn.
+    const confirmed = Buffer.concat([encodeCommand(['SESSION', 'CONFIRM', String(answered)]), pipeline]);
+    socket.write(hasSession ? confirmed : pipeline);
   };
   socket.on('data', (bytes) => {
     const before = answered;
