@@ -60,9 +60,9 @@ export function accessFrom(platform: Platform, flags: TargetFlags, command: Comm
     name: flags.name ?? null,
     serverCredentials,
     sentinelCredentials:
-      flags.sentinelPassword === undefined
+      flags.sentinelUser === undefined && flags.sentinelPassword === undefined
         ? serverCredentials
-        : credentialsFromText(flags.sentinelUser, flags.sentinelPassword),
+        : credentialsFromText(flags.sentinelUser, flags.sentinelPassword ?? flags.password),
     timeoutMs: flags.timeout,
   };
   const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];

@@ -73,6 +73,8 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
     const phases = Object.entries(PHASES).flatMap(([phase, event]) => {
       const end = own.find((step) => step.event === event);
       if (end === undefined) return [];
+      // Nodes of Redis reveal no election. The time up to their switch is not that of the announcement.
+      if (event === 'switched' && !own.some((step) => step.event === 'promoted')) return [];
       const ms = Math.max(0, end.timeMs - lastMs);
       lastMs += ms;
       return [{ phase, ms }];

@@ -86,6 +86,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     }
     // The others may know why it has stopped answering.
     if (previous?.answer && answer === null) this.readAllSoon();
+    // If its host has restarted, the subscription is dead without a sign.
+    if (previous?.problem && answer !== null) this.subscriptions.get(probe)?.close();
     // A suspicion is shown only while the master does not answer.
     if (!previous?.answer !== !answer) this.showFailovers();
     this.subscribe(probe);

@@ -74,7 +74,7 @@ async function askSettings(ask: Ask): Promise<Fields> {
 
 function clusterView(text: string): ClusterView {
   const all = printableLines(text).flatMap((line) => parseNodeLine(line) ?? []);
-  const members = all.filter(({ flags }) => !flags.has('handshake'));
+  const members = all.filter(({ id, flags }) => id !== '' && !flags.has('handshake'));
   const myself = members.find(({ flags }) => flags.has('myself'));
   if (myself === undefined) throw new ClientError('BAD_ANSWER', 'its CLUSTER NODES does not list itself');
   const claims = members

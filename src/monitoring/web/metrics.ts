@@ -119,8 +119,12 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
 function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, nowMs: number): void {
   const add = (name: string, value: number | boolean | null, labels = {}) =>
     scrape.add(`redis_${name}`, 'As in redis_exporter.', value, { addr, ...labels });
-  const texts = ['role', 'redis_version', 'redis_mode'].map((name) => [name, info.get(name) ?? '']);
-  add('instance_info', 1, Object.fromEntries(texts) as object);
+  add('instance_info', 1, {
+    role: info.get('role') ?? '',
+    redis_version: info.get('redis_version') ?? '',
+    // The second name is Valkey's.
+    redis_mode: info.get('redis_mode') ?? info.get('server_mode') ?? '',
+  });
   for (const [field, name] of INFO_METRICS) {
     if (info.has(field)) add(name, numberIn(info, field) ?? ['ok', 'up'].includes(info.get(field)!));
   }

@@ -17,8 +17,13 @@ test('steps that come late or are forgotten change no count', async () => {
     return [failovers, refusals, sums].map((values) => values.map(({ value }) => value));
   };
   const follower = [step(0, 's:1', 'suspected'), step(750, 's:1', 'switched')];
-  const leader = [step(250, 's:2', 'confirmed'), step(300, 's:2', 'aborted'), step(500, 's:2', 'switched')];
-  const counted = [[1], [0, 1, 0], [0.25, 0.25]];
+  const leader = [
+    step(250, 's:2', 'confirmed'),
+    step(300, 's:2', 'aborted'),
+    step(500, 's:2', 'promoted'),
+    step(625, 's:2', 'switched'),
+  ];
+  const counted = [[1], [0, 1, 0], [0.25, 0.25, 0.125]];
 
   expect(await valuesAfter(0, follower)).toEqual([[1], [0, 0, 0], []]);
   expect(await valuesAfter(10, [...follower, ...leader])).toEqual([[1], [0, 1, 0], []]);
@@ -26,6 +31,12 @@ test('steps that come late or are forgotten change no count', async () => {
   expect(await valuesAfter(3000, [])).toEqual(counted);
   expect(await valuesAfter(4000, leader)).toEqual(counted);
   expect((await valuesAfter(5000, [step(9000, 's:1', 'switched', 'b:1', 'a:1')]))[0]).toEqual([2]);
+});
+
+test('without a promotion no time counts as the announcement', () => {
+  expect(failoversOf([step(0, 'n:1', 'suspected'), step(900, 'n:1', 'switched')])).toMatchObject([
+    { outcome: 'replaced', phases: [] },
+  ]);
 });
 
 test('an old suspicion does not lengthen the detection of a later fault', () => {

@@ -50,11 +50,15 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         ],
       };
     } else if (!isAlive && !told.has(member.id)) {
+      const remedy =
+        problem?.kind === 'silent'
+          ? 'Its process hangs, or its host is down or cut off. If it does not run, start it on its host.'
+          : 'Start it on its host.';
       yield {
         ...common,
         code: 'member-down',
         title: isSentinel ? 'A sentinel is down' : 'A server is down',
-        reason: `The cause: ${problem?.text ?? 'it does not answer'}. Start it on its host.`,
+        reason: `The cause: ${problem?.text ?? 'it does not answer'}. ${remedy}`,
         commands: [shell.start(member, isSentinel ? 'sentinel' : 'server')],
       };
     }
