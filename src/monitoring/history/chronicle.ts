@@ -3,7 +3,7 @@ import { addressIn, fieldsOfMap, numberIn } from '../reading/member-text.js';
 import type { Probe } from '../reading/probe.js';
 import { elementsOf } from '../reading/questions.js';
 import type { Readings } from '../reading/reading.js';
-import { failoversOf, isOnlySuspicion, type Failover, type Step } from './failovers.js';
+import { failoversOf, isFalseAlarm, type Failover, type Step } from './failovers.js';
 
 const MOST_OWN_STEPS = 2000;
 const MOST_PROCESSES = 2000;
@@ -53,11 +53,8 @@ export class Chronicle {
         ...step,
         text: step.text.replace(/\b[0-9a-f]{40}\b/g, (id) => addresses.get(id) ?? id.slice(0, 8)),
       }));
-    // A member that is cut off suspects all masters. That is its disagreement, and no failover of a master that answers.
     return failoversOf(steps).filter(
-      (failover) =>
-        !isOnlySuspicion(failover) ||
-        (failover.outcome === 'open' && !byAddress.get(failover.master)?.answer),
+      (failover) => !isFalseAlarm(failover, Boolean(byAddress.get(failover.master)?.answer)),
     );
   }
 }

@@ -86,8 +86,19 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
 }
 
 /** Whether members have missed the master, and nothing has come of it. */
-export function isOnlySuspicion({ steps }: Pick<Failover, 'steps'>): boolean {
-  return steps.every(({ event }) => event === 'suspected' || event === 'cleared');
+function isOnlySuspicion({ steps }: Pick<Failover, 'steps'>): boolean {
+  return steps.every(({ event }) => ['suspected', 'held-back', 'cleared'].includes(event));
+}
+
+/**
+ * A member that is cut off suspects all masters. That is its disagreement, and no failover of a master that answers.
+ * A failover that was held back stays in the history, because the master may have been down.
+ */
+export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): boolean {
+  if (!isOnlySuspicion(failover)) return false;
+  return failover.outcome === 'open'
+    ? isMasterAnswering
+    : !failover.steps.some(({ event }) => event === 'held-back');
 }
 
 /** Joins equal steps of several members into one, at the time of the first. */

@@ -1,6 +1,6 @@
-/** The counters of failovers count each one once, whatever the members remember. */
+/** Steps of members become failovers, and the counters count each one once, whatever the members remember. */
 import { expect, test } from 'vitest';
-import { failoversOf, type Step } from '../../../src/monitoring/history/failovers.js';
+import { failoversOf, isFalseAlarm, type Step } from '../../../src/monitoring/history/failovers.js';
 import { FailoverCounters } from '../../../src/monitoring/web/failover-counters.js';
 
 function step(timeMs: number, observer: string, event: string, master = 'a:1', replica = 'b:1'): Step {
@@ -36,6 +36,16 @@ test('steps that come late or are forgotten change no count', async () => {
 test('without a promotion no time counts as the announcement', () => {
   expect(failoversOf([step(0, 'n:1', 'suspected'), step(900, 'n:1', 'switched')])).toMatchObject([
     { outcome: 'replaced', phases: [] },
+  ]);
+});
+
+test('a sentinel without a quorum raises a false alarm only while the master answers', () => {
+  const steps = [step(0, 's:1', 'suspected'), step(1000, 's:1', 'held-back')];
+  const [[open], [ended]] = [steps, [...steps, step(5000, 's:1', 'cleared')]].map(failoversOf);
+  expect([isFalseAlarm(open, true), isFalseAlarm(open, false), isFalseAlarm(ended, true)]).toEqual([
+    true,
+    false,
+    false,
   ]);
 });
 
