@@ -11,6 +11,9 @@ import type { ServerLink } from './server-link.js';
 import { idInHello } from './state-changes.js';
 import { withReceiverId } from './tracking.js';
 
+/** The server runs a script, or the replicas of its durable group have not confirmed the answer in time. */
+const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
+
 export class LinkSetup {
   private pendingReplies = 0;
   private afterReplies: () => void = () => undefined;
@@ -74,7 +77,7 @@ export class LinkSetup {
     this.pendingReplies++;
     this.link.request(command, (reply) => {
       const isTemporary =
-        refusalOf(reply) !== null || (isErrorReply(reply) && errorTextOf(reply).startsWith('BUSY '));
+        refusalOf(reply) !== null || (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
       if (isTemporary) this.client.upstream.lose(errorTextOf(reply));
       else onReply(reply);
       if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();

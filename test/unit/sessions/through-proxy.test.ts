@@ -170,6 +170,16 @@ it('a further link asks again while no new session has taken over the commands',
   expect(world.service(REPLICA).server.info.render(['sessions'])).toContain('resumed:2');
 });
 
+it('the proxy asks again if the replicas of a durable group have not confirmed the answer', () => {
+  const group = new Group('min-replicas-to-acknowledge 1', 'min-replicas-acknowledge-timeout 100');
+  const heal = group.network.partitionOneWay([REPLICA], [MASTER]);
+  group.send('INCR n');
+  group.network.cut(['proxy'], [MASTER]);
+  group.world.advance(600);
+  heal();
+  expect(group.call()).toEqual([2]);
+});
+
 it('a command that is not replicated is never sent again', () => {
   const group = new Group();
   group.sendWithoutArrival('CONFIG SET maxclients 500', 'INCR n');
