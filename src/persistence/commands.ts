@@ -328,6 +328,11 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
     reply.error('ERR Error trying to load the RDB dump, check server logs');
     return;
   }
+  // Replicas keep an expired key until their master deletes it.
+  for (const { databaseIndex, key } of loader.facts.expiredKeys) {
+    if (!server.keyspace.databases[databaseIndex].exists(key))
+      server.propagation.add(databaseIndex, ['DEL', key]);
+  }
   loading.recordResult(loader);
   server.log.warning('DB reloaded by DEBUG RELOAD');
   reply.ok();

@@ -284,6 +284,17 @@ describe('A durable group', () => {
     expect(replication.history.offset).toBe(offset);
   });
 
+  it('deletes at its replicas the expired keys that DEBUG RELOAD drops at the master', () => {
+    const group = new Group(['a', 'b'], ['enable-debug-command yes']);
+    expect(group.call('a', 'DEBUG', 'SET-ACTIVE-EXPIRE', 0)).toBe('OK');
+    expect(group.call('a', 'SET', 'key', 'value', 'PX', 50)).toBe('OK');
+    group.advance(100);
+    expect(group.call('b', 'DBSIZE')).toBe(1);
+    expect(group.call('a', 'DEBUG', 'RELOAD')).toBe('OK');
+    group.advance(100);
+    expect(group.call('b', 'DBSIZE')).toBe(0);
+  });
+
   it('keeps the roles of a hand-over when its servers restart', () => {
     const group = new Group(['a', 'b'], ['appendonly yes', 'appendfsync always']);
     expect(group.call('a', 'FAILOVER')).toBe('OK');
