@@ -3,6 +3,7 @@
  * that of a connection, but no RESP is encoded. The form of the values depends on the protocol that the script chose.
  */
 import { OutputBuffer, type ChunkPool } from '../resp/output-buffer.js';
+import { integerIn } from '../resp/number-bytes.js';
 import { formatDouble } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../resp/string-limits.js';
@@ -80,8 +81,9 @@ export class ReplyCollector extends OutputBuffer {
 
   override encodedBulks(bytes: Buffer, from: number, to: number): void {
     for (let at = from; at < to;) {
-      const start = bytes.indexOf(LINE_FEED, at) + 1;
-      const end = start + Number(bytes.latin1Slice(at + 1, start - 2));
+      let start = at + 1;
+      while (bytes[start - 1] !== LINE_FEED) start++;
+      const end = start + integerIn(bytes, at + 1, start - 2);
       this.bulkBuffer(bytes, start, end);
       at = end + 2;
     }
