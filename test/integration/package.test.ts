@@ -121,7 +121,7 @@ describe('the library', () => {
        }`,
     );
     expect((await installed.node('.', ['both.mjs'])).output.split('\n')).toEqual([
-      'ClusterDiscovery DiscoveryError LabError MasterDiscovery ReplyError createNodePlatform startCluster startSentinelTopology startServer',
+      'ClusterDiscovery DiscoveryError LabError MasterDiscovery ProxyError ReplyError createNodePlatform startCluster startProxy startSentinelTopology startServer',
       'ClusterDiscovery DiscoveryError MasterDiscovery ReplyError',
       '',
     ]);

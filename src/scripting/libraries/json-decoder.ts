@@ -3,10 +3,11 @@ import { bytesFromText } from '../../resp/ascii.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { digitsValue, hexNumber } from '../lua/numbers.js';
+import { isStackOverflow } from '../lua/stack-overflow.js';
 import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue, Userdata } from '../lua/value.js';
-import { DEEPEST_JSON, type JsonSettings } from './json-settings.js';
+import type { JsonSettings } from './json-settings.js';
 
 const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
@@ -58,10 +59,14 @@ export class JsonDecoder {
       throw new LuaRuntimeError('JSON parser does not support UTF-16 or UTF-32');
     }
     this.next();
-    const value = this.readValue();
-    this.next();
-    if (!this.isAt('T_END')) this.fail('the end');
-    return value;
+    try {
+      const value = this.readValue();
+      this.next();
+      if (!this.isAt('T_END')) this.fail('the end');
+      return value;
+    } catch (error) {
+      throw isStackOverflow(error) ? this.depthError() : error;
+    }
   }
 
   /** Reads the value that begins with the current token. */
@@ -126,11 +131,13 @@ export class JsonDecoder {
   }
 
   private descend(): void {
-    if (++this.depth > Math.min(this.settings.decodeMaxDepth, DEEPEST_JSON)) {
-      throw new LuaRuntimeError(
-        `Found too many nested data structures (${this.depth}) at character ${this.position}`,
-      );
-    }
+    if (++this.depth > this.settings.decodeMaxDepth) throw this.depthError();
+  }
+
+  private depthError(): LuaRuntimeError {
+    return new LuaRuntimeError(
+      `Found too many nested data structures (${this.depth}) at character ${this.position}`,
+    );
   }
 
   private fail(expected: string): never {

@@ -3,10 +3,11 @@ import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { formatGeneral } from '../lua/numbers.js';
 import { checkStringLength } from '../lua/operations.js';
+import { isStackOverflow } from '../lua/stack-overflow.js';
 import { StringBuilder } from '../lua/string-builder.js';
 import { LuaTable } from '../lua/table.js';
-import { Userdata, typeName, type LuaValue } from '../lua/value.js';
-import { DEEPEST_JSON, type JsonSettings } from './json-settings.js';
+import { typeName, Userdata, type LuaValue } from '../lua/value.js';
+import type { JsonSettings } from './json-settings.js';
 
 const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
 const ESCAPED = /[\0-\x1f"\\/\x7f]/g;
@@ -31,7 +32,11 @@ export class JsonEncoder {
   ) {}
 
   encode(value: LuaValue): string {
-    this.write('', value);
+    try {
+      this.write('', value);
+    } catch (error) {
+      throw isStackOverflow(error) ? this.depthError() : error;
+    }
     this.machine.account(this.output.length);
     return this.output.finish();
   }
@@ -73,10 +78,12 @@ export class JsonEncoder {
       : formatGeneral(value, this.settings.numberPrecision);
   }
 
+  private depthError(): LuaRuntimeError {
+    return new LuaRuntimeError(`Cannot serialise, excessive depth (${this.depth})`);
+  }
+
   private table(prefix: string, table: LuaTable): void {
-    if (++this.depth > Math.min(this.settings.encodeMaxDepth, DEEPEST_JSON)) {
-      throw new LuaRuntimeError(`Cannot serialise, excessive depth (${this.depth})`);
-    }
+    if (++this.depth > this.settings.encodeMaxDepth) throw this.depthError();
     const length = this.arrayLength(table);
     if (length > 0) this.array(prefix, table, length);
     else this.object(prefix, table);

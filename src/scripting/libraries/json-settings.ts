@@ -1,7 +1,4 @@
-/** The settings of `cjson` that scripts can change, and the limit that they cannot. */
-
-/** Encoding and decoding are recursive. This many levels fit on the stack, whatever depth a script allows. */
-export const DEEPEST_JSON = 2000;
+/** The settings of `cjson` that scripts can change. */
 
 export interface JsonSettings {
   /** Whether a sparse array is encoded as an object instead of causing an error. */

@@ -1,18 +1,28 @@
 /** Compiles statements to instructions. expression-compiler.ts compiles expressions. */
 import { CodeBuffer } from './code-buffer.js';
-import { ExpressionCompiler, nameOf, type Chunk } from './expression-compiler.js';
+import { LuaSyntaxError } from './error.js';
+import { ExpressionCompiler, nameOf } from './expression-compiler.js';
 import type { Prototype } from './function.js';
 import { Op } from './interpreter.js';
+import { shownChunk } from './lexer.js';
 import { parse } from './parser.js';
+import { isStackOverflow } from './stack-overflow.js';
 import type { Assignable, Block, Expression, FunctionBody, LocalVariable, Statement } from './syntax.js';
 
 /** Compiles a chunk of source. @throws LuaSyntaxError */
 export function compile(source: string, chunkName: string): Prototype {
-  return compileFunction(parse(source, chunkName), { name: chunkName, depth: 0 });
+  try {
+    return compileFunction(parse(source, chunkName), chunkName);
+  } catch (error) {
+    // The parser limits brackets, but not chains such as `a.b.c` and `f()()`.
+    if (isStackOverflow(error))
+      throw new LuaSyntaxError(`${shownChunk(chunkName)}: chunk has too many syntax levels`);
+    throw error;
+  }
 }
 
-function compileFunction(body: FunctionBody, chunk: Chunk): Prototype {
-  return new StatementCompiler(body, chunk).compile();
+function compileFunction(body: FunctionBody, chunkName: string): Prototype {
+  return new StatementCompiler(body, chunkName).compile();
 }
 
 /** The target of an assignment after its object and key have been evaluated to registers. */
@@ -35,9 +45,9 @@ class StatementCompiler {
 
   constructor(
     private readonly body: FunctionBody,
-    private readonly chunk: Chunk,
+    private readonly chunkName: string,
   ) {
-    this.expressions = new ExpressionCompiler(this.code, chunk, (inner) => compileFunction(inner, chunk));
+    this.expressions = new ExpressionCompiler(this.code, (inner) => compileFunction(inner, chunkName));
   }
 
   compile(): Prototype {
@@ -50,7 +60,7 @@ class StatementCompiler {
     this.block(body.body);
     code.emit(Op.Return, 0, 0, 0, body.endLine);
     return code.finish({
-      chunkName: this.chunk.name,
+      chunkName: this.chunkName,
       parameterCount: body.parameters.length,
       isVararg: body.isVararg,
       upvalues: body.upvalues.map(({ source }) =>

@@ -3,10 +3,8 @@
  * number is known only at run time.
  */
 import type { CodeBuffer } from './code-buffer.js';
-import { LuaSyntaxError } from './error.js';
 import type { OperandName, Prototype } from './function.js';
 import { Op } from './interpreter.js';
-import { shownChunk } from './lexer.js';
 import type { BinaryOperator, CallExpression, Expression, FunctionBody, TableItem } from './syntax.js';
 
 /** The number of elements of a table constructor that one instruction stores. */
@@ -22,34 +20,14 @@ const BINARY_OPERATION: Readonly<Record<BinaryOperator, Op>> = {
   '..': Op.Concat,
 };
 
-/** The parser limits brackets, but not chains such as `a.b.c` and `f()()`. This many levels fit on the stack. */
-const MAX_DEPTH = 500;
-
-/** The state that the compilers of all functions in a chunk share. */
-export interface Chunk {
-  readonly name: string;
-  /** The number of expressions around the current one. */
-  depth: number;
-}
-
 export class ExpressionCompiler {
   constructor(
     private readonly code: CodeBuffer,
-    private readonly chunk: Chunk,
     private readonly compileFunction: (body: FunctionBody) => Prototype,
   ) {}
 
   /** Evaluates an expression into a register. It may use the free registers for intermediate results. */
   into(expression: Expression, at: number): void {
-    if (++this.chunk.depth > MAX_DEPTH) {
-      const line = 'line' in expression ? expression.line : 1;
-      throw new LuaSyntaxError(`${shownChunk(this.chunk.name)}:${line}: chunk has too many syntax levels`);
-    }
-    this.evaluate(expression, at);
-    this.chunk.depth--;
-  }
-
-  private evaluate(expression: Expression, at: number): void {
     const { code } = this;
     switch (expression.kind) {
       case 'constant':

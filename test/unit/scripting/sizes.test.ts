@@ -17,6 +17,7 @@ function run(source: string): string {
 describe('a long chain of operators', () => {
   test.each([
     ['arithmetic', `local x = 1 return 0${' + x * 2 - x'.repeat(LONG)}`, String(LONG)],
+    ['indexing', `local x = { 7 } x.x = x return x${'.x'.repeat(1000)}[1]`, '7'],
     ['or as a value', `local x return x${' or x'.repeat(LONG)} or 7`, '7'],
     ['and as a condition', `local x = 1 if x${' and x'.repeat(LONG)} then return 1 end return 2`, '1'],
     ['or as a condition', `local x if x${' or x'.repeat(LONG)} then return 1 end return 2`, '2'],
@@ -38,12 +39,12 @@ describe('a long chain of operators', () => {
 describe('cjson with the highest depth limit', () => {
   test('refuses a text that is nested too deeply for the stack', () => {
     const source = 'cjson.decode_max_depth(2^31 - 1) return pcall(cjson.decode, ("["):rep(100000))';
-    expect(run(source)).toContain('Found too many nested data structures (2001)');
+    expect(run(source)).toContain('Found too many nested data structures');
   });
 
   test('refuses a table that contains itself', () => {
     const source = 'cjson.encode_max_depth(2^31 - 1) local t = {} t[1] = t return pcall(cjson.encode, t)';
-    expect(run(source)).toContain('excessive depth (2001)');
+    expect(run(source)).toContain('excessive depth');
   });
 });
 
