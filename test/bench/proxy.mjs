@@ -169,7 +169,9 @@ async function settledMaster(group, former) {
     const roles = await Promise.all(group.servers.map((server) => server.call('ROLE').catch(() => [])));
     master = group.servers[roles.findIndex(([role]) => role === 'master')];
     const following = roles.filter((role) => role[3] === 'connected');
-    return master !== undefined && master !== former && following.length === roles.length - 1 ? null : `roles: ${roles.join(' / ')}`;
+    return master !== undefined && master !== former && following.length === roles.length - 1
+      ? null
+      : `roles: ${roles.join(' / ')}`;
   });
   return master;
 }
