@@ -1,9 +1,12 @@
 /**
  * In the view of a majority a slot has at most one owner per epoch. The checker compares the views of all running nodes
  * twice a second.
+ *
+ * The two ends of a move are the exception. The target ends its import with an epoch that nobody has voted for, and the
+ * source may take the same one just then. Both claim the slot until the source gives it up or the collision is resolved.
  */
 import type { NodeId } from '../../failover/identity.js';
-import { SLOT_BITMAP_BYTES } from '../../cluster/view/slots.js';
+import { SLOT_BITMAP_BYTES, SlotSet, type Slot } from '../../cluster/view/slots.js';
 import type { Scene } from '../run/scene.js';
 
 interface Claim {
@@ -19,6 +22,7 @@ export function checkSlotOwners(scene: Scene): void {
   const { plan, world } = scene;
   if (plan.kind !== 'cluster') return;
   const majority = Math.floor(plan.topology.masters / 2) + 1;
+  const imports = new Imports(scene);
   const look = (): void => {
     const claims = new Map<string, Claim[]>();
     for (const { name, dataService } of world.members) {
@@ -32,8 +36,13 @@ export function checkSlotOwners(scene: Scene): void {
       const seen = sameEpoch.filter(({ witnesses }) => witnesses.size >= majority);
       for (const [index, a] of seen.entries()) {
         for (const b of seen.slice(index + 1)) {
-          const slot = a.owner === b.owner ? null : sharedSlot(a.bitmap, b.bitmap);
-          if (slot === null) continue;
+          if (a.owner === b.owner) continue;
+          const slot = [...new SlotSet(a.bitmap).intersection(new SlotSet(b.bitmap))].find(
+            (shared) =>
+              !imports.explain(shared, epoch, a.owner, b.owner) &&
+              !imports.explain(shared, epoch, b.owner, a.owner),
+          );
+          if (slot === undefined) continue;
           scene.violate(
             'slot-owners',
             `slot ${slot} has two owners in epoch ${epoch}: ${a.owner} and ${b.owner}`,
@@ -47,6 +56,31 @@ export function checkSlotOwners(scene: Scene): void {
     world.virtualWorld.scheduleAt(world.nowMs + LOOK_MS, null, again);
   };
   world.virtualWorld.scheduleAt(world.nowMs + LOOK_MS, null, again);
+}
+
+/** The slots that nodes have imported from each other. */
+class Imports {
+  /** By target and slot: the source of the latest import. */
+  private readonly sources = new Map<string, NodeId>();
+  /** Nodes with the epochs that they have won by votes. */
+  private readonly elections = new Set<string>();
+
+  constructor(scene: Scene) {
+    scene.on('turn', (_member, { cluster }) => {
+      if (cluster === null) return;
+      const { myself, importingFrom } = cluster.view;
+      for (const [slot, source] of importingFrom) this.sources.set(`${myself.id}/${slot}`, source.id);
+    });
+    scene.on('failover-event', (_member, event) => {
+      if (event.kind === 'elected' && !event.forced)
+        this.elections.add(`${event.node}/${event.electedEpoch}`);
+    });
+  }
+
+  /** Whether the target has imported the slot from the source, and has taken this epoch without a vote. */
+  explain(slot: Slot, epoch: string, target: NodeId, source: NodeId): boolean {
+    return this.sources.get(`${target}/${slot}`) === source && !this.elections.has(`${target}/${epoch}`);
+  }
 }
 
 function addClaim(
@@ -66,12 +100,4 @@ function addClaim(
 function equal(a: Uint8Array, b: Uint8Array): boolean {
   for (let at = 0; at < SLOT_BITMAP_BYTES; at++) if (a[at] !== b[at]) return false;
   return true;
-}
-
-function sharedSlot(a: Uint8Array, b: Uint8Array): number | null {
-  for (let at = 0; at < SLOT_BITMAP_BYTES; at++) {
-    const both = a[at] & b[at];
-    if (both !== 0) return (at << 3) + (31 - Math.clz32(both & -both));
-  }
-  return null;
 }
