@@ -1,6 +1,7 @@
 /** Plans of durable groups: their clients must see one history, and the checkers must see when they do not. */
 import { describe, expect, it, vi } from 'vitest';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../src/simulator/plan/families/index.js';
 import type { RunKind } from '../../src/simulator/plan/plan.js';
 import { run } from '../../src/simulator/run/run.js';
 import {
@@ -67,6 +68,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       `--kind ${kind} --seed ${seed} --durable promised --operator none`,
     ),
   );
+
+  it('replication 900645: a replaced member stayed beside its successor, and later masters waited for it', () =>
+    expectNothingBroken(
+      withOperator(drawDurablePlan('replication', '900645', 'promised')),
+      '--kind replication --seed 900645 --durable promised',
+    ));
 
   it.each([
     ['7475', 'sentinels promoted an empty server while the only one with the data hung'],

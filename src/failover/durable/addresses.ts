@@ -13,7 +13,12 @@ export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
 
 /** Whether both the address that the master sees and the local address are the same. */
 export function isSameLocation(a: GroupMember, b: GroupMember): boolean {
-  return isSameAddress(a, b) && isSameAddress(a.local ?? a, b.local ?? b);
+  return countSameAddresses(a, b) === 2;
+}
+
+/** How many of the two addresses are the same: the one that the master sees, and the local one. */
+export function countSameAddresses(a: GroupMember, b: GroupMember): number {
+  return Number(isSameAddress(a, b)) + Number(isSameAddress(a.local ?? a, b.local ?? b));
 }
 
 /** The address that most likely leads to a member. An address that two members share is that of a proxy. */

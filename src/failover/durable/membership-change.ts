@@ -1,5 +1,5 @@
 /** Which servers the master of a durable group wants as members, and the record that comes next. */
-import { isSameLocation } from './addresses.js';
+import { countSameAddresses, isSameLocation } from './addresses.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { MemberId } from './term.js';
 
@@ -60,7 +60,12 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   // The address only chooses which absent member goes first. The change needs the same quorums as any other.
   const isVacated = (member: GroupMember): boolean =>
     connected.some((server) => isSameLocation(server, member));
-  const rank = (member: GroupMember): number => (retired.has(member.id) ? 2 : Number(isVacated(member)));
+  // A retired id stays while the group is too small without it. That must not be one whose successor becomes a member,
+  // because a later master can learn only from a newcomer at its address that the id is retired.
+  const rank = (member: GroupMember): number =>
+    retired.has(member.id)
+      ? 2 + Math.max(...connected.map((server) => countSameAddresses(server, member)))
+      : Number(isVacated(member));
   const absent = present.members
     .filter(({ id }) => !connected.some((server) => server.id === id))
     .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
