@@ -70,7 +70,10 @@ export class ScriptedProgram {
       onConnect: () => undefined,
       onData: (chunk) => {
         decoder.feed(chunk);
-        while (decoder.next(request) === Decoded.Command) {
+        for (;;) {
+          const decoded = decoder.next(request);
+          if (decoded === Decoded.Empty) continue;
+          if (decoded !== Decoded.Command) break;
           this.received.push(request.texts().join(' '));
           const reply = answer(request.texts(), connection);
           if (reply !== null) connection.write(Buffer.from(reply, 'latin1'));

@@ -6,8 +6,6 @@ const INPUT = '*1\r\n$4\r\nPING\r\n*1\r\n$5\r\nWRONG\r\n*1\r\n$4\r\nPING\r\n';
 
 const answer = ([command, mark]: readonly string[]): string | null => {
   if (command === 'ECHO') return `$${mark!.length}\r\n${mark!}\r\n`;
-  // The line break before the last command.
-  if (command === undefined) return null;
   return command === 'PING' ? '+PONG\r\n' : '-ERR unknown command\r\n';
 };
 
