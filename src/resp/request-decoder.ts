@@ -85,9 +85,9 @@ export class RequestDecoder {
     return this.droppedBytes + this.end - this.position;
   }
 
-  /** The size of the input, including the bytes of commands in execution. */
+  /** The size of the input, including the bytes of commands in execution, but not the complete arguments of the next one. */
   get heldBytes(): number {
-    return this.end;
+    return this.remaining > 0 ? this.end - this.position - this.checkedBytes : this.end;
   }
 
   /** Memory reserved for bytes that have not arrived: the rest of a large argument, or further commands of a waiting client. */
@@ -181,7 +181,9 @@ export class RequestDecoder {
       return;
     }
     const expectedBytes = Math.min(2 * neededBytes, this.announcedBytes + CHUNK_BYTES);
-    const sizeBytes = Math.max(expectedBytes, Math.ceil(1.25 * neededBytes));
+    // A command of many large arguments must not be copied for each of them.
+    const grownBytes = 1.25 * (neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes);
+    const sizeBytes = Math.max(expectedBytes, Math.ceil(grownBytes));
     this.moveTo(allocateBytes(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
   }
 

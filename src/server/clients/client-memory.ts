@@ -24,7 +24,9 @@ export function memoryOfClient(client: Client): ClientMemory {
   const { transaction, subscriptions, tracking } = client;
   const queryBytes = client.decoder.heldBytes;
   const spareQueryBytes = client.decoder.spareBytes;
-  const argumentBytes = (client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0;
+  // Complete arguments of an incomplete command.
+  const partialBytes = Math.max(0, client.decoder.unreturnedBytes - queryBytes);
+  const argumentBytes = ((client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0) + partialBytes;
   const transactionBytes =
     (transaction?.queuedBytes ?? 0) + client.server.watching.watchedKeyCount(client) * WATCHED_KEY_BYTES;
   const outputBytes = client.kind === 'replica' ? 0 : client.pendingOutputBytes;
