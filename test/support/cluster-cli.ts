@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { runCli as runOurCli } from '../../src/cli/program.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import type { Platform } from '../../src/platform/platform.js';
+import { oracleProgram, type Oracle } from './oracles.js';
 import { ScriptedTerminal } from './scripted-terminal.js';
 
 export interface CliResult {
@@ -30,8 +31,14 @@ export async function runVedetteCli(words: readonly string[], run: CliRun = {}):
   return { output: terminal.output, errors: terminal.errors, status };
 }
 
-export function runRedisCli(words: readonly string[], run: CliRun = {}): Promise<CliResult> {
-  const child = spawn('redis-cli', words, { env: { ...process.env, TERM: 'dumb', ...run.environment } });
+export function runRedisCli(
+  words: readonly string[],
+  run: CliRun = {},
+  oracle: Oracle = 'redis',
+): Promise<CliResult> {
+  const child = spawn(oracleProgram(oracle, 'cli'), words, {
+    env: { ...process.env, TERM: 'dumb', ...run.environment },
+  });
   const result = { output: '', errors: '', status: -1 };
   child.stdout.setEncoding('latin1').on('data', (text: string) => (result.output += text));
   child.stderr.setEncoding('latin1').on('data', (text: string) => (result.errors += text));

@@ -7,6 +7,8 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { TestRunner } from 'vitest';
 import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
+import { CURRENT_ORACLES, isOracleInstalled, type CurrentOracle } from '../../scripts/oracles.mjs';
+import { oracleOf } from './oracles.js';
 
 interface MissingProgram {
   readonly name: string;
@@ -28,6 +30,8 @@ const PROGRAMS = {
     // Other versions have other replies and file formats than the tests expect.
     isInstalled: () => REDIS_PROGRAMS.every(isOnPath) && versionText('redis-server').includes(' v=7.0.'),
   },
+  redis8: currentOracle('redis8'),
+  valkey9: currentOracle('valkey9'),
   'redis-py': {
     name: 'redis-py',
     howToGet: 'apt-get install python3-redis',
@@ -80,15 +84,24 @@ export function needs(...programs: Program[]): void {
   else test.context.skip(`needs ${name}`);
 }
 
-/** For tests that run with several engines or executables: `needs('redis')` if one of them is Redis. */
+/** For tests that run with several engines or executables: `needs` for those that are oracles. */
 export function needsEngines(...engines: readonly unknown[]): void {
-  if (engines.some((engine) => engine === 'stock' || engine === 'redis-server')) needs('redis');
+  needs(...engines.flatMap((engine) => oracleOf(engine) ?? []));
 }
 
 /** The path of an executable on the PATH. */
 export function pathOf(executable: string): string | undefined {
   const directories = (process.env.PATH ?? '').split(delimiter);
   return directories.map((directory) => join(directory, executable)).find((path) => existsSync(path));
+}
+
+function currentOracle(oracle: CurrentOracle): MissingProgram & { isInstalled(): boolean } {
+  const { title, variable } = CURRENT_ORACLES[oracle];
+  return {
+    name: title,
+    howToGet: `npm run fetch-oracles (needs micromamba), or name the directory of its programs in ${variable}`,
+    isInstalled: () => isOracleInstalled(oracle),
+  };
 }
 
 function isInstalled(program: Program): boolean {

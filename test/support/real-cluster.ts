@@ -13,6 +13,7 @@ import { isPortFree } from '../../src/topologies/ports/ports.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { needsEngines } from './programs.js';
 
 const HOST = '127.0.0.1';
 const BUS_PORT_OFFSET = 10_000;
@@ -69,6 +70,7 @@ export class RealCluster {
 
   /** Starts one more node outside the cluster. */
   async addNode(engine: Engine): Promise<Member> {
+    needsEngines(engine);
     for (let attempt = 1; ; attempt++) {
       const member = await this.createMember(engine, attempt);
       try {

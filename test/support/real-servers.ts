@@ -11,6 +11,7 @@ import { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { oracleOf } from './oracles.js';
 import { freePort } from './ports.js';
 import { needsEngines } from './programs.js';
 
@@ -27,7 +28,7 @@ export class RealServers {
   async start(engine: Engine, directives: readonly string[] = []): Promise<Member> {
     needsEngines(engine);
     const port = await freePort();
-    const name = `${this.members.length}-${String(engine)}`;
+    const name = `${this.members.length}-${oracleOf(engine) ?? 'vedette'}`;
     const address = { host: HOST, port };
     const directory = join(this.directory, name);
     const member = new Member(platform, {

@@ -48,10 +48,10 @@ export class RunningServer {
   }
 
   /** Starts a sentinel from the sentinel.conf in the caller's directory, on a free port. */
-  static async startSentinelIn(directory: string): Promise<RunningServer> {
+  static async startSentinelIn(directory: string, program = OUR_SERVER): Promise<RunningServer> {
     const port = await freePort();
     const args = [join(directory, 'sentinel.conf'), '--sentinel', '--port', String(port), '--bind', HOST];
-    return RunningServer.launch(OUR_SERVER, args, { directory, ownsDirectory: false, port });
+    return RunningServer.launch(program, args, { directory, ownsDirectory: false, port });
   }
 
   /** Starts a server from a {@link configurationFile} with its address, its directory and `lines`. */

@@ -1,0 +1,6 @@
+export type CurrentOracle = 'redis8' | 'valkey9';
+export const CURRENT_ORACLES: Readonly<
+  Record<CurrentOracle, Readonly<Record<'title' | 'prefix' | 'version' | 'variable', string>>>
+>;
+export function oracleProgramPath(oracle: CurrentOracle, tool: string): string;
+export function isOracleInstalled(oracle: CurrentOracle): boolean;

@@ -1,0 +1,50 @@
+/**
+ * `npm run fetch-oracles`: installs the versions of Redis and Valkey that tests compare with, beside the Redis 7.0 of the
+ * PATH. They come from conda-forge, so micromamba must be on the PATH.
+ */
+import { spawnSync } from 'node:child_process';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const DOWNLOADS = fileURLToPath(new URL('../.oracles', import.meta.url));
+
+/** `prefix` begins the names of the programs. `variable` may name a directory that has them already. */
+export const CURRENT_ORACLES = {
+  redis8: { title: 'Redis 8.8', prefix: 'redis', version: '8.8.0', variable: 'VEDETTE_REDIS8_BIN' },
+  valkey9: { title: 'Valkey 9.1', prefix: 'valkey', version: '9.1.0', variable: 'VEDETTE_VALKEY9_BIN' },
+};
+
+/** The path of one of an oracle's programs, such as `server` or `cli`. The file may be missing. */
+export function oracleProgramPath(oracle, tool) {
+  const { prefix, variable } = CURRENT_ORACLES[oracle];
+  return resolve(process.env[variable] ?? join(DOWNLOADS, oracle, 'bin'), `${prefix}-${tool}`);
+}
+
+/** Any patch release counts, because it has the same replies and file formats. */
+export function isOracleInstalled(oracle) {
+  const series = CURRENT_ORACLES[oracle].version.replace(/\d+$/, '');
+  const { stdout } = spawnSync(oracleProgramPath(oracle, 'server'), ['--version'], { encoding: 'utf8' });
+  return stdout?.includes(` v=${series}`) ?? false;
+}
+
+/** Returns why the oracle could not be installed, or null. */
+function install(oracle) {
+  const { title, prefix, version, variable } = CURRENT_ORACLES[oracle];
+  if (isOracleInstalled(oracle)) return null;
+  if (process.env[variable] !== undefined) return `${variable} names a directory without ${title}.`;
+  const place = ['--prefix', join(DOWNLOADS, oracle), '--override-channels', '--channel', 'conda-forge'];
+  const words = ['create', '--yes', '--quiet', ...place, `${prefix}-server=${version}`];
+  const { error, status } = spawnSync('micromamba', words, { stdio: 'inherit' });
+  if (error !== undefined)
+    return `${title} is installed with micromamba, which does not start: ${error.message}`;
+  return status === 0 ? null : `micromamba could not install ${title}.`;
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  for (const oracle of Object.keys(CURRENT_ORACLES)) {
+    const problem = install(oracle);
+    if (problem === null) continue;
+    console.error(problem);
+    process.exitCode = 1;
+  }
+}
