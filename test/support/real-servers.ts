@@ -4,14 +4,13 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Reply } from '../../src/client/reply.js';
 import { serverConfiguration } from '../../src/topologies/configuration.js';
 import { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { oracleOf } from './oracles.js';
 import { freePort } from './ports.js';
 import { needsEngines } from './programs.js';
 
@@ -28,7 +27,7 @@ export class RealServers {
   async start(engine: Engine, directives: readonly string[] = []): Promise<Member> {
     needsEngines(engine);
     const port = await freePort();
-    const name = `${this.members.length}-${oracleOf(engine) ?? 'vedette'}`;
+    const name = `${this.members.length}-${typeof engine === 'string' ? engine : basename(engine.server)}`;
     const address = { host: HOST, port };
     const directory = join(this.directory, name);
     const member = new Member(platform, {
