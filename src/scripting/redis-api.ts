@@ -37,7 +37,14 @@ const CONSTANTS: Readonly<Record<string, number | string>> = {
   REPL_NONE: 0,
   REDIS_VERSION,
   REDIS_VERSION_NUM: versionNumber(REDIS_VERSION),
+  // Valkey's scripts compare these. Valkey has a release with the number and the behaviour of this Redis release.
+  SERVER_NAME: 'vedette',
+  VALKEY_VERSION: REDIS_VERSION,
+  VALKEY_VERSION_NUM: versionNumber(REDIS_VERSION),
 };
+
+/** The globals that hold the table `redis`. Valkey's scripts and libraries call it `server`. */
+export const API_NAMES = ['redis', 'server'] as const;
 
 /** 7.2.0 as 0x00070200. */
 function versionNumber(version: string): number {

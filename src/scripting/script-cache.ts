@@ -12,7 +12,7 @@ export interface CachedScript {
   readonly sha: string;
   readonly flags: ScriptFlags;
   readonly closure: Closure;
-  readonly sourceBytes: number;
+  readonly source: string;
 }
 
 /** The estimated memory of a cached script without its source. */
@@ -76,7 +76,7 @@ export class ScriptCache {
     if (declaration.kind === 'invalid') return declaration.text;
     try {
       const closure = this.engine.compile(declaration.source, '@user_script');
-      const script: CachedScript = { sha, flags: declaration.flags, closure, sourceBytes: source.length };
+      const script: CachedScript = { sha, flags: declaration.flags, closure, source };
       this.scripts.set(sha, script);
       this.sourceBytes += source.length;
       return script;

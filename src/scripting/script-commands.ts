@@ -49,6 +49,21 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         },
       },
       {
+        name: 'show',
+        syntax: 'sha1',
+        summary: 'Returns the source of a script in the cache.',
+        since: '8.0.0',
+        group: 'scripting',
+        complexity: 'O(1)',
+        arity: 3,
+        flags: ['noscript', 'stale'],
+        handler: ({ reply }, request) => {
+          const script = scripting.cache.find(request, 2);
+          if (script === undefined) reply.error('NOSCRIPT No matching script.');
+          else reply.bulk(script.source);
+        },
+      },
+      {
         name: 'flush',
         syntax: '[flush-type<ASYNC|SYNC>^6.2.0]',
         summary: 'Removes all scripts from the cache.',
@@ -98,6 +113,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
             ['FLUSH [ASYNC|SYNC]', 'Remove all scripts from the cache.'],
             ['KILL', 'End the script that is running.'],
             ['LOAD <script>', 'Add a script to the cache without running it.'],
+            ['SHOW <sha1>', 'Return the source of a script in the cache.'],
           ]),
       },
     ],

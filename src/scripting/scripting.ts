@@ -14,7 +14,7 @@ import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
 import { Heap } from './lua/heap.js';
 import type { LuaValue } from './lua/value.js';
-import { redisLibrary, type ScriptHost, type ScriptLogLevel } from './redis-api.js';
+import { API_NAMES, redisLibrary, type ScriptHost, type ScriptLogLevel } from './redis-api.js';
 import { ScriptCache } from './script-cache.js';
 import { ScriptClient } from './script-client.js';
 import { scriptCommand } from './script-commands.js';
@@ -82,7 +82,8 @@ export class Scripting implements ScriptHost {
       () => processes.cpuSeconds().user,
       random.integer(0x7fffffff),
     );
-    engine.setGlobal('redis', redisLibrary(engine, this));
+    const api = redisLibrary(engine, this);
+    for (const name of API_NAMES) engine.setGlobal(name, api);
     return engine;
   }
 

@@ -8,7 +8,7 @@ import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 import type { ScriptEngine } from '../script-engine.js';
 import { argumentBytes } from '../result-writer.js';
-import { fail, libraryWithoutCalls, type ScriptHost } from '../redis-api.js';
+import { API_NAMES, fail, libraryWithoutCalls, type ScriptHost } from '../redis-api.js';
 import { parseFlag, ScriptFlags, type ScriptFlag } from '../script-flags.js';
 import { splitWords, toLowerAscii } from '../../resp/ascii.js';
 
@@ -87,11 +87,12 @@ export function loadLibrary(
     throw error;
   }
   const registrar: Registrar = { library, isOpen: true };
-  const savedGlobals = [...HIDDEN_WHILE_LOADING, 'redis'].map(
+  const savedGlobals = [...HIDDEN_WHILE_LOADING, ...API_NAMES].map(
     (name) => [name, machine.globals.getString(name)] as const,
   );
   for (const name of HIDDEN_WHILE_LOADING) engine.setGlobal(name, undefined);
-  engine.setGlobal('redis', loadingLibrary(engine, host, registrar));
+  const api = loadingLibrary(engine, host, registrar);
+  for (const name of API_NAMES) engine.setGlobal(name, api);
   try {
     machine.start(closure, []);
     if (!machine.run(LOAD_WORK)) return 'ERR Error registering functions: FUNCTION LOAD timeout';

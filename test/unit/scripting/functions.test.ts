@@ -33,6 +33,17 @@ beforeEach(() => {
 });
 
 describe('a library of functions', () => {
+  test("a library and a script of Valkey reach the table redis as 'server'", () => {
+    const source = `#!lua name=valkey
+      local name = server.SERVER_NAME
+      server.register_function('put', function(keys) return server.call('set', keys[1], name) end)`;
+    expect(client.call('function', 'load', source)).toBe('valkey');
+    expect(client.call('fcall', 'put', 1, 'k')).toBe('OK');
+    const script =
+      "return {server == redis, server.call('get', 'k'), server.VALKEY_VERSION, redis.VALKEY_VERSION_NUM}";
+    expect(client.call('eval', script, 0)).toEqual([1, 'vedette', '7.2.6', 0x070206]);
+  });
+
   test('a library is loaded, its functions are called by their names, and the library is removed', () => {
     expect(client.call('function', 'load', LIBRARY)).toBe('counters');
     expect(client.call('fcall', 'bump', 1, 'k', 5)).toBe(5);

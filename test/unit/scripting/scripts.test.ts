@@ -30,6 +30,12 @@ describe('a script', () => {
     expect(client.call('script', 'exists', SHA)).toEqual([1]);
   });
 
+  test('SCRIPT SHOW returns the source of a cached script', () => {
+    expect(client.call('script', 'show', SHA)).toEqual(errorReply('NOSCRIPT No matching script.'));
+    client.call('script', 'load', 'return 1');
+    expect(client.call('script', 'show', SHA)).toBe('return 1');
+  });
+
   test('numbers reach a command in the form that Redis gives them', () => {
     client.call('eval', "redis.call('rpush', 'list', 0 * -1, -17, 2^53 - 1, 2^62, 0.5, 1e300)", 0);
     expect(client.call('lrange', 'list', 0, -1)).toEqual([
