@@ -28,7 +28,68 @@ const worksInTestRunners = {
   },
 };
 
+/** Whether a name is the rest parameter of a function around it. Its callers are checked, so it is short. */
+function isRestParameter(identifier) {
+  for (let node = identifier.parent; node; node = node.parent) {
+    const last = node.params?.at(-1);
+    if (last?.type === 'RestElement' && last.argument.name === identifier.name) return true;
+  }
+  return false;
+}
+
+/** Whether the source decides how many elements an expression has at most. */
+function hasFixedSize(node) {
+  switch (node.type) {
+    case 'ArrayExpression':
+      return node.elements.every(
+        (element) => element?.type !== 'SpreadElement' || hasFixedSize(element.argument),
+      );
+    case 'ConditionalExpression':
+      return hasFixedSize(node.consequent) && hasFixedSize(node.alternate);
+    case 'CallExpression':
+      return node.callee.property?.name === 'map' && hasFixedSize(node.callee.object);
+    case 'Identifier':
+      return /^[A-Z][A-Z0-9_]+$/.test(node.name) || isRestParameter(node);
+    default:
+      return false;
+  }
+}
+
+/** Whether a call is that of `Function.prototype.apply` or its like in `Reflect`, and not of a method named `apply`. */
+function appliesList({ callee: { object, property }, arguments: [receiver, ...others] }) {
+  if (object?.name === 'Reflect') return property.name === 'apply' || property.name === 'construct';
+  if (property?.name !== 'apply' || others.length !== 1) return false;
+  const owner = object.object;
+  const isBuiltIn = /^[A-Z]/.test(owner?.name ?? '') || owner?.property?.name === 'prototype';
+  return (
+    isBuiltIn ||
+    receiver.type === 'ThisExpression' ||
+    receiver.raw === 'null' ||
+    receiver.name === 'undefined'
+  );
+}
+
+/** Reports a list that becomes the arguments of a call. Arguments lie on the stack, and some 120 000 overflow it. */
+const noSpreadArguments = {
+  create(context) {
+    const message =
+      'A long list overflows the stack. Pass the array, loop over it, or use src/platform/arrays.ts.';
+    const check = (node) => {
+      const lists = node.arguments
+        .filter(({ type }) => type === 'SpreadElement')
+        .map(({ argument }) => argument);
+      if (appliesList(node)) lists.push(node.arguments.at(-1));
+      for (const list of lists) if (!hasFixedSize(list)) context.report({ node: list, message });
+    };
+    return { CallExpression: check, NewExpression: check };
+  },
+};
+
 export default {
   meta: { name: 'vedette' },
-  rules: { 'import-direction': importDirection, 'works-in-test-runners': worksInTestRunners },
+  rules: {
+    'import-direction': importDirection,
+    'no-spread-arguments': noSpreadArguments,
+    'works-in-test-runners': worksInTestRunners,
+  },
 };

@@ -7,6 +7,7 @@
 import { EarlySuspicion } from '../failover/early-suspicion.js';
 import { toNodeId } from '../failover/identity.js';
 import { RefusedConnections } from '../failover/refused-connections.js';
+import { minOf } from '../platform/arrays.js';
 import { peerReference, type FailoverEventPublisher } from './events.js';
 import { ReplicaWitness, type WitnessParts } from './replica-witness.js';
 import type { KnownNode } from './view/node.js';
@@ -56,7 +57,7 @@ export class DeadMasters {
     if (this.inquiries.get(node)?.evidenceSinceMs !== sinceMs) this.endInquiry(node);
     if (sinceMs === null) return Infinity;
     const witnesses = this.witnessesOf(node, sinceMs);
-    const questionMs = Math.min(...witnesses.map((witness) => witness.runDue(nowMs)));
+    const questionMs = minOf(witnesses.map((witness) => witness.runDue(nowMs)));
     const rule = this.ruleOf(node);
     const testimonies = witnesses.map(({ testimony }) => testimony);
     const verdict = rule.judge(sinceMs, testimonies, false);

@@ -1,4 +1,5 @@
 /** The texts of LATENCY GRAPH and LATENCY DOCTOR. */
+import { maxOf, minOf } from '../platform/arrays.js';
 import type { LatencyEvent, LatencySample } from '../server/statistics/latency-monitor.js';
 
 const GRAPH_WIDTH = 80;
@@ -13,13 +14,13 @@ const SLOW_MS = 100;
  */
 export function drawGraph(name: string, event: LatencyEvent, nowMs: number): string {
   const samples = event.samples.slice(-GRAPH_WIDTH);
-  const high = Math.max(...samples.map(({ latencyMs }) => latencyMs));
-  const low = Math.min(...samples.map(({ latencyMs }) => latencyMs));
+  const high = maxOf(samples.map(({ latencyMs }) => latencyMs));
+  const low = minOf(samples.map(({ latencyMs }) => latencyMs));
   const ages = samples.map(({ atSeconds }) => formatAge(Math.max(0, Math.floor(nowMs / 1000) - atSeconds)));
   const rows = Array.from({ length: GRAPH_ROWS }, (_, index) =>
     samples.map((sample) => cellOf(sample, low, high, GRAPH_ROWS - 1 - index)).join(''),
   );
-  const ageRows = Array.from({ length: Math.max(...ages.map((age) => age.length)) }, (_, index) =>
+  const ageRows = Array.from({ length: maxOf(ages.map((age) => age.length)) }, (_, index) =>
     ages.map((age) => age[index] ?? ' ').join(''),
   );
   const title = `${name} - high ${high} ms, low ${low} ms (all time high ${event.maxMs} ms)`;
@@ -74,7 +75,7 @@ function advice(events: ReadonlyMap<string, LatencyEvent>): string {
     lines.push('- Commands that should be fast were not: the machine may be overloaded or short of memory.');
   }
   if (events.has('expire-cycle')) lines.push('- Many keys expire together: spread their times to live.');
-  const worst = Math.max(...[...events.values()].map(({ maxMs }) => maxMs));
+  const worst = maxOf([...events.values()].map(({ maxMs }) => maxMs));
   if (worst >= SLOW_MS) {
     lines.push('- Large values take long to read, write and delete: several smaller ones do not.');
   }

@@ -6,6 +6,7 @@
  * its value. The parts of the server that use a directive register here to apply its changes.
  */
 
+import { pushAll } from '../platform/arrays.js';
 import { matchesGlob } from '../resp/glob.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../resp/ascii.js';
 import type { Processes } from '../platform/platform.js';
@@ -293,7 +294,7 @@ export class ServerConfig {
         lines: lines.map(({ text, force }) => ({ text: `${name} ${text}`, force })),
       });
     }
-    for (const source of this.rewriteSources) options.push(...source());
+    for (const source of this.rewriteSources) pushAll(options, source());
     return options;
   }
 

@@ -1,5 +1,6 @@
 /** A master, its replicas and their sentinels, for a test. */
 import { fieldsOf, type Reply } from '../client/reply.js';
+import { maxOf } from '../platform/arrays.js';
 import { acknowledgingProblem, membershipProblem } from '../topologies/durability.js';
 import { LabError } from '../topologies/errors.js';
 import type { Member } from '../topologies/member.js';
@@ -170,7 +171,7 @@ export class StartedSentinelTopology extends StartedTopology {
     for (const { master } of votes) {
       const agreeing = votes.filter((vote) => vote.master === master);
       if (master === undefined || agreeing.length < needed) continue;
-      return { master, epoch: Math.max(...agreeing.map(({ epoch }) => epoch)) };
+      return { master, epoch: maxOf(agreeing.map(({ epoch }) => epoch)) };
     }
     return null;
   }

@@ -240,7 +240,8 @@ export class Leadership {
   #chooseAgain(refused: RefusedChoice, nowMs: number, actions: LeadershipAction[]): void {
     this.#freshSinceMs = nowMs;
     this.#stage = { name: 'selecting', sinceMs: nowMs, refused };
-    actions.push({ do: 'report', occurrence: { kind: 'choice-refused', ...refused } }, ...this.begin());
+    actions.push({ do: 'report', occurrence: { kind: 'choice-refused', ...refused } });
+    for (const action of this.begin()) actions.push(action);
   }
 
   #select(

@@ -69,12 +69,12 @@ export class Reconfigurations {
     if (progress.stage === 'in-progress' && replica.followsPromoted && replica.masterLinkUp) {
       progress.stage = 'done';
       actions.push(report(replica.name, 'done'));
-      if (facts.limits.membersOnly) actions.push(...restOfOrder(replica.name));
+      if (facts.limits.membersOnly) for (const action of restOfOrder(replica.name)) actions.push(action);
     }
     if (progress.stage === 'sent' && nowMs >= progress.sentMs + facts.reconfigurationTimeoutMs) {
       progress.stage = 'done';
       actions.push(report(replica.name, 'timed-out'));
-      if (facts.limits.membersOnly) actions.push(...restOfOrder(replica.name));
+      if (facts.limits.membersOnly) for (const action of restOfOrder(replica.name)) actions.push(action);
     }
   }
 

@@ -9,6 +9,7 @@ import { ConfigFileError, ConfigFileUnreadable, type ConfigLine } from '../confi
 import { ServerConfig } from '../config/server-config.js';
 import { ClusterStartError } from '../cluster/nodes-file/opening.js';
 import { createLogger } from '../log/logger.js';
+import { pushAll } from '../platform/arrays.js';
 import type { Disk, Platform } from '../platform/platform.js';
 import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
 import { bytesFromText, textFromBytes } from '../resp/ascii.js';
@@ -38,10 +39,10 @@ export function testConfig(
         new ConfigFileError('A sentinel needs a file that it can write, to keep its state', null),
       );
     }
-    mistakes.push(
+    pushAll(mistakes, [
       ...fileMistakes(platform, config, lines),
       ...partMistakes(platform, config, lines, compose),
-    );
+    ]);
     warnings = [...lines.warnings, ...config.ineffectiveDirectives()];
   } catch (error) {
     if (error instanceof ConfigFileError) mistakes.push(error);

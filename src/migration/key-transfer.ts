@@ -13,6 +13,7 @@
  */
 import { ReplyError, type Reply } from '../client/reply.js';
 import type { Database } from '../keyspace/database.js';
+import { pushAll } from '../platform/arrays.js';
 import type { Timer } from '../platform/platform.js';
 import type { Client } from '../server/clients/client.js';
 import { EventClass } from '../server/keys/notifications.js';
@@ -138,7 +139,7 @@ export class KeyTransfer implements LinkUser {
       }
     }
     if (accepted.length > 0) this.hasAcknowledgement = true;
-    if (this.areWritesPaused) this.acknowledged.push(...accepted);
+    if (this.areWritesPaused) pushAll(this.acknowledged, accepted);
     else this.deleteMoved(accepted);
     // A target that sends more replies than it got commands is not a Redis server.
     if (hasUnexpectedReply) this.abort(READING_FAILED);

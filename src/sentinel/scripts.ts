@@ -2,6 +2,7 @@
  * Runs operators' scripts in order from a queue, a few at a time, with a time limit and retries. Scripts are started
  * without a shell, and nothing waits for their result.
  */
+import { minOf } from '../platform/arrays.js';
 import type { ChildExit, Clock, Processes, Timer, Timers } from '../platform/platform.js';
 import { textFromBytes } from '../resp/ascii.js';
 import type { SentinelOccurrence } from './events.js';
@@ -104,7 +105,7 @@ export class Scripts {
     this.#timer?.cancel();
     const waiting = this.#jobs.filter(({ running }) => running === null);
     if (waiting.length === 0) return;
-    const nextMs = Math.min(...waiting.map(({ dueMs }) => dueMs));
+    const nextMs = minOf(waiting.map(({ dueMs }) => dueMs));
     this.#timer = this.#parts.timers.after(Math.max(0, nextMs - nowMs), () => this.#startDue());
   }
 

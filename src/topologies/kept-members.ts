@@ -1,5 +1,6 @@
 /** Reads the directory that an earlier run of a topology left. It has a folder for each member. */
 import { parseClusterNodes } from '../client/cluster-nodes.js';
+import { maxOf } from '../platform/arrays.js';
 import type { Disk } from '../platform/platform.js';
 import { LabError } from './errors.js';
 import { valueOf } from './kept-configuration.js';
@@ -65,7 +66,7 @@ function promotedByUnfinishedFailover(
   const leaderEpochs = sentinels.map(({ lines }) =>
     Number(valueOf(lines, `sentinel leader-epoch ${newest.name}`) ?? 0),
   );
-  if (Math.max(...leaderEpochs) <= newest.epoch) return null;
+  if (maxOf(leaderEpochs) <= newest.epoch) return null;
   const promoted = servers.filter(
     ({ port, lines }) =>
       port !== newest.port && valueOf(lines, 'replicaof') === null && valueOf(lines, 'slaveof') === null,

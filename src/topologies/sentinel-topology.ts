@@ -4,6 +4,7 @@
  */
 import type { HostAndPort } from '../client/address.js';
 import { fieldsOf } from '../client/reply.js';
+import { maxOf } from '../platform/arrays.js';
 import type { Platform } from '../platform/platform.js';
 import {
   linesWith,
@@ -137,7 +138,7 @@ export class SentinelTopology extends Topology {
 
   override async startAnew(): Promise<void> {
     const epochs = await Promise.all(this.sentinels.map((sentinel) => this.epochOf(sentinel)));
-    this.firstEpoch = Math.max(this.firstEpoch, ...epochs) + 1;
+    this.firstEpoch = maxOf(epochs, this.firstEpoch) + 1;
     await super.startAnew();
   }
 

@@ -1,4 +1,5 @@
 /** Parses `--cluster <subcommand> <words>` and the `--cluster-...` options. */
+import { pushAll } from '../../platform/arrays.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import { CliError } from '../errors.js';
 import { leadingFraction, leadingInteger } from '../leading-number.js';
@@ -136,7 +137,7 @@ export class ClusterCommandLine {
     const words = wordsFrom(args, index + 1);
     const end = words.findIndex((word) => !word.includes('='));
     const weights = end < 0 ? words : words.slice(0, end);
-    this.options.weights.push(...weights);
+    pushAll(this.options.weights, weights);
     return 1 + weights.length;
   }
 }

@@ -123,10 +123,10 @@ export class KeyTransfer {
   private migrate({ source, target }: SlotMove, keys: readonly string[], replaces: boolean): Promise<Reply> {
     const { timeoutMs, credentials } = this.settings;
     return source.ask(
-      ...['MIGRATE', target.host, String(target.port), '', '0', String(timeoutMs)],
-      ...(replaces ? ['REPLACE'] : []),
-      ...migrateCredentials(credentials),
-      ...['KEYS', ...keys],
+      ['MIGRATE', target.host, String(target.port), '', '0', String(timeoutMs)],
+      replaces ? ['REPLACE'] : [],
+      migrateCredentials(credentials),
+      ['KEYS', ...keys],
     );
   }
 

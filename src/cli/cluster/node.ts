@@ -8,6 +8,9 @@ import { toLowerAscii } from '../../resp/ascii.js';
 import { ClusterManagerError, NodeReplyError, NodeUnreachableError } from './errors.js';
 import { formatSlots, SlotSet } from './slot-set.js';
 
+/** The arguments of a command. A list stands for its elements. */
+export type Words = readonly (string | readonly string[])[];
+
 export class ClusterNode {
   id = '';
   flags: ReadonlySet<string> = new Set();
@@ -90,13 +93,13 @@ export class ClusterNode {
    * Sends a command without waiting for earlier replies. Resolves to its reply.
    * @throws NodeReplyError when the reply is an error; NodeUnreachableError when the connection is lost
    */
-  async call(...args: readonly string[]): Promise<Reply> {
+  async call(...args: Words): Promise<Reply> {
     return this.required(await this.ask(...args));
   }
 
   /** Like {@link call}, but also resolves to error replies. */
-  ask(...args: readonly string[]): Promise<Reply> {
-    return this.send(args);
+  ask(...args: Words): Promise<Reply> {
+    return this.send(args.flat());
   }
 
   private required(reply: Reply): Reply {

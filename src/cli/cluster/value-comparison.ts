@@ -23,7 +23,7 @@ export async function findDifferentValues(
 
 /** Returns a digest or serialisation for each key, equal for equal values; null for a missing key. */
 async function fingerprints(node: ComparedNode, keys: readonly string[]): Promise<(string | null)[]> {
-  const digests = await node.ask('DEBUG', 'DIGEST-VALUE', ...keys);
+  const digests = await node.ask('DEBUG', 'DIGEST-VALUE', keys);
   if (Array.isArray(digests)) {
     return digests.map((digest) => (digest === DIGEST_OF_NOTHING ? null : String(digest)));
   }

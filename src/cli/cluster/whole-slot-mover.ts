@@ -4,6 +4,7 @@
  */
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { parseProgress } from '../../cluster/slot-migration/progress-text.js';
+import { pushAll } from '../../platform/arrays.js';
 import { ClusterManagerError } from './errors.js';
 import type { SlotMove } from './key-transfer.js';
 import type { MoveProgress } from './move-progress.js';
@@ -76,7 +77,7 @@ async function moveParcel(
   const ranges = SlotSet.of(moves.map(({ slot }) => slot)).ranges();
   const words = ranges.flatMap(({ first, last }) => [String(first), String(last)]);
   const earlier = new Set((await migrationsOf(source)).map(({ name }) => name));
-  const reply = await source.ask('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...words, 'NODE', target.id);
+  const reply = await source.ask('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', words, 'NODE', target.id);
   if (reply instanceof ReplyError) return false;
   const wanted = ranges.map(({ first, last }) => `${first}-${last}`).join(' ');
   for (;;) {
@@ -109,7 +110,7 @@ async function countKeys(source: ClusterNode, moves: readonly SlotMove[]): Promi
   const counts: number[] = [];
   while (counts.length < moves.length) {
     const next = moves.slice(counts.length, counts.length + COUNTS_AT_ONCE);
-    counts.push(...(await Promise.all(next.map(({ slot }) => source.keyCountInSlot(slot)))));
+    pushAll(counts, await Promise.all(next.map(({ slot }) => source.keyCountInSlot(slot))));
   }
   return counts;
 }

@@ -59,9 +59,8 @@ export class CommandHelp {
     const asksForHelp = toLowerAscii(line).startsWith('help ');
     const helpStart = asksForHelp ? /^.{5}[ \t]*/.exec(line)![0] : '';
     const begun = toLowerAscii(line.slice(helpStart.length));
-    const topics = this.commands.map(({ name }) => name);
     // `@` sorts before every letter.
-    if (asksForHelp) topics.unshift(...this.groups);
+    const topics = [...(asksForHelp ? this.groups : []), ...this.commands.map(({ name }) => name)];
     return topics.filter((topic) => toLowerAscii(topic).startsWith(begun)).map((topic) => helpStart + topic);
   }
 }

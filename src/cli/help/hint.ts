@@ -3,6 +3,7 @@
  * and the unmatched arguments are shown.
  */
 import type { CommandArgument } from '../../commands/argument-syntax.js';
+import { pushAll } from '../../platform/arrays.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 
 /** @returns '' when nothing can follow or the words do not match */
@@ -158,7 +159,7 @@ function listHint(list: readonly Progress[], separator: string): string {
     const begun = group.filter(({ words, isComplete }) => words > 0 && !isComplete);
     const others =
       end === list.length || list[end]!.words === 0 ? group.filter((one) => !begun.includes(one)) : [];
-    pieces.push(...[...begun, ...others].map(hint));
+    pushAll(pieces, [...begun, ...others].map(hint));
     i = end;
   }
   return pieces.filter((piece) => piece !== '').join(separator);

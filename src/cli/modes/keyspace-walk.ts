@@ -25,8 +25,13 @@ export class KeyspaceWalk {
       return null;
     }
     const { pattern, count } = this.settings;
-    const match = pattern === null ? [] : ['MATCH', pattern];
-    const reply = await this.server.ask('SCAN', this.cursor, ...match, 'COUNT', String(count));
+    const reply = await this.server.ask(
+      'SCAN',
+      this.cursor,
+      ...(pattern === null ? [] : ['MATCH', pattern]),
+      'COUNT',
+      String(count),
+    );
     if (reply.type === 'error') throw new CliError(`SCAN error: ${textFromBytes(reply.text)}`);
     if (reply.type !== 'array') throw new CliError('Non ARRAY response from SCAN!');
     const [cursor, keys] = reply.items;

@@ -1,4 +1,5 @@
 /** Whether this replica moves to a master that has lost all its replicas, as in Redis Cluster 7.2. */
+import { maxOf, minOf } from '../../platform/arrays.js';
 import type { KnownNode } from '../view/node.js';
 import type { ClusterView } from '../view/cluster-view.js';
 
@@ -28,13 +29,13 @@ export function chooseMigration(view: ClusterView, nowMs: number, rules: Migrati
   if (!view.isServing || usableReplicas(master) < 2) return STAY;
   const trusted = [...master.replicas].filter(({ health }) => health === 'alive').length;
   if (trusted <= rules.barrier) return STAY;
-  const most = Math.max(...[...view.nodes].map(usableReplicas));
+  const most = maxOf([...view.nodes].map(usableReplicas));
   if (usableReplicas(master) !== most || !hasSmallestId(view, most)) return STAY;
   const ripe = orphans.find(({ orphanedAtMs }) => nowMs - orphanedAtMs > MIGRATION_DELAY_MS);
   if (ripe !== undefined) return { target: ripe, againMs: null };
   return {
     target: null,
-    againMs: Math.min(...orphans.map((orphan) => orphan.orphanedAtMs)) + MIGRATION_DELAY_MS + 1,
+    againMs: minOf(orphans.map((orphan) => orphan.orphanedAtMs)) + MIGRATION_DELAY_MS + 1,
   };
 }
 

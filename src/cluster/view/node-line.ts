@@ -3,6 +3,7 @@
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */
+import { pushAll } from '../../platform/arrays.js';
 import type { ClusterView } from './cluster-view.js';
 import { flagWords } from './node-flags.js';
 import type { KnownNode } from './node.js';
@@ -27,7 +28,7 @@ export function nodeLine(node: KnownNode, view: ClusterView, notes: string, isTl
     isMyself || node.isLinked ? 'connected' : 'disconnected',
     ...node.slots.ranges().map(rangeText),
   ];
-  if (isMyself) fields.push(...openSlots(view));
+  if (isMyself) pushAll(fields, openSlots(view));
   return fields.join(' ');
 }
 

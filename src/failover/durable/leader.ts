@@ -135,7 +135,7 @@ export class Leader {
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
     ];
-    this.#lookAtMs = Math.min(...deadlines.filter((atMs) => atMs > nowMs));
+    this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
 
   #changeMembers(step: Step, present: readonly ReplicaLink[]): void {

@@ -64,7 +64,10 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   // because a later master can learn only from a newcomer at its address that the id is retired.
   const rank = (member: GroupMember): number =>
     retired.has(member.id)
-      ? 2 + Math.max(...connected.map((server) => countSameAddresses(server, member)))
+      ? 2 +
+        connected
+          .map((server) => countSameAddresses(server, member))
+          .reduce((a, b) => Math.max(a, b), -Infinity)
       : Number(isVacated(member));
   const absent = present.members
     .filter(({ id }) => !connected.some((server) => server.id === id))

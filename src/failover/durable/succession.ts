@@ -103,8 +103,10 @@ export function decideSuccession(
   }
   return refuse({
     kind: 'too-few-answers',
-    answers: Math.min(...memberships.map((membership) => countMembers(membership, comparable))),
-    needed: Math.max(...memberships.map(answersNeeded)),
+    answers: memberships
+      .map((membership) => countMembers(membership, comparable))
+      .reduce((a, b) => Math.min(a, b), Infinity),
+    needed: memberships.map(answersNeeded).reduce((a, b) => Math.max(a, b), -Infinity),
   });
 }
 
@@ -123,7 +125,7 @@ function hasRecordedData(answer: GroupAnswer): answer is GroupAnswer & { readonl
 /** How long the old master may still answer reads. A master that has answered the candidate has stopped. */
 function waitMs({ master }: GroupRecord, answers: readonly GroupAnswer[]): number {
   if (answers.some(({ id }) => id === master)) return 0;
-  return Math.max(...answers.map(({ boundForMs }) => boundForMs));
+  return answers.map(({ boundForMs }) => boundForMs).reduce((a, b) => Math.max(a, b), -Infinity);
 }
 
 function latestRecord(own: GroupRecord, answers: readonly GroupAnswer[]): GroupRecord {

@@ -42,7 +42,7 @@ export function compareTerms(a: Term, b: Term): number {
 
 /** The first term of this owner that is later than all of these. */
 export function termAfter(owner: MemberId, terms: readonly Term[]): Term {
-  return { number: 1 + Math.max(0, ...terms.map(({ number }) => number)), owner };
+  return { number: 1 + terms.map(({ number }) => number).reduce((a, b) => Math.max(a, b), 0), owner };
 }
 
 export function formatTerm({ number, owner }: Term): string {

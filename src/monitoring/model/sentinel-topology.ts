@@ -1,4 +1,5 @@
 /** Puts the views of all sentinels and the answers of their servers together. Pure. */
+import { maxOf } from '../../platform/arrays.js';
 import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
 import type { Answer, Readings, SentinelView } from '../reading/reading.js';
 import { replicaFacts } from './replica-facts.js';
@@ -93,7 +94,7 @@ function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
         : (reading?.problem ?? null),
       isAlive: answer !== null || (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
       isSuspected: isSuspectedByMost(known),
-      epoch: epochs.length === 0 ? null : Math.max(...epochs),
+      epoch: epochs.length === 0 ? null : maxOf(epochs),
       disagreement: null,
     };
   };
@@ -136,7 +137,7 @@ function groupOf(
   all: readonly Peer[],
 ): Group {
   const epochOf = ({ view }: Witness): number => numberIn(view.fields, 'config-epoch') ?? 0;
-  const latestEpoch = Math.max(...witnesses.map(epochOf));
+  const latestEpoch = maxOf(witnesses.map(epochOf));
   const latest = witnesses.filter((witness) => epochOf(witness) === latestEpoch);
   const masterAddress = commonest(latest.map(({ view }) => view.master))!;
   const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
@@ -172,7 +173,10 @@ function groupOf(
   const isAgreedDown = latest.some(
     ({ view }) => addressIn(view.fields) === masterAddress && isObjectivelyDown(view),
   );
-  const masterDownMs = Math.max(0, ...latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0));
+  const masterDownMs = maxOf(
+    latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0),
+    0,
+  );
   const isDurable = servers.some(({ info }) => info.has('durable_state'));
   const unsafe = witnesses.map(({ view }) => /^NOTSAFE .*?reached\. (.*)/.exec(view.quorumCheck)?.[1]);
   const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');

@@ -2,6 +2,7 @@
  * Clients that connected while this server was the master of a durable group. They must connect again to find the new
  * master. Otherwise they would read old data here. In a cluster they are redirected instead.
  */
+import { maxOf } from '../../platform/arrays.js';
 import type { Client } from '../../server/clients/client.js';
 import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import { tellsOfData } from '../../server/clients/plain-replies.js';
@@ -45,7 +46,10 @@ export class FormerClients {
 
   onDemoted(): void {
     const clients = this.clientsOfMaster();
-    this.lastId = Math.max(0, ...clients.map(({ id }) => id));
+    this.lastId = maxOf(
+      clients.map(({ id }) => id),
+      0,
+    );
     this.causeId = clients.find(({ isReplying }) => isReplying)?.id ?? 0;
     this.server.gates.add(this.gate);
     disconnectDataClients(this.server);

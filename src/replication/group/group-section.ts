@@ -3,6 +3,7 @@ import { bestAddress } from '../../failover/durable/addresses.js';
 import { formatAddress, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
 import { answersNeeded } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
+import { maxOf } from '../../platform/arrays.js';
 import type { InfoWriter } from '../../server/info.js';
 import type { DurableGroup } from './durable-group.js';
 
@@ -21,10 +22,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
   // Until a change is complete, each decision also needs a quorum of the old members.
   info.field('durable_members_changing', group.isChangingMembers);
-  info.field(
-    'durable_answers_needed',
-    record === null ? 0 : Math.max(...membershipsOf(record).map(answersNeeded)),
-  );
+  info.field('durable_answers_needed', record === null ? 0 : maxOf(membershipsOf(record).map(answersNeeded)));
   if (group.stateName === 'leading') {
     info.field('durable_members_connected', group.connectedMembers);
     info.field('durable_replicas_without_mode', group.replicasWithoutMode);

@@ -7,6 +7,7 @@
  */
 import type { ReplicaSnapshots, SnapshotJob } from '../../persistence/replica-snapshots.js';
 import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import { minOf } from '../../platform/arrays.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { BacklogCursor } from '../backlog.js';
@@ -148,7 +149,7 @@ export class FullSync {
     const enough = values['repl-diskless-sync-max-replicas'];
     if (enough > 0 && group.length >= enough) return false;
     const nowMs = server.steadyClock.nowMs();
-    const sinceMs = Math.min(...group.map(({ state }) => (state.kind === 'waiting' ? state.sinceMs : nowMs)));
+    const sinceMs = minOf(group.map(({ state }) => (state.kind === 'waiting' ? state.sinceMs : nowMs)));
     const remainingMs = sinceMs + values['repl-diskless-sync-delay'] * 1000 - nowMs;
     if (remainingMs <= 0) return false;
     if (this.delay === null) {

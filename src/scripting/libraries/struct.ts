@@ -232,7 +232,7 @@ function integerBytes(value: number, bytes: number, isLittle: boolean): string {
     rest >>= 8n;
   }
   if (!isLittle) codes.reverse();
-  return String.fromCharCode(...codes);
+  return Buffer.from(codes).toString('latin1');
 }
 
 function integerFrom(bytes: string, isSigned: boolean, isLittle: boolean): number {
@@ -249,7 +249,7 @@ function floatBytes(value: number, kind: 'float' | 'double', isLittle: boolean):
   const view = new DataView(new ArrayBuffer(kind === 'float' ? 4 : 8));
   if (kind === 'float') view.setFloat32(0, value, isLittle);
   else view.setFloat64(0, value, isLittle);
-  return String.fromCharCode(...new Uint8Array(view.buffer));
+  return Buffer.from(view.buffer).toString('latin1');
 }
 
 function floatFrom(bytes: string, kind: 'float' | 'double', isLittle: boolean): number {

@@ -4,6 +4,7 @@
  * A candidate sends the vote requests for many masters over one connection. If each blocked the connection until its vote is
  * on disk, each would need a write of its own.
  */
+import { pushAll } from '../../platform/arrays.js';
 import type { Client } from '../../server/clients/client.js';
 
 interface Deferred {
@@ -62,7 +63,7 @@ export class DeferredReplies {
     while (replies.length > 0 && replies[0].write !== null) {
       replies[0].write();
       client.heldBytes += reply.pendingBytes;
-      ready.push(replies[0].before, ...reply.take());
+      pushAll(ready, [replies[0].before, ...reply.take()]);
       replies.shift();
     }
     for (const piece of later) reply.append(piece);

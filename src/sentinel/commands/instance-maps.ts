@@ -1,6 +1,7 @@
 /** The maps of SENTINEL MASTER, REPLICAS and SENTINELS, with Redis's names and order of fields. */
 import type { Leadership } from '../../failover/leadership.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
+import { pushAll } from '../../platform/arrays.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { MASTER_SETTINGS } from '../configuration/master-settings.js';
 import type { WatchedInstance } from '../instances/instance.js';
@@ -78,13 +79,13 @@ function fieldsOf(sentinel: Sentinel, instance: WatchedInstance): Fields {
   }
   switch (instance.role) {
     case 'master':
-      fields.push(...masterFields(instance), ...durableFields(instance));
+      pushAll(fields, [...masterFields(instance), ...durableFields(instance)]);
       break;
     case 'replica':
-      fields.push(...replicaFields(instance), ...durableFields(instance));
+      pushAll(fields, [...replicaFields(instance), ...durableFields(instance)]);
       break;
     case 'sentinel':
-      fields.push(...peerFields(instance, sentinel, age));
+      pushAll(fields, peerFields(instance, sentinel, age));
       break;
   }
   return fields;

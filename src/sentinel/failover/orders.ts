@@ -66,7 +66,7 @@ export function saveRole(server: ServerInstance): void {
 }
 
 export function disconnectClients(server: ServerInstance): void {
-  for (const command of DISCONNECTING) server.send(...command, NOTHING, null);
+  for (const [name, args] of DISCONNECTING) server.send(name, args, NOTHING, null);
 }
 
 /**
@@ -120,7 +120,7 @@ function sendRole(
     refusal = errorIn(reply);
   });
   send(...SAVING);
-  for (const command of DISCONNECTING) send(...command);
+  for (const [name, args] of DISCONNECTING) send(name, args);
   send('EXEC', [], (reply) => {
     if (Array.isArray(reply)) refusal ??= errorIn(reply[0] ?? null);
     if (refusal !== null) {

@@ -1,4 +1,5 @@
 /** Decides whether changed files may replace the ones in use. New files must not lock out peers that the old ones let in. Pure. */
+import { minOf } from '../../platform/arrays.js';
 import type { CertificateDetails, TlsChecks } from '../../platform/tls.js';
 import { validityText } from './expiry.js';
 import type { TlsFiles } from './files.js';
@@ -39,7 +40,7 @@ export function refusalToRenew(renewal: Renewal, checks: TlsChecks): RenewalRefu
     const times = [...before, ...after].flatMap(({ details }) => [details.validFromMs, details.validUntilMs]);
     return {
       reason: validityText(invalid.file, invalid.details, nowMs),
-      retryMs: Math.min(...times.filter((timeMs) => timeMs > nowMs)),
+      retryMs: minOf(times.filter((timeMs) => timeMs > nowMs)),
     };
   }
   return null;

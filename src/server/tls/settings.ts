@@ -3,6 +3,7 @@
  * files.
  */
 import type { ConfigValues } from '../../config/directives/index.js';
+import { pushAll } from '../../platform/arrays.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import {
   TlsError,
@@ -137,7 +138,10 @@ class SettingsReader {
       authorities.push(this.content(file, problem));
       this.note('ca', file, authorities[0]!, problem);
     }
-    authorities.push(...directoryFiles.flatMap((path) => this.directoryEntry(path) ?? []));
+    pushAll(
+      authorities,
+      directoryFiles.flatMap((path) => this.directoryEntry(path) ?? []),
+    );
     if (directory === '' || authorities.length > 0) return authorities;
     const [first] = this.leftOut;
     throw new TlsConfigurationError(

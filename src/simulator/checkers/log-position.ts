@@ -43,7 +43,7 @@ export function checkLogPosition(scene: Scene): void {
     resuming.delete(name);
     const databases = [server.keyspace.databases, master.service.server.keyspace.databases] as const;
     if (digestOfDataset(databases[0]) === digestOfDataset(databases[1])) return;
-    const difference = describeDifference(...databases);
+    const difference = describeDifference(databases[0], databases[1]);
     const text = `${name} resumed from its log and differs from ${master.member.name} in ${difference}`;
     scene.violate('log-position', text);
   });

@@ -1,4 +1,5 @@
 /** Shrinks a failing plan: fewer faults, less time, fewer clients, as long as the same rule is broken first. */
+import { maxOf } from '../../platform/arrays.js';
 import type { Fault } from '../faults/fault.js';
 import type { Plan } from '../plan/plan.js';
 import { run, type RunOutcome } from '../run/run.js';
@@ -24,7 +25,10 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
       if (!tryPlan(withFaults(best.plan, faults))) start += size;
     }
   }
-  const lastEndMs = Math.max(0, ...best.plan.faults.map(({ atMs, forMs }) => atMs + forMs));
+  const lastEndMs = maxOf(
+    best.plan.faults.map(({ atMs, forMs }) => atMs + forMs),
+    0,
+  );
   if (lastEndMs + 1000 < best.plan.chaosMs) tryPlan({ ...best.plan, chaosMs: lastEndMs + 1000 });
   if (best.plan.workload.clients > 1)
     tryPlan({ ...best.plan, workload: { ...best.plan.workload, clients: 1 } });

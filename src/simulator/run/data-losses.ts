@@ -5,6 +5,7 @@
  * counts as lost, whatever its disk holds, until the group's record names it again. So the next fault comes as early as
  * the promise allows it.
  */
+import { minOf } from '../../platform/arrays.js';
 import type { Durability, Plan } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -117,5 +118,5 @@ function toleranceOf({ faults }: Plan, { acknowledgements }: Durability): number
   const values = faults.map((fault) =>
     fault.kind === 'setting' && fault.name === ACKNOWLEDGEMENTS ? Number(fault.value) : 0,
   );
-  return Math.min(acknowledgements, ...values.filter((value) => value > 0));
+  return minOf([acknowledgements, ...values.filter((value) => value > 0)]);
 }

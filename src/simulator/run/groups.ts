@@ -1,4 +1,5 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
+import { maxOf } from '../../platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
@@ -17,7 +18,7 @@ export function acknowledgementsAt({ dataService }: SimulatedMember): number {
 export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
   const guests = scene.plan.faults.flatMap((fault) => (fault.kind === 'guest' ? [fault.target] : []));
   const servers = serversIn(scene, groupOf(name)).filter((server) => !guests.includes(server.name));
-  return servers.length - 1 - Math.max(...servers.map(acknowledgementsAt));
+  return servers.length - 1 - maxOf(servers.map(acknowledgementsAt));
 }
 
 /** A field of a running data server's INFO replication; null: it has no such field. */

@@ -1,4 +1,5 @@
 /** Known failure scenarios from the issue trackers of Redis and its clients, each as an explicit plan. */
+import { maxOf } from '../../platform/arrays.js';
 import { keySlot } from '../../resp/key-slot.js';
 import { MASTER, type Fault, type FaultDetail } from '../faults/fault.js';
 import type {
@@ -208,7 +209,12 @@ export const WITHOUT_PERSISTENCE = { downAfterMs: 3000, persistence: 'none' } as
 
 /** The time until all faults have ended, and two seconds more. */
 function chaosMs(faults: readonly Fault[]): number {
-  return Math.max(0, ...faults.map((fault) => fault.atMs + fault.forMs)) + 2000;
+  return (
+    maxOf(
+      faults.map((fault) => fault.atMs + fault.forMs),
+      0,
+    ) + 2000
+  );
 }
 
 const ALL_SERVERS = ['server-1', 'server-2', 'server-3'];

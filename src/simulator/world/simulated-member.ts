@@ -11,6 +11,7 @@ import type { ServiceParts } from '../../launch/service.js';
 import { shutDownOnSignals } from '../../launch/signals.js';
 import { startService } from '../../launch/start-service.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
+import { pushAll } from '../../platform/arrays.js';
 import type { ProcessOptions, VirtualProcess, VirtualWorld } from '../../platform/virtual/index.js';
 
 /** A data server (in a cluster or not), or a sentinel. */
@@ -170,7 +171,7 @@ export class SimulatedMember {
   appendConfiguration(lines: readonly string[]): void {
     const former = this.hasFile ? [this.fileText(this.configPath) ?? ''] : this.firstLines;
     this.virtualWorld.host(this.name).disk.put(this.configPath, `${[...former, ...lines].join('\n')}\n`);
-    this.firstLines.push(...lines);
+    pushAll(this.firstLines, lines);
     this.hasFile = true;
   }
 

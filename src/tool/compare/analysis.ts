@@ -1,5 +1,6 @@
 /** Computes the figures of a trial from its observations. Pure. */
 import { build } from 'hdr-histogram-js';
+import { maxOf, minOf } from '../../platform/arrays.js';
 import type { Observation } from './observation.js';
 import type { Operation } from './operations.js';
 import { attemptsIn, phasesOf, promotionsIn } from './phases.js';
@@ -104,12 +105,12 @@ function clientPhases(seen: Observation, affected: readonly Operation[]): PhaseM
   const marks: PhaseMark[] = [];
   if (firstByClient.size > 0) {
     const times = [...firstByClient.values()];
-    marks.push({ phase: 'first-write', observer: 'clients', atMs: rounded(Math.min(...times) - faultMs) });
+    marks.push({ phase: 'first-write', observer: 'clients', atMs: rounded(minOf(times) - faultMs) });
     if (firstByClient.size === new Set(affected.map(({ client }) => client)).size) {
       marks.push({
         phase: 'clients-moved',
         observer: 'clients',
-        atMs: rounded(Math.max(...times) - faultMs),
+        atMs: rounded(maxOf(times) - faultMs),
       });
     }
   }
@@ -162,7 +163,7 @@ function serverOf({ outcome }: Operation): string | null {
   return outcome.kind === 'acknowledged' ? outcome.server : null;
 }
 
-/** `Math.max(...numbers)` fails on large arrays. */
+/** `maxOf(numbers)` fails on large arrays. */
 function maximumOf(numbers: readonly number[]): number {
   return numbers.reduce((greatest, each) => Math.max(greatest, each), -Infinity);
 }

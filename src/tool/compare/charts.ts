@@ -1,5 +1,6 @@
 /** The charts of the report, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
+import { maxOf } from '../../platform/arrays.js';
 import { firstOf, kindOf, nameOfColumn, triedOf } from './figures.js';
 import type { ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
 import { median } from './statistics.js';
@@ -46,7 +47,7 @@ export function chartsOf(results: CompareResults): ReportChart[] {
 function timeline(columns: readonly ColumnResults[]): ReportChart {
   // All groups have the same number of rows, so that they are aligned with the names on the second axis.
   // An empty row above and below each group sets it apart.
-  const groupSize = Math.max(...columns.map(({ trials }) => trials.length)) + 2;
+  const groupSize = maxOf(columns.map(({ trials }) => trials.length)) + 2;
   const rows = columns.flatMap((column) =>
     Array.from({ length: groupSize }, (_, index) => ({
       label: index === 0 || index === groupSize - 1 ? '' : `${nameOfColumn(column)} ${index}`,
@@ -145,7 +146,10 @@ function throughput(columns: readonly ColumnResults[]): ReportChart {
 }
 
 function greatestRateOf(columns: readonly ColumnResults[]): number {
-  return Math.max(0, ...columns.flatMap(({ trials }) => medianThroughput(trials).map(({ y }) => y)));
+  return maxOf(
+    columns.flatMap(({ trials }) => medianThroughput(trials).map(({ y }) => y)),
+    0,
+  );
 }
 
 /** The median rate for each time bucket that at least half of the trials have. */

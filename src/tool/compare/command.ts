@@ -1,5 +1,6 @@
 /** The command-line options of `vedette compare`. */
 import { InvalidArgumentError, type Command } from 'commander';
+import { maxOf } from '../../platform/arrays.js';
 import type { Engine } from '../../topologies/programs.js';
 import {
   ELECTION_DELAYS,
@@ -69,7 +70,7 @@ export function compareOptions(
 }
 
 function faultsHelp(): string {
-  const width = Math.max(...FAULTS.map(({ length }) => length));
+  const width = maxOf(FAULTS.map(({ length }) => length));
   return ['', 'Faults:', ...FAULTS.map((name) => `  ${name.padEnd(width)}  ${FAULT_TEXTS[name]}`)].join('\n');
 }
 

@@ -1,4 +1,5 @@
 /** Figures over all trials of a column, for the table and the summary. Pure. */
+import { minOf } from '../../platform/arrays.js';
 import type { ColumnResults, CompareResults, LatencyPoint, Phase, TrialResult } from './results.js';
 import { median, sum, worst } from './statistics.js';
 
@@ -62,7 +63,7 @@ export function unrecoveredIn({ trials }: ColumnResults): number {
 /** The time at which a trial first reached a phase; null: it did not. */
 export function firstOf({ phases }: TrialResult, phase: Phase): number | null {
   const times = phases.filter((mark) => mark.phase === phase).map(({ atMs }) => atMs);
-  return times.length === 0 ? null : Math.min(...times);
+  return times.length === 0 ? null : minOf(times);
 }
 
 export function totalOf(column: ColumnResults, valueOf: (trial: TrialResult) => number): number {

@@ -1,4 +1,5 @@
 /** The result in one sentence, and in one card for each column. Pure. */
+import { maxOf, minOf, pushAll } from '../../platform/arrays.js';
 import { expectsNewMaster } from './budget.js';
 import { safetyOf } from './durability.js';
 import {
@@ -95,7 +96,7 @@ function contendersOf(results: CompareResults): Contender[] {
 
 function mediansOf(contenders: readonly Contender[]): string {
   const counts = contenders.map(({ column }) => column.trials.length);
-  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  const [least, most] = [minOf(counts), maxOf(counts)];
   if (most === 1) return 'one trial';
   return `medians of ${least === most ? '' : `${least} to `}${most} trials`;
 }
@@ -118,7 +119,7 @@ export function cardsOf(results: CompareResults): Card[] {
     const unrecovered = unrecoveredIn(column);
     if (unrecovered > 0)
       remarks.push({ text: `no recovery in ${trialsOf(unrecovered, column)}`, isBad: true });
-    if (column.durability !== null) remarks.push(...staleReadsAndSpeedOf(column));
+    if (column.durability !== null) pushAll(remarks, staleReadsAndSpeedOf(column));
     if (!expectsNewMaster(results.settings.fault, column)) remarks.push(needlessFailoversOf(column));
     return {
       title: nameOfColumn(column),

@@ -40,7 +40,8 @@ export function parseResults(text: string): CompareResults {
 /** The fast clusters and the variants follow the other columns of Vedette, as in the trials. */
 function withAllColumns({ fastColumns = [], variantColumns = [], ...results }: ResultsFile): CompareResults {
   const position = results.columns.findLastIndex(({ engine }) => engine === 'vedette') + 1;
-  return { ...results, columns: results.columns.toSpliced(position, 0, ...fastColumns, ...variantColumns) };
+  const [before, after] = [results.columns.slice(0, position), results.columns.slice(position)];
+  return { ...results, columns: [...before, ...fastColumns, ...variantColumns, ...after] };
 }
 
 /** Version 0.1.0 wrote none of `tls`, `durability`, `electionDelay` and `beforeFault`. */

@@ -1,4 +1,5 @@
 /** Explains the differences between the columns in sentences, from their figures. Pure. */
+import { pushAll } from '../../platform/arrays.js';
 import { expectsNewMaster, skipsTimeout, totalOf as totalOfBudget } from './budget.js';
 import { costsOf } from './durability.js';
 import {
@@ -54,10 +55,10 @@ export function summarise(results: CompareResults): string[] {
   const sentences = tried.flatMap((column) =>
     expectsNewMaster(fault, column) ? failoverOf(column, fault, downAfterMs) : needlessFailoversOf(column),
   );
-  sentences.push(...fastElectionOf(tried), ...variantsOf(tried));
-  for (const column of tried) sentences.push(...lossOf(column), ...errorsAndRepeatsOf(column));
-  sentences.push(...costsOf(results));
-  if (expectsNewMaster(fault, { durability: null })) sentences.push(...otherKeysOf(tried));
+  pushAll(sentences, [...fastElectionOf(tried), ...variantsOf(tried)]);
+  for (const column of tried) pushAll(sentences, [...lossOf(column), ...errorsAndRepeatsOf(column)]);
+  pushAll(sentences, costsOf(results));
+  if (expectsNewMaster(fault, { durability: null })) pushAll(sentences, otherKeysOf(tried));
   for (const column of results.columns) {
     if (column.skipped !== null)
       sentences.push(`${capitalised(nameOfColumn(column))} was skipped: ${column.skipped}.`);

@@ -1,4 +1,5 @@
 /** Formats text and tables for a terminal of 80 columns. Pure. */
+import { maxOf } from '../../platform/arrays.js';
 
 export const LINE_WIDTH = 80;
 const GAP = '  ';
@@ -44,7 +45,7 @@ export function formatTable(
   const widths = columnWidths(all);
   return all.flatMap((cells) => {
     const wrapped = cells.map((cell, index) => wrapText(cell, widths[index]!));
-    const height = Math.max(...wrapped.map((lines) => lines.length));
+    const height = maxOf(wrapped.map((lines) => lines.length));
     return Array.from({ length: height }, (_, line) =>
       wrapped
         .map((lines, index) => {
@@ -62,14 +63,14 @@ export function formatTable(
 function columnWidths(rows: readonly (readonly string[])[]): number[] {
   const longest = (parts: (cell: string) => string[]): number[] =>
     (rows[0] ?? []).map((_, index) =>
-      Math.max(...rows.flatMap((cells) => parts(cells[index]!).map((part) => part.length))),
+      maxOf(rows.flatMap((cells) => parts(cells[index]!).map((part) => part.length))),
     );
   const widths = longest((cell) => cell.split('\n'));
   const leastWidths = longest((cell) => cell.split(/[ \n]/));
   const available = LINE_WIDTH - GAP.length * (widths.length - 1);
   for (let excess = widths.reduce((sum, width) => sum + width, 0) - available; excess > 0; excess--) {
     const spare = widths.map((width, index) => (width > leastWidths[index]! ? width : 0));
-    const widest = Math.max(...spare);
+    const widest = maxOf(spare);
     if (widest === 0) break;
     widths[spare.indexOf(widest)]!--;
   }

@@ -3,6 +3,7 @@
  * which writes are missing.
  */
 import type { ClientPlatform } from '../../client/connection.js';
+import { pushAll } from '../../platform/arrays.js';
 import type { Platform } from '../../platform/platform.js';
 import { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Sighting } from '../../topologies/sighting.js';
@@ -205,7 +206,10 @@ async function checkWrites(
     const batch = checked.slice(first, first + VERIFY_BATCH);
     const values = await Promise.all(batch.map((number) => read(platform, client, keyOf(number))));
     const runs = batch.map((number, index) => runsOf(number, values[index]));
-    missing.push(...batch.filter((number, index) => runs[index] === 0 && workload.known.has(number)));
+    pushAll(
+      missing,
+      batch.filter((number, index) => runs[index] === 0 && workload.known.has(number)),
+    );
     repeatedWrites += runs.filter((count) => count > 1).length;
   }
   return {

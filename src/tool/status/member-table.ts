@@ -1,6 +1,7 @@
 /** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
 import { formatBytes } from '../../monitoring/format.js';
 import type { MemberStatus } from '../../monitoring/model/status.js';
+import { maxOf } from '../../platform/arrays.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS } from '../wrap.js';
 
@@ -32,7 +33,10 @@ export function printMembers(
     .filter(({ cell }) => members.some((member) => cell(member) !== ''))
     .map((column) => ({
       ...column,
-      width: Math.max(column.title.length, ...members.map((member) => column.cell(member).length)),
+      width: maxOf(
+        members.map((member) => column.cell(member).length),
+        column.title.length,
+      ),
     }))
     .filter(({ width }, index) => (room -= width + GAP.length) >= 0 || index === 0);
   const lineOf = (cells: readonly string[]): string =>

@@ -62,8 +62,8 @@ class ClusterDemonstration implements Demonstration {
   introduce(screen: Screen): void {
     const { firstMasters, firstReplicas, directory } = this.topology;
     const { host, port } = firstMasters[0]!.announced;
-    screen.field('masters', ...addressesOf(firstMasters));
-    if (firstReplicas.length > 0) screen.field('replicas', ...addressesOf(firstReplicas));
+    screen.field('masters', addressesOf(firstMasters).join(' '));
+    if (firstReplicas.length > 0) screen.field('replicas', addressesOf(firstReplicas).join(' '));
     screen.field('files', directory);
     introduceTls(screen, this.topology);
     screen.line();

@@ -75,8 +75,8 @@ class SentinelDemonstration implements Demonstration {
     if (this.proxy !== null)
       screen.field('proxy', formatAddress(this.proxy.address), '(always reaches the master)');
     screen.field('master', master!);
-    if (replicas.length > 0) screen.field('replicas', ...replicas);
-    screen.field('sentinels', ...addressesOf(sentinels));
+    if (replicas.length > 0) screen.field('replicas', replicas.join(' '));
+    screen.field('sentinels', addressesOf(sentinels).join(' '));
     screen.field('name', masterName);
     screen.field('files', directory);
     introduceTls(screen, this.topology);

@@ -40,7 +40,9 @@ export async function formCluster(
   const nodes = [...masters, ...replicas];
   const ranges = slotRanges(masters.length);
   await Promise.all([
-    ...masters.map((master, index) => master.call('CLUSTER', 'ADDSLOTSRANGE', ...ranges[index]!.map(String))),
+    ...ranges.map(([first, last], index) =>
+      masters[index].call('CLUSTER', 'ADDSLOTSRANGE', String(first), String(last)),
+    ),
     // Different epochs from the start, so that the masters need not resolve a collision.
     ...nodes.map((node, index) => node.call('CLUSTER', 'SET-CONFIG-EPOCH', String(index + 1))),
   ]);

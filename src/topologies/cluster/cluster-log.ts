@@ -71,6 +71,10 @@ export function readClusterLogLine(
 }
 
 function localTimeMs([, day, month, year, hour, minute, second, millisecond]: readonly string[]): number {
-  const numbers = [hour, minute, second, millisecond].map(Number) as [number, number, number, number];
-  return Date.UTC(Number(year), MONTHS.indexOf(month!), Number(day), ...numbers);
+  return Date.UTC(
+    Number(year),
+    MONTHS.indexOf(month!),
+    Number(day),
+    ...[hour, minute, second, millisecond].map(Number),
+  );
 }

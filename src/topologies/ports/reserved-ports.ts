@@ -7,6 +7,7 @@
  * for outgoing connections, unless that range leaves no block. Otherwise a client that connects to a member which is down could
  * by chance be connected to itself.
  */
+import { pushAll } from '../../platform/arrays.js';
 import type { Listener, Platform } from '../../platform/platform.js';
 import { outgoingPorts } from './outgoing-ports.js';
 import { isPortFree } from './ports.js';
@@ -36,7 +37,7 @@ export class ReservedPorts {
     const taken: number[] = [];
     while (taken.length < count) {
       const port = this.left.shift();
-      if (port === undefined) this.left.push(...(await this.lockBlock(companionDistance)));
+      if (port === undefined) pushAll(this.left, await this.lockBlock(companionDistance));
       else if (await this.isUsable(port, companionDistance)) taken.push(port);
     }
     return taken;

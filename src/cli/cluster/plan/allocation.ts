@@ -2,6 +2,7 @@
  * Plans a new cluster: the slots of each master and the master of each replica. The rules are redis-cli's, so that
  * the same nodes in the same order give the same cluster. Pure.
  */
+import { maxOf } from '../../../platform/arrays.js';
 import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { SlotRange } from '../../../client/cluster-nodes.js';
 
@@ -63,7 +64,10 @@ export function interleaveByHost<Node extends Located>(nodes: readonly Node[]): 
     else group.push(node);
   }
   const groups = [...byHost.values()];
-  const rounds = Math.max(0, ...groups.map((group) => group.length));
+  const rounds = maxOf(
+    groups.map((group) => group.length),
+    0,
+  );
   return Array.from({ length: rounds }, (_, round) => round).flatMap((round) =>
     groups.flatMap((group) => group.slice(round, round + 1)),
   );

@@ -1,4 +1,5 @@
 /** Chooses the slots that each source gives to the target of a resharding, as redis-cli does. Pure. */
+import { pushAll } from '../../../platform/arrays.js';
 import type { SlotSet } from '../slot-set.js';
 
 export interface SlotOwner {
@@ -25,8 +26,9 @@ export function planReshard<Node extends SlotOwner>(
     // Single precision as in redis-cli, because it affects the result if a share is almost an integer.
     const share = Math.fround(Math.fround(slotCount / total) * source.slots.count);
     const limit = Math.min(index === 0 ? Math.ceil(share) : Math.floor(share), slotCount - planned.length);
-    planned.push(
-      ...Array.from(source.slots)
+    pushAll(
+      planned,
+      Array.from(source.slots)
         .slice(0, Math.max(0, limit))
         .map((slot) => ({ source, slot })),
     );

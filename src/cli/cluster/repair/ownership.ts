@@ -15,7 +15,7 @@ export async function takeSlot(node: ClusterNode, slot: number, closesSlot = fal
     ...(closesSlot ? [['CLUSTER', 'SETSLOT', number, 'STABLE']] : []),
     ['CLUSTER', 'BUMPEPOCH'],
   ];
-  const replies = [['MULTI'], ...commands, ['EXEC']].map((command) => node.ask(...command));
+  const replies = [['MULTI'], ...commands, ['EXEC']].map((command) => node.ask(command));
   const results = (await Promise.all(replies)).at(-1);
   if (results instanceof ReplyError) throw new NodeReplyError(node.address, results.message);
   // The errors of DELSLOTS and BUMPEPOCH are ignored: the slot may have no owner, and the epoch may already be the

@@ -24,7 +24,7 @@ export const call: Subcommand = {
     for (const node of cluster.nodes) {
       if (node.isMaster ? options.onlyReplicas : options.onlyMasters) continue;
       try {
-        const reply = wireReplyOf(await node.ask(...bytes));
+        const reply = wireReplyOf(await node.ask(bytes));
         report.line(`${node.address}: ${formatReply(reply, RAW, true)}`);
       } catch (error) {
         if (!(error instanceof ClusterManagerError)) throw error;

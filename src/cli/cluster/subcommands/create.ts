@@ -38,7 +38,7 @@ async function createCluster(session: ClusterSession, nodes: readonly ClusterNod
   if (!(await questions.confirm('Can I set the above configuration?'))) return true;
 
   for (const [node, role] of roles) {
-    if ('slots' in role) await node.call('CLUSTER', 'ADDSLOTS', ...Array.from(role.slots, String));
+    if ('slots' in role) await node.call('CLUSTER', 'ADDSLOTS', Array.from(role.slots, String));
   }
   report.info('>>> Nodes configuration updated');
   report.info('>>> Assign a different config epoch to each node');

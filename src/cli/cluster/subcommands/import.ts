@@ -91,10 +91,10 @@ async function importSome(
 ): Promise<boolean> {
   const migrate = ({ key, target }: PlacedKey) =>
     source.ask(
-      ...['MIGRATE', target.host, String(target.port), key, '0', String(options.timeoutMs)],
-      ...migrateCredentials(credentials),
-      ...(options.copies ? ['COPY'] : []),
-      ...(options.replaces ? ['REPLACE'] : []),
+      ['MIGRATE', target.host, String(target.port), key, '0', String(options.timeoutMs)],
+      migrateCredentials(credentials),
+      options.copies ? ['COPY'] : [],
+      options.replaces ? ['REPLACE'] : [],
     );
   const inFlight = options.keysPerMigrate ?? MIGRATES_IN_FLIGHT;
   for (let start = 0; start < placed.length; start += inFlight) {

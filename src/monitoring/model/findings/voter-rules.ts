@@ -1,4 +1,5 @@
 /** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
+import { maxOf } from '../../../platform/arrays.js';
 import { counted, listed } from '../../format.js';
 import { numberIn, partsOf } from '../../reading/member-text.js';
 import { viewOf, whyNoVote } from '../sentinel-topology.js';
@@ -87,7 +88,7 @@ function addVoter({ voters }: Group, { readings, shell }: Scene): string {
  * more are known than the quorum was chosen for.
  */
 export function leftOverIn({ name, voters }: Group): Peer[] {
-  const quorum = Math.max(...voters.map((voter) => quorumAt(voter, name)));
+  const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
   if (quorum === 0) return [];
   const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
   return voters.filter((voter) =>

@@ -46,7 +46,7 @@ export function placedBytes(number: number, bytes: Uint8Array): Buffer {
 }
 
 /** @param bytes a positive number, the first byte below 0x80 and not zero unless it is the only one */
-export function integer(...bytes: readonly number[]): Buffer {
+export function integer(bytes: readonly number[]): Buffer {
   return element(TAGS.integer, Buffer.from(bytes));
 }
 

@@ -75,7 +75,7 @@ export function makeLocalCertificates(options: CertificateOptions): LocalCertifi
   const asClient = objectId(IDS.clientAuthentication);
   return {
     ca: certificateOf(authority, authority, options, [
-      extension(IDS.basicConstraints, sequence(yes(), integer(0)), true),
+      extension(IDS.basicConstraints, sequence(yes(), integer([0])), true),
       extension(IDS.keyUsage, USED_FOR_CERTIFICATES, true),
     ]),
     server: {
@@ -110,7 +110,7 @@ function certificateOf(
   const algorithm = sequence(objectId(IDS.ecdsaWithSha256));
   const content = sequence(
     // Version 3.
-    place(0, integer(2)),
+    place(0, integer([2])),
     serialNumber(),
     algorithm,
     distinguishedName(issuer),
@@ -120,7 +120,7 @@ function certificateOf(
     place(
       3,
       sequence(
-        ...extensions,
+        Buffer.concat(extensions),
         extension(IDS.subjectKey, octets(keyIdOf(subject))),
         extension(IDS.authorityKey, sequence(placedBytes(0, keyIdOf(issuer)))),
       ),
@@ -135,7 +135,7 @@ function serialNumber(): Buffer {
   const bytes = randomBytes(SERIAL_BYTES);
   // The number is positive and has no leading zeros.
   bytes[0] = 0x40 | (bytes[0]! & 0x3f);
-  return integer(...bytes);
+  return integer([...bytes]);
 }
 
 function distinguishedName({ name }: Party): Buffer {
@@ -148,10 +148,12 @@ function extension(id: string, value: Buffer, isCritical = false): Buffer {
 
 function namesOf(names: readonly string[]): Buffer {
   return sequence(
-    ...names.map((name) => {
-      const address = addressBytes(name);
-      return address === null ? placedBytes(2, Buffer.from(name)) : placedBytes(7, address);
-    }),
+    Buffer.concat(
+      names.map((name) => {
+        const address = addressBytes(name);
+        return address === null ? placedBytes(2, Buffer.from(name)) : placedBytes(7, address);
+      }),
+    ),
   );
 }
 

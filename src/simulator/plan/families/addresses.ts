@@ -1,4 +1,5 @@
 /** Machines that are replaced at new addresses, and servers that share an address. */
+import { maxOf } from '../../../platform/arrays.js';
 import { ACTIVE_MASTER, type Fault } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';
@@ -20,7 +21,10 @@ export const relocations: Family = {
       const times = { ...drawTimes(random, plan), atMs: atMs + forMs + between(random, 0, JOINING_MS / 2) };
       return [relocation, { kind: 'kill', target: ACTIVE_MASTER, ...times }];
     }).flat();
-    const chaosMs = Math.max(plan.chaosMs, ...faults.map(({ atMs }) => atMs + JOINING_MS));
+    const chaosMs = maxOf(
+      faults.map(({ atMs }) => atMs + JOINING_MS),
+      plan.chaosMs,
+    );
     return withFaults({ ...plan, chaosMs }, faults);
   },
 };

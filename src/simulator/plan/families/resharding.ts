@@ -1,4 +1,5 @@
 /** Slots move between two shards, key by key or whole. One end of a move fails, or both, and the operator runs `fix`. */
+import { pushAll } from '../../../platform/arrays.js';
 import { keySlot, SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Fault } from '../../faults/fault.js';
@@ -22,11 +23,11 @@ export const resharding: Family = {
     let atMs = FIRST_MS;
     for (let count = between(random, 1, 3), number = 0; number < count; number++) {
       atMs += between(random, 0, 500);
-      faults.push(...drawInterruptedMove(random, plan, atMs, number === 0));
+      pushAll(faults, drawInterruptedMove(random, plan, atMs, number === 0));
       atMs += 3 * plan.topology.nodeTimeoutMs + between(random, 500, 2000);
       faults.push({ kind: 'slot-fix', atMs, forMs: 0 });
       // The repair may be interrupted, too.
-      if (random.chance(0.3)) faults.push(...drawFailure(random, plan, between(random, 1, 2), atMs, false));
+      if (random.chance(0.3)) pushAll(faults, drawFailure(random, plan, between(random, 1, 2), atMs, false));
     }
     return withFaults({ ...plan, chaosMs: Math.max(plan.chaosMs, atMs + FIRST_MS) }, faults);
   },

@@ -8,6 +8,7 @@ import { ReplyError, type Reply } from '../../../../src/client/reply.js';
 import { NodeReplyError } from '../../../../src/cli/cluster/errors.js';
 import type { MovingNode, SlotMove } from '../../../../src/cli/cluster/key-transfer.js';
 import type { MoveProgress } from '../../../../src/cli/cluster/move-progress.js';
+import type { Words } from '../../../../src/cli/cluster/node.js';
 import { Report } from '../../../../src/cli/cluster/report.js';
 import { MoveFailed, SlotMover } from '../../../../src/cli/cluster/slot-mover.js';
 import { SlotSet } from '../../../../src/cli/cluster/slot-set.js';
@@ -101,7 +102,8 @@ class FakeNode implements MovingNode {
     return this.run(`KEYS ${slot}`, () => this.keysOf(slot).slice(0, limit));
   }
 
-  ask(...args: readonly string[]): Promise<Reply> {
+  ask(...words: Words): Promise<Reply> {
+    const args = words.flat();
     const target = this.world.nodes[Number(args[2]) - 1]!;
     const keys = args.slice(args.indexOf('KEYS') + 1);
     const { world } = this;
