@@ -8,6 +8,7 @@ import { CommandReader } from '../persistence/aof/command-reader.js';
 import { filesToLoad, ManifestError, parseManifest } from '../persistence/aof/manifest.js';
 import type { Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
+import { beginsWithSnapshot } from '../rdb/magic.js';
 import { isWord, textFromBytes } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import { RdbCheck } from './check-rdb.js';
@@ -43,7 +44,6 @@ interface Findings {
   readonly tooLateAt: number | null;
 }
 
-const SNAPSHOT_MAGIC = 'REDIS';
 const OFFSET_WIDTH = 16;
 
 export class LogCheck {
@@ -64,7 +64,7 @@ export class LogCheck {
       return;
     }
     this.print('Start checking Old-Style AOF');
-    const verdict = await this.checkFile(path, path, true, beginning.startsWith(SNAPSHOT_MAGIC));
+    const verdict = await this.checkFile(path, path, true, beginsWithSnapshot(beginning));
     this.report(verdict, path, 'AOF');
   }
 
@@ -77,7 +77,7 @@ export class LogCheck {
       const name = textFromBytes(file.name);
       const filePath = `${dirname(path)}/${name}`;
       const isBase = file === manifest.base;
-      const hasSnapshot = (await this.readStart(filePath)).startsWith(SNAPSHOT_MAGIC);
+      const hasSnapshot = beginsWithSnapshot(await this.readStart(filePath));
       if (isBase) {
         this.print(`Start to check BASE AOF (${hasSnapshot ? 'RDB' : 'RESP'} format).`);
       } else if (announcesIncrements) {

@@ -2,14 +2,15 @@
 
 /** The version that is written by default: the newest one that Redis 7.0 loads. */
 export const DEFAULT_RDB_VERSION = 10;
-/** The newest version that can be read: that of Redis 7.4. */
-export const NEWEST_RDB_VERSION = 12;
 /** From this version on a file ends with a checksum. */
 export const FIRST_VERSION_WITH_CHECKSUM = 5;
 
-export type WritableRdbVersion = 10 | 11;
+/** dialect.ts says which data need which version. */
+export type WritableRdbVersion = 10 | 11 | 12 | 13 | 14 | 80;
 
 export const enum Opcode {
+  /** In Redis: data that a module has attached to the next key. In Valkey: an import of slots that is running. */
+  KeyMetadataOrSlotImport = 0xf3,
   SlotInfo = 0xf4,
   Function = 0xf5,
   FunctionPreRelease = 0xf6,
@@ -24,6 +25,7 @@ export const enum Opcode {
   End = 0xff,
 }
 
+/** The low byte is the type's byte in a file. `RdbInput.valueType` finds the code for a byte. */
 export const enum ValueTypeCode {
   String = 0,
   List = 1,
@@ -50,6 +52,13 @@ export const enum ValueTypeCode {
   HashListpackExPreRelease = 23,
   HashMetadata = 24,
   HashListpackEx = 25,
+  /** As Stream3, followed by the ids of producers. */
+  StreamWithProducers = 26,
+  /** As StreamWithProducers, with the released entries of each group. */
+  StreamWithReleased = 27,
+  Array = 28,
+  /** Byte 22 in Valkey's dialect: a hash with an expire time after each value. */
+  ValkeyHashWithExpiry = 0x100 | 22,
 }
 
 /** The first byte of a string that is not stored as a length and bytes. */

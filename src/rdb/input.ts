@@ -9,7 +9,8 @@
 import { parseSafeInteger } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
-import { StringEncoding } from './format.js';
+import { dialectOf, type Dialect } from './dialect.js';
+import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, unsupported } from './errors.js';
 import { decompressLzf, expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
 
@@ -28,6 +29,8 @@ const EXPANSION_BYTES = 4096;
 const UINT32_LIMIT = 0x1_0000_0000;
 
 export class RdbInput {
+  /** The version of the snapshot or payload. The owner sets it when it has read the magic or the footer. */
+  version: number = DEFAULT_RDB_VERSION;
   private window: Buffer = Buffer.alloc(0);
   private position = 0;
   private end = 0;
@@ -37,6 +40,10 @@ export class RdbInput {
   private expansion: Buffer | null = null;
   /** The compressed length of the string that is being read. */
   private packedLength = 0;
+
+  get dialect(): Dialect {
+    return dialectOf(this.version);
+  }
 
   /** Bytes from the start of the snapshot to the next unread byte. */
   get offset(): number {
@@ -104,6 +111,14 @@ export class RdbInput {
   byte(): number {
     if (this.position >= this.end) throw UNDERFLOW;
     return this.window[this.position++];
+  }
+
+  /** Reads the type of a value. The dialects use the bytes after those of version 11 for different types. */
+  valueType(): ValueTypeCode {
+    const byte = this.byte() as ValueTypeCode;
+    if (byte <= ValueTypeCode.Stream3 || this.dialect !== 'valkey') return byte;
+    if (byte === (ValueTypeCode.ValkeyHashWithExpiry & 0xff)) return ValueTypeCode.ValkeyHashWithExpiry;
+    return corrupt(`Unknown RDB encoding type ${byte}`);
   }
 
   int32(): number {

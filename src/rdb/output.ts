@@ -6,7 +6,8 @@
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_BUFFER_BYTES } from '../resp/string-limits.js';
 import { LzfCompressor } from './lzf.js';
-import { StringEncoding } from './format.js';
+import { dialectOf, type Dialect } from './dialect.js';
+import { DEFAULT_RDB_VERSION, StringEncoding, type WritableRdbVersion } from './format.js';
 
 const FIRST_CAPACITY = 4096;
 /** Redis compresses strings longer than this, and only if that saves four bytes. */
@@ -29,8 +30,16 @@ export class RdbOutput {
   /** Holds the bytes of a text while it is compressed. */
   private uncompressed = Buffer.alloc(0);
 
-  constructor(compression: boolean) {
+  /** @param version the version that the bytes are for; it must hold the extensions of all values that are written */
+  constructor(
+    compression: boolean,
+    public version: WritableRdbVersion = DEFAULT_RDB_VERSION,
+  ) {
     this.compressor = compression ? new LzfCompressor() : null;
+  }
+
+  get dialect(): Dialect {
+    return dialectOf(this.version);
   }
 
   /** Bytes collected since the last {@link take}. */

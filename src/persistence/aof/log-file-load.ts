@@ -12,6 +12,7 @@ import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
 import type { KeyspaceLoader } from '../loading/keyspace-loader.js';
 import { RdbError } from '../../rdb/errors.js';
+import { beginsWithSnapshot, SIGNATURE_BYTES } from '../../rdb/magic.js';
 import { KeyDelay } from '../snapshot/delay.js';
 import { CommandReader } from './command-reader.js';
 import type { LoadedPosition } from './position-marks.js';
@@ -44,7 +45,6 @@ export interface LogFileLoadParts {
 }
 
 const LARGEST_BLOCK_BYTES = 256 * 1024;
-const SNAPSHOT_MAGIC = 'REDIS';
 const NOTHING = Buffer.alloc(0);
 
 export class LogFileLoad {
@@ -120,7 +120,7 @@ export class LogFileLoad {
     if (this.snapshot !== null && this.commands === null) return this.takeSnapshot(block);
     if (this.commands === null) {
       const beginning = Buffer.concat([this.beginning, block]);
-      if (beginning.length < SNAPSHOT_MAGIC.length) {
+      if (beginning.length < SIGNATURE_BYTES) {
         this.beginning = beginning;
         return null;
       }
@@ -133,7 +133,7 @@ export class LogFileLoad {
 
   private begin(bytes: Buffer): FileOutcome | null {
     const { loading, server } = this.parts;
-    if (bytes.latin1Slice(0, SNAPSHOT_MAGIC.length) === SNAPSHOT_MAGIC) {
+    if (beginsWithSnapshot(bytes.toString('latin1', 0, SIGNATURE_BYTES))) {
       // Expired keys are loaded too, because the commands that follow may need them.
       this.snapshot = loading.newLoader(server.keyspace, false);
       return this.takeSnapshot(bytes);

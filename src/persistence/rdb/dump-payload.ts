@@ -11,14 +11,9 @@ import {
   type Value,
 } from '../../keyspace/values/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
+import { isReadableVersion } from '../../rdb/dialect.js';
 import { MalformedPart } from '../../rdb/errors.js';
-import {
-  DEFAULT_RDB_VERSION,
-  NEWEST_RDB_VERSION,
-  Opcode,
-  ValueTypeCode,
-  type WritableRdbVersion,
-} from '../../rdb/format.js';
+import { DEFAULT_RDB_VERSION, Opcode, ValueTypeCode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { writeLatin1 } from '../../resp/byte-ranges.js';
@@ -155,11 +150,12 @@ function decodeBytes(
 ): DecodedDump<Value> {
   if (!isFooterRight(bytes, length, verifyChecksum)) return WRONG_FOOTER;
   input.restart(bytes, length - FOOTER_BYTES);
+  input.version = bytes.readUInt16LE(length - FOOTER_BYTES);
   return decoding(() => readValue(input, limits));
 }
 
 function readValue(input: RdbInput, limits: EncodingLimits): Value | null {
-  const type = input.byte() as ValueTypeCode;
+  const type = input.valueType();
   if (type === ValueTypeCode.String) return input.stringValue();
   const builder = builderFor(type, limits);
   while (!builder.step(input));
@@ -209,7 +205,7 @@ function badFormat(reason: string): { ok: false; problem: 'format'; reason: stri
 function isFooterRight(payload: Buffer, length: number, verifyChecksum: boolean): boolean {
   if (length < FOOTER_BYTES) return false;
   const footer = length - FOOTER_BYTES;
-  if (payload.readUInt16LE(footer) > NEWEST_RDB_VERSION) return false;
+  if (!isReadableVersion(payload.readUInt16LE(footer))) return false;
   if (!verifyChecksum) return true;
   const crc = new Crc64();
   crc.update(payload, 0, footer + 2);

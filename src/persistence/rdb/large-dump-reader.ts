@@ -5,7 +5,7 @@
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { decoding, FOOTER_BYTES, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
-import { NEWEST_RDB_VERSION, type ValueTypeCode } from '../../rdb/format.js';
+import { isReadableVersion } from '../../rdb/dialect.js';
 import { RdbInput } from '../../rdb/input.js';
 import { builderFor, type ValueBuilder } from './value-builder.js';
 
@@ -55,7 +55,8 @@ export class LargeDumpReader {
     if (end < payload.length) return;
     const isChecksumRight = !this.verifiesChecksum || this.crc.equals(bytes, checksumAt);
     const footer = payload.length - FOOTER_BYTES;
-    if (!isChecksumRight || bytes.readUInt16LE(footer) > NEWEST_RDB_VERSION) this.decoded = WRONG_FOOTER;
+    this.input.version = bytes.readUInt16LE(footer);
+    if (!isChecksumRight || !isReadableVersion(this.input.version)) this.decoded = WRONG_FOOTER;
     else this.input.restart(bytes, footer);
   }
 
@@ -63,7 +64,7 @@ export class LargeDumpReader {
     const { input } = this;
     const endOffset = input.offset + BUILT_BYTES;
     const built = decoding<Value | typeof INCOMPLETE>(() => {
-      const builder = (this.builder ??= builderFor(input.byte() as ValueTypeCode, this.limits));
+      const builder = (this.builder ??= builderFor(input.valueType(), this.limits));
       while (input.offset < endOffset) if (builder.step(input)) return builder.value();
       return INCOMPLETE;
     });

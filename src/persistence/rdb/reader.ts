@@ -9,9 +9,11 @@
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js';
-import { FIRST_VERSION_WITH_CHECKSUM, NEWEST_RDB_VERSION, Opcode, ValueTypeCode } from '../../rdb/format.js';
+import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
+import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
+import { refuseUnsupportedType } from './unsupported-types.js';
 import { builderFor, type ValueBuilder } from './value-builder.js';
 
 /** A key with its attributes in the snapshot. */
@@ -53,7 +55,8 @@ export interface RdbReaderOptions {
 export type ReaderState =
   'magic' | 'opcode' | 'key' | 'value' | 'module data' | 'checksum' | 'complete' | 'failed';
 
-const MAGIC_BYTES = 9;
+/** The sink gets each running import of a Valkey node as an aux field of this name: the import's name and its slots. */
+export const VALKEY_IMPORT_FIELD = 'valkey-slot-import';
 
 export class RdbReader {
   private readonly input = new RdbInput();
@@ -63,13 +66,13 @@ export class RdbReader {
   private state: ReaderState = 'magic';
   /** The state in which reading failed. */
   private failedAt: ReaderState | null = null;
-  private version = 0;
   private isPaused = false;
   /** The position in the input's window up to which the checksum is calculated. */
   private checksummedTo = 0;
 
   private moduleName = '';
   private key = '';
+  private type = ValueTypeCode.String;
   private builder: ValueBuilder | null = null;
   private expireAtMs = -1;
   private idleSeconds = -1;
@@ -169,7 +172,7 @@ export class RdbReader {
         this.state = 'value';
         return;
       case 'value':
-        if ((this.builder as ValueBuilder).step(input)) this.finishEntry();
+        if ((this.builder ??= this.newBuilder()).step(input)) this.finishEntry();
         return;
       case 'module data':
         if (!skipModuleValue(input)) return;
@@ -184,14 +187,9 @@ export class RdbReader {
   }
 
   private readMagic(): void {
-    const magic = this.input.rawText(MAGIC_BYTES);
-    const digits = /^REDIS([0-9]{4})$/.exec(magic)?.[1];
-    if (digits === undefined) this.fail('signature', 'Wrong signature trying to load DB from file');
-    const version = Number(digits);
-    if (version < 1 || version > NEWEST_RDB_VERSION) {
-      this.fail('signature', `Can't handle RDB format version ${version}`);
-    }
-    this.version = version;
+    const version = parseMagic(this.input.rawText(MAGIC_BYTES));
+    if (typeof version === 'string') this.fail('signature', version);
+    this.input.version = version;
     this.state = 'opcode';
   }
 
@@ -217,6 +215,9 @@ export class RdbReader {
         const keys = input.lengthOf();
         return sink.onSizeHint(keys, input.lengthOf());
       }
+      case Opcode.KeyMetadataOrSlotImport:
+        if (input.dialect === 'valkey') return this.readSlotImport();
+        return this.fail('unsupported', 'A key has metadata of a module, and this server has no modules');
       case Opcode.SlotInfo:
         for (let i = 0; i < 3; i++) input.lengthOf();
         return;
@@ -233,14 +234,15 @@ export class RdbReader {
       case Opcode.End:
         return this.finishBody();
       default:
-        return this.beginEntry(code);
+        input.rewind(input.mark - 1);
+        this.type = input.valueType();
+        this.state = 'key';
     }
   }
 
-  private beginEntry(type: ValueTypeCode): void {
-    if (type === ValueTypeCode.Module) return this.refuseModule();
-    this.builder = builderFor(type, this.options.limits);
-    this.state = 'key';
+  private newBuilder(): ValueBuilder {
+    refuseUnsupportedType(this.type, this.input);
+    return builderFor(this.type, this.options.limits);
   }
 
   private finishEntry(): void {
@@ -257,7 +259,7 @@ export class RdbReader {
   }
 
   private finishBody(): void {
-    if (this.version < FIRST_VERSION_WITH_CHECKSUM) return this.complete();
+    if (this.input.version < FIRST_VERSION_WITH_CHECKSUM) return this.complete();
     this.updateChecksum();
     this.state = 'checksum';
   }
@@ -289,14 +291,12 @@ export class RdbReader {
     this.state = 'module data';
   }
 
-  /** A module's value cannot be kept, and to skip its key would lose data. */
-  private refuseModule(): never {
-    const key = this.input.string();
-    const name = readModuleName(this.input);
-    return this.fail(
-      'unsupported',
-      `The RDB file contains module data I can't load: no matching module type '${name}' (key '${key}')`,
-    );
+  private readSlotImport(): void {
+    const { input } = this;
+    const words = [input.string()];
+    for (let ranges = input.lengthOf(); ranges > 0; ranges--)
+      words.push(`${input.lengthOf()}-${input.lengthOf()}`);
+    this.sink.onAux(VALKEY_IMPORT_FIELD, words.join(' '));
   }
 
   private withKey(reason: string): string {

@@ -8,6 +8,7 @@ import type { FrozenValue } from '../../keyspace/values/value.js';
 import type { Access } from '../access-marks.js';
 import type { Crc64 } from '../../rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
+import { magicOf } from '../../rdb/magic.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
 
@@ -67,7 +68,7 @@ export class RdbWriter {
 
 /** Writes the magic and version that a snapshot begins with. */
 export function writeMagic(output: RdbOutput, version: WritableRdbVersion): void {
-  output.rawText(`REDIS${String(version).padStart(4, '0')}`);
+  output.rawText(magicOf(version));
 }
 
 export function writeAux(output: RdbOutput, name: string, value: string): void {

@@ -11,8 +11,9 @@ function snapshot(body: string, magic = 'REDIS0010', checksum = NO_CHECKSUM): Bu
 }
 
 const UNLOADABLE: readonly [string, Buffer, string][] = [
-  ['a later version', snapshot('', 'REDIS0014'), "Can't handle RDB format version 14"],
-  ['the format of Valkey 9', snapshot('', 'VALKEY080'), 'Wrong signature'],
+  ['a later version', snapshot('', 'REDIS0015'), "Can't handle RDB format version 15"],
+  ['another format', snapshot('', 'MEMCACHE1'), 'Wrong signature'],
+  ['an array', snapshot('\x1c\x01a\x00', 'REDIS0014'), 'an array of Redis 8'],
   ['an unknown type', snapshot('\x63\x01x\x01y'), 'Unknown RDB encoding type 99'],
   ['the value of a module', snapshot(`\x07\x01m\x81${'\x45'.repeat(8)}\x00`), 'no matching module type'],
   ['a damaged value', snapshot('\x10\x01h\x03abc'), 'listpack'],

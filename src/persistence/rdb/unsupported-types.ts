@@ -1,0 +1,21 @@
+/** Refuses the types that other servers have and this one does not, by name. To skip their keys would lose data. */
+import { unsupported } from '../../rdb/errors.js';
+import { ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
+import { readModuleName } from './module-data.js';
+
+/** The module that is built into Redis 8. */
+const VECTOR_SET_MODULE = 'vectorset';
+
+/** Throws MalformedPart for such a type, and reads nothing for any other. The input stands before the value. */
+export function refuseUnsupportedType(type: ValueTypeCode, input: RdbInput): void {
+  if (type === ValueTypeCode.Array)
+    unsupported('The value is an array of Redis 8, which this server cannot hold');
+  if (type !== ValueTypeCode.Module) return;
+  const name = readModuleName(input);
+  unsupported(
+    name === VECTOR_SET_MODULE
+      ? 'The value is a vector set of Redis 8, which this server cannot hold'
+      : `The RDB file contains module data I can't load: no matching module type '${name}'`,
+  );
+}
