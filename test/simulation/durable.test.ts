@@ -61,6 +61,11 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
   ['cluster', '51', "a replica that connected again and again delayed its master's attempt to lead"],
 ];
 
+const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
+  ['replication', '900645', 'a replaced member stayed beside its successor, and later masters waited for it'],
+  ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],
+];
+
 describe('no rule is broken by the seed that found a fault:', () => {
   it.each(SEEDS_OF_FAULTS)('%s %s: %s', (kind, seed) =>
     expectNothingBroken(
@@ -69,11 +74,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ),
   );
 
-  it('replication 900645: a replaced member stayed beside its successor, and later masters waited for it', () =>
+  it.each(SEEDS_WITH_OPERATOR)('%s %s: %s', (kind, seed) =>
     expectNothingBroken(
-      withOperator(drawDurablePlan('replication', '900645', 'promised')),
-      '--kind replication --seed 900645 --durable promised',
-    ));
+      withOperator(drawDurablePlan(kind, seed, 'promised')),
+      `--kind ${kind} --seed ${seed} --durable promised`,
+    ),
+  );
 
   it.each([
     ['7475', 'sentinels promoted an empty server while the only one with the data hung'],

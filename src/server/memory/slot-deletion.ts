@@ -5,6 +5,8 @@
  * a part of a slot or adds to it. Before this node takes a slot again, the caller must {@link
  * SlotDeletion.complete} its deletion, so that old keys do not mix with the new ones.
  *
+ * No slice runs while writes are paused, because a shutdown and a hand-over rely on a dataset that does not change.
+ *
  * A slice is limited by a number of keys instead of a duration, because in the simulator the time is constant
  * within a step.
  */
@@ -14,7 +16,8 @@ import type { Server } from '../server.js';
 
 /** Takes less than a millisecond, and about two in a process that has not deleted keys before. */
 const KEYS_PER_SLICE = 100;
-const PAUSE_MS = 1;
+const SLICE_INTERVAL_MS = 1;
+const PAUSED_INTERVAL_MS = 10;
 
 export class SlotDeletion {
   private readonly pending = new Set<number>();
@@ -22,7 +25,7 @@ export class SlotDeletion {
 
   constructor(private readonly server: Server) {}
 
-  /** Runs the first slice at once. Slots without keys are skipped. */
+  /** Runs the first slice at once, unless writes are paused. Slots without keys are skipped. */
   begin(slots: Iterable<number>): void {
     const { slotIndex } = this.server.keyspace;
     for (const slot of slots) if (slotIndex !== null && slotIndex.countIn(slot) > 0) this.pending.add(slot);
@@ -51,19 +54,24 @@ export class SlotDeletion {
     this.timer = null;
     // A replica does not delete keys by itself, and it is about to replace its dataset with its master's.
     if (this.server.role !== 'master') this.pending.clear();
+    const isPaused = this.server.pause.pausesWrites;
+    if (!isPaused) this.deleteSlice();
+    this.server.dispatcher.endUnit(true);
+    this.server.scheduleTurnEnd();
+    if (this.pending.size === 0) return;
+    this.timer = this.server.platform.timers.after(isPaused ? PAUSED_INTERVAL_MS : SLICE_INTERVAL_MS, () => {
+      this.server.beginTurn();
+      this.slice();
+    });
+  }
+
+  private deleteSlice(): void {
     let left = KEYS_PER_SLICE;
     for (const slot of this.pending) {
       left -= this.deleteKeys(slot, left);
       if (left === 0) break;
       this.pending.delete(slot);
     }
-    this.server.dispatcher.endUnit(true);
-    this.server.scheduleTurnEnd();
-    if (this.pending.size === 0) return;
-    this.timer = this.server.platform.timers.after(PAUSE_MS, () => {
-      this.server.beginTurn();
-      this.slice();
-    });
   }
 
   /** Returns the number of deleted keys. */

@@ -64,6 +64,21 @@ test('each deletion is published as an event and breaks WATCH', () => {
   expect(client.call('exec')).toBeNull();
 });
 
+test.each(['shutdown', 'failover', 'client'] as const)(
+  'no key is deleted during a pause for %s',
+  (purpose) => {
+    storeMany(200);
+    const { slotDeletion, keyspace, pause } = server.server;
+    pause.begin(purpose, Infinity, true);
+    slotDeletion.begin([SLOT]);
+    server.advance(100);
+    expect(keyspace.slotIndex!.countIn(SLOT)).toBe(200);
+    pause.end(purpose);
+    server.advance(100);
+    expect(keyspace.slotIndex!.countIn(SLOT)).toBe(0);
+  },
+);
+
 test('a replica does not delete keys by itself', () => {
   storeMany(2000);
   const { slotDeletion, keyspace } = server.server;
