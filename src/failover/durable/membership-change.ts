@@ -74,6 +74,8 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
   const hasNewcomer = connected.some(({ id }) => !hasMember(present, id));
   const canAcknowledge = replicas.length >= acknowledgements;
+  // A raised setting is no reason to keep a retired id, because the group has not shrunk.
+  const leastSize = Math.min(acknowledgements + 1, present.members.length);
   const kept: GroupMember[] = [];
   let size = connected.length + absent.length;
   for (const member of absent) {
@@ -81,7 +83,7 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     const surplusLimitMs = hasNewcomer || isVacated(member) ? 0 : SHORT_ABSENCE_MS;
     const limitMs = isSurplus ? surplusLimitMs : LONG_ABSENCE_MS;
     const isSpared = retired.has(member.id)
-      ? size > acknowledgements + 1
+      ? size > leastSize || isVacated(member)
       : canAcknowledge && absentMs(member) >= limitMs;
     if (isSpared) size--;
     else kept.push(member);

@@ -20,9 +20,11 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
   });
 
   it.each([
-    [1, 2],
-    [2, 1],
-  ])('the successor of member %i joins first, so member %i stays', (replaced, kept) => {
+    [1, 2, 2],
+    [2, 1, 2],
+    [1, 2, 3],
+    [2, 1, 4],
+  ])('the successor of member %i joins first, so member %i stays (setting %i)', (replaced, kept, setting) => {
     const record = { ...recordOf(2, 1), acknowledgements: 2, members: [server(0), server(1), server(2)] };
     const successor = server(replaced, 3);
     const next = nextRecord(record, {
@@ -30,7 +32,7 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
       replicas: [successor],
       absentMs: new Map(),
       retired: new Set([memberId(1), memberId(2)]),
-      acknowledgements: 2,
+      acknowledgements: setting,
     });
     expect(next?.members).toEqual([server(0), successor, server(kept)]);
   });
