@@ -279,6 +279,7 @@ export class ServerRole {
         },
         onPartlyApplied: () => this.notePartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,
+        countsInMemory: () => group().isEnabled && !persistence.aof.syncsEveryWrite,
         group: (localHost) => groupIntroduction(group(), server, localHost),
         onAcknowledge: () => group().onAcknowledge(),
         check: () => guard.check,

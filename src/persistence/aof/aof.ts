@@ -109,6 +109,17 @@ export class Aof implements RewrittenLog {
     return this.state === 'on' ? this.log.syncedOffset : 0;
   }
 
+  /** Whether the settings ask for an fsync after each write now. */
+  get syncsEveryWrite(): boolean {
+    const { appendonly, appendfsync } = this.server.config.values;
+    return appendonly && appendfsync === 'always' && !this.maySkipSync;
+  }
+
+  private get maySkipSync(): boolean {
+    const isSaving = this.snapshots.isRunning || this.rewrites.isRunning;
+    return isSaving && this.server.config.values['no-appendfsync-on-rewrite'];
+  }
+
   /** DEBUG AOF-FLUSH-SLEEP */
   set flushDelayMicroseconds(delay: number) {
     this.flushDelayMs = delay / 1000;
@@ -275,9 +286,7 @@ export class Aof implements RewrittenLog {
       {
         // A suspended command counts as executed in the stream, but it is not in the log yet.
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
-        maySkipSync: () =>
-          server.config.values['no-appendfsync-on-rewrite'] &&
-          (this.snapshots.isRunning || this.rewrites.isRunning),
+        maySkipSync: () => this.maySkipSync,
         onProblem: (problem) => {
           if (this.log === log) this.setProblem(problem);
         },

@@ -115,7 +115,7 @@ function slotRecordIn(option: string, value: string): string | null {
     : null;
 }
 
-/** REPLCONF ACK offset [FACK offset]: gets no reply, and is ignored if the client is no replica. */
+/** REPLCONF ACK offset [FACK offset] [COUNT MEMORY]: gets no reply, and is ignored if the client is no replica. */
 function acknowledge(replication: Replication, client: Client, args: readonly string[], at: number): void {
   const session = replication.replicas.of(client);
   if (session === undefined) return;
@@ -123,6 +123,7 @@ function acknowledge(replication: Replication, client: Client, args: readonly st
   if (Number.isNaN(offset)) return;
   const hasDiskOffset = args.length > at + 3 && isWord(args[at + 2], 'fack');
   const diskOffset = hasDiskOffset ? parseSafeInteger(args[at + 3]) : NaN;
+  session.countsInMemory = isWord(args[args.length - 1], 'memory');
   replication.replicas.acknowledge(
     session,
     toOffset(offset),

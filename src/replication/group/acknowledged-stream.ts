@@ -6,7 +6,7 @@
  * ended, the master asks for new acknowledgements, and the replies wait for them. Under traffic it renews the lease in
  * advance.
  *
- * With `appendfsync always` a member counts by the offset of its log on disk.
+ * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk.
  */
 import type { Timer } from '../../platform/platform.js';
 import type { Gate } from '../../server/dispatch/gates.js';

@@ -73,6 +73,8 @@ export class ReplicaSession implements ConnectionHandler {
   resumedOffset: number | null = null;
   /** Bytes written to the connection. */
   bytesSent = 0;
+  /** The last acknowledgement said that the replica does not sync each write. */
+  countsInMemory = false;
   private onlineSinceMs = 0;
   private hasAcknowledged = false;
   /** The last acknowledgement said what is on the replica's disk. */
@@ -161,11 +163,11 @@ export class ReplicaSession implements ConnectionHandler {
 
   /**
    * The offset up to which a durable group may count on this replica; -1 if it counts for nothing now.
-   * @param onDisk only what is on the replica's disk counts
+   * @param onDisk only what is on the replica's disk counts, if the replica syncs each write
    */
   confirmedOffset(onDisk: boolean): number {
     if (!this.hasAcknowledged || this.state.kind !== 'online') return -1;
-    if (!onDisk) return this.ackOffset;
+    if (!onDisk || this.countsInMemory) return this.ackOffset;
     return this.hasLog ? this.diskAckOffset : -1;
   }
 

@@ -172,7 +172,7 @@ export class MasterLink {
   }
 
   /** Sends the applied offset to the master, if the stream is up and the master supports acknowledgements. */
-  acknowledge(diskOffset: Offset | null): void {
+  acknowledge(diskOffset: Offset | null, countsInMemory = false): void {
     const { state } = this;
     if (state.kind !== 'connected' || !state.acknowledges) return;
     this.owner.onAcknowledge();
@@ -181,6 +181,8 @@ export class MasterLink {
     this.saidDurable = diskOffset;
     const command = ['REPLCONF', 'ACK', String(appliedOffset)];
     if (diskOffset !== null) command.push('FACK', String(diskOffset));
+    // Redis and earlier releases ignore further words.
+    if (countsInMemory) command.push('COUNT', 'MEMORY');
     state.connection.write(encodeCommands([command]));
   }
 

@@ -62,6 +62,8 @@ export interface ReplicaRoleContext {
   readonly onPartlyApplied: () => void;
   /** The offset up to which the append-only log of this server is on disk; null without a log. */
   readonly localDiskOffset: () => Offset | null;
+  /** This server is in durable mode and does not sync each write, so its master must not wait for its disk. */
+  readonly countsInMemory: () => boolean;
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: (localHost: string) => GroupIntroduction | null;
   readonly onAcknowledge: () => void;
@@ -110,7 +112,7 @@ export class ReplicaRole implements LinkOwner {
 
   /** Sends the applied offset to the master: after REPLCONF GETACK, and periodically. */
   acknowledge(): void {
-    this.link.acknowledge(this.context.localDiskOffset());
+    this.link.acknowledge(this.context.localDiskOffset(), this.context.countsInMemory());
   }
 
   /** The same, if the replica has applied or made durable more than it has said. */
@@ -118,7 +120,7 @@ export class ReplicaRole implements LinkOwner {
     const { link } = this;
     if (!link.isUp) return;
     const diskOffset = this.context.localDiskOffset();
-    if (link.hasAppliedMore || diskOffset !== link.saidDurable) link.acknowledge(diskOffset);
+    if (link.hasAppliedMore || diskOffset !== link.saidDurable) this.acknowledge();
   }
 
   /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */

@@ -255,3 +255,46 @@ it('a group of two servers never survives a failure', () => {
   group.untilWrites('a');
   expect(group.info('a').durable_survives_failure).toBe('0');
 });
+
+describe('a master with appendfsync always', () => {
+  it.each([
+    ['appendonly', 'no'],
+    ['appendfsync', 'no'],
+    ['appendfsync', 'everysec'],
+  ])('does not wait for the disks of replicas with %s %s', (directive, value) => {
+    const group = new Group(['a', 'b', 'c'], LOGGED);
+    for (const name of ['b', 'c']) group.call(name, 'CONFIG', 'SET', directive, value);
+    group.advance(1100);
+    const startMs = group.nowMs;
+    for (let i = 0; i < 3; i++) expect(group.call('a', 'SET', 'key', i)).toBe('OK');
+    expect(group.nowMs - startMs).toBeLessThan(500);
+  });
+});
+
+describe('the setting is raised above the number of replicas', () => {
+  const replace = (group: Group, name: string): void => {
+    group.member(name).replaceMachine();
+    group.restart(name);
+  };
+
+  it.each([
+    ['one replica', 1, ['b']],
+    ['both replicas', 2, ['b', 'c']],
+  ])(
+    'after the replacement of %s, the next master does not wait for a dead id',
+    (_name, setting, replaced) => {
+      const group = new Group(['a', 'b', 'c'], [`min-replicas-to-acknowledge ${setting}`]);
+      group.untilWrites('a');
+      for (const name of replaced) group.kill(name);
+      group.call('a', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 3);
+      for (const name of replaced) replace(group, name);
+      group.advance(10_000);
+      expect(group.info('a')).toMatchObject({ durable_members: '3', durable_members_changing: '0' });
+      group.call('b', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 3);
+      expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+      for (const name of ['a', 'c']) group.point(name, 'b');
+      group.addReplica('d', 'b');
+      group.untilWrites('b');
+    },
+  );
+});
