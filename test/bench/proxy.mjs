@@ -2,11 +2,12 @@
  * Measures the proxy.
  *
  *   npm run bench:proxy -- cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
- *   npm run bench:proxy -- planned [--failovers 200] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover]
+ *   npm run bench:proxy -- planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover]
  *
  * `cpu` prints the proxy's CPU time per request beside that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
  * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers. `mixed` has Redis servers under
- * Vedette's sentinels.
+ * Vedette's sentinels. Each way ends after `--failovers` or `--seconds`, whichever comes first. A plain failover takes about nine
+ * seconds, because sentinels wait for eight before they make the old master a replica.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,6 +34,7 @@ const { values: options, positionals } = parseArgs({
     requests: { type: 'string', default: '100000' },
     clients: { type: 'string', default: '50' },
     failovers: { type: 'string', default: '200' },
+    seconds: { type: 'string', default: '60' },
     engines: { type: 'string', default: 'vedette,stock,mixed' },
     ways: { type: 'string', default: 'plain,coordinated,failover' },
   },
@@ -191,13 +193,15 @@ async function measurePlanned(engine, way) {
     await withProxy(group, async ({ port }) => {
       const stop = await startLoad(port);
       let master = await settledMaster(group, null);
-      for (let count = 0; count < Number(options.failovers); count++) {
+      const endMs = performance.now() + 1000 * Number(options.seconds);
+      let count = 0;
+      for (; count < Number(options.failovers) && performance.now() < endMs; count++) {
         master = await failOver(group, master, way);
         await sleep(100);
       }
       const { errors, pipelines, twice, lost, longestMs } = await stop();
       console.log(
-        `${engine}, ${way}: ${options.failovers} failovers, ${pipelines} pipelines, ${errors.length} errors, ` +
+        `${engine}, ${way}: ${count} failovers, ${pipelines} pipelines, ${errors.length} errors, ` +
           `${twice} twice, ${lost} lost, longest wait ${Math.round(longestMs)} ms`,
       );
       for (const error of new Set(errors)) console.log(`  ${error}`);
