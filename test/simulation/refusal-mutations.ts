@@ -1,6 +1,7 @@
 /** Deliberate faults in `down-when-refused`. */
 import { EarlySuspicion } from '../../src/failover/early-suspicion.js';
 import { RefusedConnections } from '../../src/failover/refused-connections.js';
+import { Confirmations } from '../../src/sentinel/failover/confirmations.js';
 import { DECIDERS } from '../../src/simulator/faults/fault.js';
 import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
 import { patch, type Mutation } from './mutation.js';
@@ -50,5 +51,24 @@ export const refusalMutations: readonly Mutation[] = [
     }),
     seeds: 1,
     rules: ['early-suspicion'],
+  },
+  {
+    name: 'a sentinel corrects a former master at once without asking the others',
+    apply: () =>
+      patch(Confirmations, 'confirmedFromMs', () => (replica) => (replica.isFormerMaster ? 0 : null)),
+    // server-1 is replaced, and becomes master again. sentinel-1 sees only the first of the two failovers, and then server-1.
+    plan: (seed) => {
+      const others = ['sentinel-2', 'sentinel-3'];
+      const faults = [
+        at(500, 1000, { kind: 'kill', target: 'server-1' }),
+        at(1000, 8000, { kind: 'partition', left: ['sentinel-1'], right: ['server-1'] }),
+        at(4500, 5500, { kind: 'partition', left: ['sentinel-1', 'server-2'], right: others }),
+        at(4500, 5500, { kind: 'partition', left: ['server-2'], right: ['server-1'] }),
+      ];
+      const topology = { replicas: 1, upstreams: ['server-1'] };
+      return { ...sentinelScenario(seed, faults, topology), isDownWhenRefused: true };
+    },
+    seeds: 1,
+    rules: ['quick-correction'],
   },
 ];

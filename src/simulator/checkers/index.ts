@@ -23,6 +23,7 @@ import { checkOneLeaderAtATime } from './one-leader-at-a-time.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
 import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
 import { checkOneWriter } from './one-writer.js';
+import { checkQuickCorrection } from './quick-correction.js';
 import { checkRecovery } from './recovery.js';
 import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
@@ -46,6 +47,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkAgreementQuorum(scene);
   checkNameOutage(scene);
   checkEarlySuspicion(scene);
+  checkQuickCorrection(scene);
   checkBestReplica(scene);
   checkLostReplica(scene);
   checkBestPlaced(scene);
