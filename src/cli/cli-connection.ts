@@ -3,10 +3,10 @@
  * than replies, such as a snapshot, a listener gets the received bytes.
  */
 import { formatAddress } from '../client/address.js';
-import { encodeCommand } from '../client/command-link.js';
 import type { Address, Connection, Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { TlsError } from '../platform/tls.js';
+import { encodeCommand } from '../resp/command-writer.js';
 import { ReplyReader, type WireReply } from '../resp/reply-reader.js';
 import { SilenceLimit } from './silence-limit.js';
 

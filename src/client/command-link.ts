@@ -6,6 +6,7 @@
  * with a {@link ClientError}.
  */
 import type { Address, Connection, ConnectionHandler, Network } from '../platform/platform.js';
+import { encodeCommand } from '../resp/command-writer.js';
 import { ClientError } from './errors.js';
 import { ReplyParser } from './reply-parser.js';
 import { ReplyError, type Reply } from './reply.js';
@@ -28,8 +29,6 @@ export interface CommandLinkOptions {
   /** The local address to connect from. */
   readonly sourceAddress?: string;
 }
-
-const BEYOND_BYTES = /[^\0-\xff]/;
 
 export type ReplyCallback = (reply: Reply) => void;
 
@@ -172,15 +171,4 @@ export class CommandLink {
     this.close();
     this.owner.onClose(error);
   }
-}
-
-/**
- * Encodes a command as a RESP array of bulk strings.
- * @throws RangeError when an argument has characters above 0xff, so is text that was not converted to bytes
- */
-export function encodeCommand(args: readonly string[]): Buffer {
-  let text = `*${args.length}\r\n`;
-  for (const arg of args) text += `$${arg.length}\r\n${arg}\r\n`;
-  if (BEYOND_BYTES.test(text)) throw new RangeError('arguments are byte strings, one character per byte');
-  return Buffer.from(text, 'latin1');
 }

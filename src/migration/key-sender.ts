@@ -5,12 +5,12 @@
  * A key is held (see key-holds.ts) just before it is serialised. The caller releases the hold of each key that
  * {@link KeySender.takeAnswered} returns.
  */
-import { encodeCommand } from '../client/command-link.js';
 import type { Database } from '../keyspace/database.js';
 import type { Entry } from '../keyspace/store/entry.js';
 import { Deque } from '../keyspace/store/deque.js';
 import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
 import { smallValueOf } from '../persistence/rdb/value-encoder.js';
+import { encodeCommand } from '../resp/command-writer.js';
 import type { KeyHold } from '../server/keys/key-holds.js';
 import type { Server } from '../server/server.js';
 import type { TargetCopies } from '../server/keys/target-copies.js';

@@ -2,9 +2,9 @@
  * Encodes the RESTORE commands that MIGRATE sends. Commands with a small payload are collected in a batch. For a large
  * payload only the beginning of the command is encoded here; the caller sends the pieces of the payload and then the tail.
  */
-import { encodeCommand } from '../client/command-link.js';
 import type { DumpEncoder } from '../persistence/rdb/dump-payload.js';
 import { writeLatin1 } from '../resp/byte-ranges.js';
+import { encodeCommand } from '../resp/command-writer.js';
 import { writeHeader } from '../resp/number-bytes.js';
 
 const BATCH_BYTES = 64 * 1024;

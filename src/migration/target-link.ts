@@ -4,10 +4,10 @@
  *
  * A link has one user at a time, and no user while it is in the cache.
  */
-import { encodeCommand } from '../client/command-link.js';
 import { ReplyError, type Reply } from '../client/reply.js';
 import { ReplyParser } from '../client/reply-parser.js';
 import type { Connection, ConnectionHandler, Network } from '../platform/platform.js';
+import { encodeCommand } from '../resp/command-writer.js';
 import type { Credentials } from './request.js';
 
 /** With this many unsent bytes a link is congested: more would only take memory here. */

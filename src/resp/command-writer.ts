@@ -12,6 +12,7 @@ import { LONGEST_BUFFER_BYTES } from './string-limits.js';
 
 const ASTERISK = 42;
 const DOLLAR = 36;
+const BEYOND_BYTES = /[^\0-\xff]/;
 const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
 const SMALLEST_BYTES = 256;
 /** A larger buffer is not kept for the next commands. */
@@ -114,6 +115,16 @@ export function encodeCommands(commands: readonly (readonly string[])[]): Buffer
   const bytes = Buffer.from(shared.buffer.subarray(0, shared.length));
   shared.clear();
   return bytes;
+}
+
+/**
+ * Encodes one command whose arguments may come from outside the server.
+ * @throws RangeError if an argument has characters above 0xff, so is text that was not converted to bytes
+ */
+export function encodeCommand(args: readonly string[]): Buffer {
+  if (args.some((arg) => BEYOND_BYTES.test(arg)))
+    throw new RangeError('arguments are byte strings, one character per byte');
+  return encodeCommands([args]);
 }
 
 /** A request of at least one word, which stays valid. */

@@ -11,7 +11,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { encodeCommand } from '../../dist/client/command-link.js';
+import { encodeCommand } from '../../dist/resp/command-writer.js';
 import { killServer, OUR_SERVER, startServer } from './support/servers.mjs';
 import { median } from './support/statistics.mjs';
 

@@ -1,8 +1,8 @@
 /** `--pipe`: sends RESP from the standard input to the server and counts the replies. */
 import type { InputFlow } from '../../platform/terminal.js';
 import type { Timer } from '../../platform/platform.js';
+import { encodeCommand } from '../../resp/command-writer.js';
 import type { WireReply } from '../../resp/reply-reader.js';
-import { encodeCommand } from '../../client/command-link.js';
 import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
 import { CliError } from '../errors.js';
 import type { Mode, ModeContext } from './mode.js';

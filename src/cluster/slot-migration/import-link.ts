@@ -1,8 +1,8 @@
 /** A connection to another master, for CLUSTER IMPORTSLOTS and for the keys that follow it. */
-import { encodeCommand } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Credentials } from '../../migration/request.js';
 import { TargetLink, type LinkUser } from '../../migration/target-link.js';
+import { encodeCommand } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { KnownNode } from '../view/node.js';
 

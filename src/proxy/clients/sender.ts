@@ -2,8 +2,8 @@
  * Sends a client's commands on its link. Most go as they are. Some depend on the server that gets them, and are changed here, each time
  * that they are sent: cursors, timeouts, ids of clients, and the EXEC of a transaction that must not run.
  */
-import { encodeCommand } from '../../client/command-link.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { encodeCommand } from '../../resp/command-writer.js';
 import { cursorTagOf, withServerCursor } from '../commands/cursors.js';
 import { Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
 import { withRemainingTimeout } from '../commands/timeouts.js';

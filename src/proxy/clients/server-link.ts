@@ -1,6 +1,6 @@
 /** One client's connection to a server. It cuts the server's bytes into replies, and gives them to the client's {@link ReplyRouter}. */
-import { encodeCommand } from '../../client/command-link.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import { encodeCommand } from '../../resp/command-writer.js';
 import { exceedsLimits } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output } from '../framing/output.js';

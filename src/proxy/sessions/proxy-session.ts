@@ -5,7 +5,7 @@
  * The master numbers the commands on the link, and the proxy maps these numbers to those of the client's queue by one difference.
  * When that would not hold any more, or the user changes, the proxy waits for the outstanding replies and ends the session.
  */
-import { encodeCommand } from '../../client/command-link.js';
+import { encodeCommand } from '../../resp/command-writer.js';
 import type { ProxyClient } from '../clients/proxy-client.js';
 import type { ServerLink } from '../clients/server-link.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';

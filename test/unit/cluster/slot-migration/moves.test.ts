@@ -1,7 +1,7 @@
 /** CLUSTER MIGRATESLOTS between simulated nodes. */
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../../../src/client/command-link.js';
 import { parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
+import { encodeCommand } from '../../../../src/resp/command-writer.js';
 import { keySlot } from '../../../../src/resp/key-slot.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
