@@ -8,7 +8,7 @@
  * Only the suspicion comes sooner. Agreement, votes and the choice of the replica do not know of this rule. Pure.
  */
 
-/** What a replica has said about its link to the master since the evidence has been complete. */
+/** A replica's report on its link to the master. Only reports made after the evidence was complete count. */
 export type Testimony =
   | 'linked'
   | 'lost'

@@ -1,4 +1,4 @@
-/** What the parts of one proxy share. */
+/** The objects that the parts of one proxy share. */
 import type { Logger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import type { ProxyClient } from './clients/proxy-client.js';

@@ -1,4 +1,4 @@
-/** What a proxy has done since its start. */
+/** The counters of a proxy since its start. */
 export interface ProxyCounters {
   /** Clients that are connected at the moment. */
   clients: number;

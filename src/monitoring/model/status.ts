@@ -48,7 +48,7 @@ export interface MemberStatus {
   readonly clients: number | null;
   readonly memoryBytes: number | null;
   readonly commandsPerSecond: number | null;
-  /** In what its view differs from that of the others. */
+  /** The differences between its view and that of the others. */
   readonly disagreement: string | null;
 }
 
@@ -64,7 +64,7 @@ export interface GroupStatus {
   readonly verdict: Verdict;
 }
 
-/** What would happen if the master died now. */
+/** The predicted outcome if the master died now. */
 export interface Verdict {
   readonly health: Health;
   /** The whole verdict in sentences. */
@@ -80,7 +80,7 @@ export interface Verdict {
   readonly takesMs: number | null;
   /** The same, if only its process ends. It is shorter with `down-when-refused`. */
   readonly takesAfterExitMs: number | null;
-  /** What could be lost. */
+  /** The writes that could be lost. */
   readonly loss: string | null;
   readonly refused: readonly { readonly replica: string; readonly reason: string }[];
 }

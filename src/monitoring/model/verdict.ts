@@ -1,4 +1,4 @@
-/** What would happen if the master of a group died now. The replicas are ranked by the function that failovers use. Pure. */
+/** Predicts the failover that would follow if the master of a group died now. The replicas are ranked by the function that failovers use. Pure. */
 import { describeRefusal, rankReplicas, type ReplicaFacts } from '../../failover/replica-ranking.js';
 import { counted, formatBytes, formatDuration, listed } from '../format.js';
 import { numberIn } from '../reading/member-text.js';

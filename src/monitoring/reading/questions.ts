@@ -1,4 +1,4 @@
-/** The commands that each kind of member is asked, and their replies as an {@link Answer}. None of them changes anything. */
+/** The commands that each kind of member is asked, and their replies as an {@link Answer}. The commands only read. */
 import { formatAddress } from '../../client/address.js';
 import { parseNodeLine, type NodeView } from '../../client/cluster-nodes.js';
 import { ClientError } from '../../client/errors.js';

@@ -1,4 +1,4 @@
-/** What the members of a topology have answered. The model is made from these values alone. */
+/** The answers of the members of a topology. The model is made from these values alone. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Fields } from './member-text.js';
 

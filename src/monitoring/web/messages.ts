@@ -1,4 +1,4 @@
-/** What the page gets besides the model and the failovers. */
+/** The messages that the page gets besides the model and the failovers. */
 
 export type Fault = 'kill' | 'freeze' | 'resume' | 'cut' | 'heal' | 'restart';
 

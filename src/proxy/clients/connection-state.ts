@@ -1,4 +1,4 @@
-/** What a server remembers about a client's connection, as far as the server has confirmed it. Each new link gets this state. */
+/** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import type { ProxyClient } from './proxy-client.js';
 import type { Transaction } from './transaction.js';
 
@@ -17,7 +17,7 @@ export class ConnectionState {
   protocol = 2;
   database = '0';
   name = '';
-  /** Commands such as CLIENT NO-TOUCH, by what they set. */
+  /** Commands such as CLIENT NO-TOUCH, by the name of their setting. */
   readonly settings = new Map<string, readonly string[]>();
   tracking: Tracking | null = null;
   /** CLIENT CACHING, and the number of the command that it applies to. */

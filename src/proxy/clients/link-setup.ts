@@ -114,7 +114,7 @@ export class LinkSetup {
       this.demand(hello, (reply) => (this.link.clientId = idInHello(reply)));
     }
     if (database !== '0') this.demand(['SELECT', database]);
-    // A server of another version may not know a setting. None of them changes a reply.
+    // A server of another version may refuse a setting. That is ignored, because these settings change no reply.
     for (const args of settings.values()) this.ask(args, () => undefined);
   }
 

@@ -1,4 +1,4 @@
-/** Records what a command has changed, when its reply arrives. */
+/** Records a command's change of the connection's state when its reply arrives. */
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { withTaggedCursor } from '../commands/cursors.js';
 import { Kind } from '../commands/kinds.js';

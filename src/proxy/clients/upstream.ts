@@ -26,7 +26,7 @@ export class Upstream {
   lost: LostLink | null = null;
   /** Whether the proxy has asked the server to end this client's blocking command. */
   hasInterrupted = false;
-  /** What the client does with a link that is ready. */
+  /** The route's decision about a link that is ready. */
   private verdict: 'use' | 'hold' | 'leave' = 'use';
   private preferred: WatchedServer | null = null;
   /** The server of a link that has ended must confirm its role before it gets another one. */

@@ -1,4 +1,4 @@
-/** What the proxy must know about a command. */
+/** The properties of a command that decide how the proxy treats it. */
 
 /** The kinds up to {@link Kind.Other} are only forwarded: one reply, and no change to the state of the connection. */
 export const enum Kind {
@@ -50,7 +50,7 @@ export const enum Kind {
   ByArguments,
 }
 
-/** What a command may do besides its reply. A transaction has the highest effect of its commands. */
+/** The possible effect of a command besides its reply. A transaction has the highest effect of its commands. */
 export const enum Effect {
   /** The command may run twice. */
   None,

@@ -9,7 +9,7 @@ export interface Route {
   /** The server for a new link; null if there is none at the moment. */
   choose(): WatchedServer | null;
   /**
-   * What a client does with its link to this server: `use` it, `hold` new commands because a failover has begun, or `leave` when the
+   * Tells a client how to treat its link to this server: `use` it, `hold` new commands because a failover has begun, or `leave` when the
    * commands in flight have their replies.
    */
   verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave';

@@ -1,4 +1,4 @@
-/** Settles the commands in flight with what a master knows of their session. The remaining ones are sent again. */
+/** Settles the commands in flight with the master's record of their session. The remaining ones are sent again. */
 import type { LostLink } from '../clients/in-flight.js';
 import type { ProxyClient } from '../clients/proxy-client.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
