@@ -14,6 +14,7 @@ export const LAYERS = [
   ['proxy'],
   ['rdb'],
   ['keyspace'],
+  ['value-types'],
   ['server'],
   ['commands'],
   ['scripting'],

@@ -3,6 +3,7 @@
  * returns NaN; the caller then returns.
  */
 import { parseDouble, parseInt64, parseSafeInteger } from '../resp/numbers.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import {
   NOT_A_FLOAT,
@@ -33,9 +34,16 @@ export function parseInteger(text: string): number {
   return wide === null ? NaN : Number(wide);
 }
 
+/** As {@link integerArgument}, for an argument where it lies. */
+export function integerAt(client: Client, request: Request, index: number, error = NOT_AN_INTEGER): number {
+  const integer = request.integer(index);
+  if (Number.isNaN(integer)) client.reply.error(error);
+  return integer;
+}
+
 /** A count of at least zero, as LPOP and SPOP take it. */
-export function countArgument(client: Client, text: string): number {
-  const count = parseInteger(text);
+export function countAt(client: Client, request: Request, index: number): number {
+  const count = request.integer(index);
   if (Number.isNaN(count) || count < 0) {
     client.reply.error(NOT_POSITIVE);
     return NaN;
@@ -62,8 +70,8 @@ export function integerInRange(
 }
 
 /** A double; `nan` is refused. */
-export function doubleArgument(client: Client, text: string, error: string = NOT_A_FLOAT): number {
-  const double = parseDouble(text);
+export function doubleAt(client: Client, request: Request, index: number, error = NOT_A_FLOAT): number {
+  const double = request.double(index);
   if (Number.isNaN(double)) client.reply.error(error);
   return double;
 }
@@ -79,8 +87,8 @@ export function parseLenientDouble(text: string): number {
 /**
  * The timeout of a blocking command, in seconds with a fraction. Returns milliseconds; 0 means no timeout.
  */
-export function timeoutArgument(client: Client, text: string): number {
-  const seconds = parseDouble(text);
+export function timeoutAt(client: Client, request: Request, index: number): number {
+  const seconds = request.double(index);
   if (Number.isNaN(seconds)) {
     client.reply.error(TIMEOUT_NOT_A_FLOAT);
     return NaN;

@@ -1,73 +1,37 @@
 /**
- * Finds values of one type. The functions return `undefined` when the key does not exist, and `null` after an
- * error reply when it holds another type.
+ * Finds the values of one type in the keys of a command. A key that does not exist gives an empty value, and the first
+ * change creates it. A key of another type gives null, after the error reply.
  */
-import { isStringValue, type Collection, type StringValue, type Value } from '../keyspace/values/value.js';
+import type { Entry } from '../keyspace/entry.js';
+import { TypeCode } from '../keyspace/value.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandHandler } from '../server/dispatch/command.js';
-import { EventClass } from '../server/keys/notifications.js';
+import { handleOf, type ValueType } from '../value-types/value-type.js';
 import { WRONG_TYPE } from './error-texts.js';
 
-/** The container class of a type. */
-export type CollectionOf<Type extends Collection['type']> = Extract<Collection, { readonly type: Type }>;
+/** The handle for reading the key in an argument. */
+export function readAs<Handle>(client: Client, request: Request, index: number, type: ValueType<Handle>): Handle | null {
+  return asType(client, client.database.at(request, index).forRead(), type);
+}
 
-export function readString(client: Client, key: string): StringValue | undefined | null {
-  const value = client.database.read(key);
-  if (value === undefined || isStringValue(value)) return value;
+/** The handle for changing a key that {@link Database.at} has found. The caller then calls {@link Entry.changed}. */
+export function writeAs<Handle>(client: Client, entry: Entry, type: ValueType<Handle>): Handle | null {
+  const handle = asType(client, entry.forWrite(), type);
+  if (handle !== null) entry.makeWritable(type.code);
+  return handle;
+}
+
+export function asType<Handle>(client: Client, entry: Entry, type: ValueType<Handle>): Handle | null {
+  if (entry.type === type.code || entry.type === TypeCode.None) return handleOf(entry, type);
   client.reply.error(WRONG_TYPE);
   return null;
 }
 
-export function readCollection<Type extends Collection['type']>(
-  client: Client,
-  key: string,
-  type: Type,
-): CollectionOf<Type> | undefined | null {
-  return checkedCollection(client, client.database.read(key), type);
-}
-
-/**
- * As {@link readCollection}, but for a change in place: a running snapshot has saved the value when this
- * function returns.
- */
-export function collectionForWrite<Type extends Collection['type']>(
-  client: Client,
-  key: string,
-  type: Type,
-): CollectionOf<Type> | undefined | null {
-  return checkedCollection(client, client.database.valueForWrite(key), type);
-}
-
-/** LLEN, HLEN, SCARD and ZCARD. A packed collection is counted where it lies. */
-export function sizeOf(type: Collection['type']): CommandHandler {
-  return ({ database, reply }, request) => {
-    const address = database.findBytes(request, 1);
-    const { records } = database.entries;
-    if (address === 0) reply.integer(0);
-    else if (records.typeOf(address) === type) reply.integer(records.sizeOf(address));
-    else reply.error(WRONG_TYPE);
+/** LLEN, HLEN, SCARD, ZCARD and XLEN. */
+export function sizeOf(type: ValueType): CommandHandler {
+  return (client, request) => {
+    const entry = client.database.at(request, 1).forRead();
+    if (asType(client, entry, type) !== null) client.reply.integer(entry.size);
   };
-}
-
-/** Checks the type of a value; null after an error reply when it is another one. */
-function checkedCollection<Type extends Collection['type']>(
-  client: Client,
-  value: Value | undefined,
-  type: Type,
-): CollectionOf<Type> | undefined | null {
-  if (value === undefined) return undefined;
-  if (typeof value === 'object' && (value as Collection).type === type) return value as CollectionOf<Type>;
-  client.reply.error(WRONG_TYPE);
-  return null;
-}
-
-/** Publishes a keyspace event of the client's database. */
-export function notify(client: Client, eventClass: EventClass, event: string, key: string): void {
-  client.server.notify(eventClass, event, key, client.database.index);
-}
-
-/** Deletes a key whose collection has become empty, and notifies of it. The caller counts the change. */
-export function deleteEmptied(client: Client, key: string): void {
-  client.database.delete(key);
-  notify(client, EventClass.Generic, 'del', key);
 }

@@ -1,14 +1,17 @@
 /** Random positions of elements for HRANDFIELD, SRANDMEMBER, SPOP and ZRANDMEMBER. */
 import type { Randomness } from '../platform/platform.js';
-import { INT64_MIN, parseInt64 } from '../resp/numbers.js';
+import { INT64_MIN } from '../resp/numbers.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { NOT_AN_INTEGER, OUT_OF_RANGE } from './error-texts.js';
+import type { ValueType } from '../value-types/value-type.js';
+import { NOT_AN_INTEGER, OUT_OF_RANGE, SYNTAX_ERROR } from './error-texts.js';
+import { readAs } from './lookups.js';
+import type { Scannable } from './scanning.js';
 
-/**
- * When more than one in this many elements is wanted, shuffling all positions is faster than drawing until
- * enough of them differ.
- */
-const SHUFFLE_SHARE = 3;
+/** When more than one in this many elements is wanted, a choice at each position is faster than drawing positions. */
+const DRAWN_SHARE = 3;
+/** Up to this length insertion is faster than Array.prototype.sort. */
+const SHORT_LIST = 32;
 /** The number of elements written between two checks of the client's output buffer. */
 const ELEMENTS_PER_CHECK = 10_000;
 /**
@@ -18,61 +21,89 @@ const ELEMENTS_PER_CHECK = 10_000;
 const MAX_REPLY_BYTES = 2 ** 31;
 
 /**
- * The count argument; a negative one permits repeated elements.
+ * HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
+ * @param valuesWord the option that adds the values; null if there is none
+ * @param write writes the current element
+ */
+export function pickRandom<Handle extends Scannable>(
+  client: Client,
+  request: Request,
+  type: ValueType<Handle>,
+  valuesWord: string | null,
+  write: (client: Client, handle: Handle, withValues: boolean) => void,
+): void {
+  const { reply, server } = client;
+  const { random } = server.platform;
+  const hasCount = request.count > 2;
+  const withValues = request.count === 4 && valuesWord !== null && request.isWord(3, valuesWord);
+  if (request.count > 3 && valuesWord === null) return reply.error(SYNTAX_ERROR);
+  const count = hasCount ? pickCount(client, request, withValues) : -1;
+  if (Number.isNaN(count)) return;
+  if (request.count > 3 && !withValues) return reply.error(SYNTAX_ERROR);
+  const handle = readAs(client, request, 1, type);
+  if (handle === null) return;
+  const { size } = handle.value;
+  if (size === 0) return hasCount ? reply.arrayHeader(0) : reply.nullBulk();
+  const picks = count < 0 ? -count : Math.min(count, size);
+  const distinct = count < 0 ? null : distinctPositions(random, size, picks);
+  // With values, a RESP3 reply is an array of pairs and a RESP2 reply is one flat array.
+  if (hasCount) reply.arrayHeader(withValues && reply.protocol === 2 ? picks * 2 : picks);
+  handle.rewind();
+  for (let i = 0; i < picks; i++) {
+    handle.seek(distinct === null ? random.integer(size) : distinct[i]);
+    if (withValues && reply.protocol === 3) reply.arrayHeader(2);
+    write(client, handle, withValues);
+    if (i % ELEMENTS_PER_CHECK !== ELEMENTS_PER_CHECK - 1) continue;
+    server.clients.checkOutputLimit(client);
+    if (client.pendingOutputBytes > MAX_REPLY_BYTES) client.close();
+    if (client.closed) return;
+  }
+}
+
+/**
+ * The count argument; a negative one permits repeated elements. NaN after an error.
  * @param doubled each element comes with a value, so only half the range is valid
  */
-export function pickCountArgument(client: Client, text: string, doubled: boolean): number {
-  const count = parseInt64(text);
-  if (count === null) {
-    client.reply.error(NOT_AN_INTEGER);
-    return NaN;
-  }
-  if (count === INT64_MIN) {
-    client.reply.error(
-      'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807',
-    );
-    return NaN;
-  }
+function pickCount({ reply }: Client, request: Request, doubled: boolean): number {
+  const safe = request.safeInteger(2);
+  if (!Number.isNaN(safe)) return safe;
+  const count = request.int64(2);
   const half = -INT64_MIN / 2n;
-  if (doubled && (count >= half || count <= -half)) {
-    client.reply.error(OUT_OF_RANGE);
-    return NaN;
-  }
-  return Number(count);
+  if (count === null) reply.error(NOT_AN_INTEGER);
+  else if (count === INT64_MIN)
+    reply.error('ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807');
+  else if (doubled && (count >= half || count <= -half)) reply.error(OUT_OF_RANGE);
+  else return Number(count);
+  return NaN;
 }
 
 /** `count` different positions below `size`, in ascending order; `count` is at most `size`. */
 export function distinctPositions(random: Randomness, size: number, count: number): number[] {
-  if (count * SHUFFLE_SHARE <= size) {
-    const chosen = new Set<number>();
-    while (chosen.size < count) chosen.add(random.integer(size));
-    return [...chosen].sort((a, b) => a - b);
+  const positions: number[] = [];
+  if (count * DRAWN_SHARE <= size) {
+    while (positions.length < count) {
+      for (let i = positions.length; i < count; i++) positions.push(random.integer(size));
+      sortAscending(positions);
+      let distinct = 1;
+      for (let i = 1; i < count; i++) if (positions[i] !== positions[i - 1]) positions[distinct++] = positions[i];
+      if (distinct < count) positions.length = distinct;
+    }
+    return positions;
   }
-  const positions = Array.from({ length: size }, (_, position) => position);
-  for (let i = 0; i < count; i++) {
-    const j = i + random.integer(size - i);
-    const swapped = positions[i];
-    positions[i] = positions[j];
-    positions[j] = swapped;
+  for (let position = 0; positions.length < count; position++) {
+    const wanted = count - positions.length;
+    const left = size - position;
+    if (wanted === left || random.integer(left) < wanted) positions.push(position);
   }
-  return positions.slice(0, count).sort((a, b) => a - b);
+  return positions;
 }
 
-/**
- * Writes `count` random elements, which may repeat. Stops when the client's output buffer exceeds its limit.
- */
-export function writeRepeatedPicks(
-  client: Client,
-  size: number,
-  count: number,
-  writeAt: (position: number) => void,
-): void {
-  const { random } = client.server.platform;
-  for (let i = 0; i < count; i++) {
-    writeAt(random.integer(size));
-    if (i % ELEMENTS_PER_CHECK !== 0) continue;
-    client.server.clients.checkOutputLimit(client);
-    if (client.pendingOutputBytes > MAX_REPLY_BYTES) client.close();
-    if (client.closed) return;
+function sortAscending(numbers: number[]): void {
+  if (numbers.length > SHORT_LIST) return void numbers.sort((a, b) => a - b);
+  for (let i = 1; i < numbers.length; i++) {
+    const moved = numbers[i];
+    let to = i;
+    for (; to > 0 && numbers[to - 1] > moved; to--) numbers[to] = numbers[to - 1];
+    numbers[to] = moved;
   }
 }

@@ -1,9 +1,10 @@
 /** The options and the reply that SCAN, HSCAN, SSCAN and ZSCAN share. */
-import { isWord } from '../resp/ascii.js';
 import { matchesGlob } from '../resp/glob.js';
+import { sliceBytes } from '../resp/short-bytes.js';
 import { parseUint64 } from '../resp/numbers.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { integerArgument } from './arguments.js';
+import { integerAt } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
 const DEFAULT_COUNT = 10;
@@ -14,36 +15,47 @@ export interface ScanOptions {
   pattern: string | null;
   /** SCAN only: the type of the keys to return. */
   type: string | null;
+  /** False after NOVALUES or NOSCORES. */
+  withValues: boolean;
 }
 
 /** The cursor of a scan; NaN after an error. */
-export function cursorArgument(client: Client, text: string): number {
-  const cursor = parseUint64(text.replace(/^\+?0*(?=[0-9])/, ''));
+export function cursorAt(client: Client, request: Request, index: number): number {
+  const plain = request.safeInteger(index);
+  if (plain >= 0) return plain;
+  const cursor = parseUint64(request.text(index).replace(/^\+?0*(?=[0-9])/, ''));
   if (cursor !== null) return Number(cursor);
   client.reply.error('ERR invalid cursor');
   return NaN;
 }
 
-/** The options from argument `from` on; null after an error. */
-export function scanOptions(client: Client, args: readonly string[], from: number): ScanOptions | null {
-  const isKeyScan = from === 2;
-  const options: ScanOptions = { count: DEFAULT_COUNT, pattern: null, type: null };
-  for (let i = from; i < args.length; i += 2) {
-    const value = args[i + 1];
-    if (value === undefined) {
-      client.reply.error(SYNTAX_ERROR);
-      return null;
-    }
-    if (isWord(args[i], 'count')) {
-      options.count = integerArgument(client, value);
+/**
+ * The options from argument `from` on; null after an error.
+ * @param own the option that only this command has
+ */
+export function scanOptions(
+  client: Client,
+  request: Request,
+  from: number,
+  own: 'type' | 'novalues' | 'noscores' | null,
+): ScanOptions | null {
+  const options: ScanOptions = { count: DEFAULT_COUNT, pattern: null, type: null, withValues: true };
+  for (let i = from; i < request.count; i++) {
+    const hasValue = i + 1 < request.count;
+    if (hasValue && request.isWord(i, 'count')) {
+      options.count = integerAt(client, request, ++i);
       if (Number.isNaN(options.count)) return null;
       if (options.count >= 1) continue;
-    } else if (isWord(args[i], 'match')) {
-      options.pattern = value === '*' ? null : value;
+    } else if (hasValue && request.isWord(i, 'match')) {
+      options.pattern = request.is(++i, '*') ? null : request.text(i);
       continue;
-    } else if (isWord(args[i], 'type') && isKeyScan) {
-      options.type = value;
+    } else if (own !== null && request.isWord(i, own) && (hasValue || own !== 'type')) {
+      if (own === 'type') options.type = request.text(++i);
+      else options.withValues = false;
       continue;
+    } else if (request.isWord(i, 'novalues')) {
+      client.reply.error('ERR NOVALUES option can only be used in HSCAN');
+      return null;
     }
     client.reply.error(SYNTAX_ERROR);
     return null;
@@ -51,15 +63,55 @@ export function scanOptions(client: Client, args: readonly string[], from: numbe
   return options;
 }
 
-export function isMatch(options: ScanOptions, name: string): boolean {
-  return options.pattern === null || matchesGlob(options.pattern, name);
+export function isMatch({ pattern }: ScanOptions, bytes: Buffer, start: number, end: number): boolean {
+  return pattern === null || matchesGlob(pattern, sliceBytes(bytes, start, end - start));
 }
 
-/** Writes the next cursor and the elements found. */
-export function writeScanReply(client: Client, cursor: number, found: readonly string[]): void {
-  const { reply } = client;
+/** Writes the beginning of a reply. The caller then writes `count` elements. */
+export function writeScanHead({ reply }: Client, cursor: number, count: number): void {
   reply.arrayHeader(2);
   reply.bulkInteger(cursor);
-  reply.arrayHeader(found.length);
-  for (const item of found) reply.bulk(item);
+  reply.arrayHeader(count);
+}
+
+/** A collection whose elements have positions; see ByteDictionary for the guarantee of a scan. */
+export interface Scannable {
+  readonly value: { readonly size: number; readonly large: unknown };
+  rewind(): unknown;
+  seek(position: number): void;
+}
+
+/**
+ * HSCAN, SSCAN and ZSCAN, from argument 3 on. A packed collection is returned whole.
+ * @param matches tests the current element
+ * @param write writes the current element, with its value unless the options say otherwise
+ */
+export function scanCollection<Handle extends Scannable>(
+  client: Client,
+  request: Request,
+  cursor: number,
+  handle: Handle,
+  own: 'novalues' | 'noscores' | null,
+  matches: (handle: Handle, options: ScanOptions) => boolean,
+  write: (client: Client, handle: Handle, withValues: boolean) => void,
+): void {
+  const { size, large } = handle.value;
+  if (size === 0) return writeScanHead(client, 0, 0);
+  const options = scanOptions(client, request, 3, own);
+  if (options === null) return;
+  const end = large === null || cursor === 0 || cursor > size ? size : cursor;
+  const start = large === null ? 0 : Math.max(0, end - options.count);
+  const found: number[] = [];
+  handle.rewind();
+  for (let position = start; position < end; position++) {
+    if (options.pattern !== null) handle.seek(position);
+    if (options.pattern === null || matches(handle, options)) found.push(position);
+  }
+  const withValues = own !== null && options.withValues;
+  writeScanHead(client, start, withValues ? 2 * found.length : found.length);
+  handle.rewind();
+  for (const position of found) {
+    handle.seek(position);
+    write(client, handle, withValues);
+  }
 }

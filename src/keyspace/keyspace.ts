@@ -1,44 +1,47 @@
 /** All databases of a server, with their shared state: the time, the hooks, the snapshot and the counters. */
-import type { Request } from '../resp/request.js';
 import type { AccessFrequency } from './access-frequency.js';
 import { Database } from './database.js';
 import type { HiddenSlots } from './hidden-slots.js';
 import { ObservedKeys } from './observed-keys.js';
 import { SlotIndex } from './slot-index.js';
-import type { Entry } from './store/entry.js';
-import type { EncodingLimits, Value } from './values/value.js';
+import type { EncodingLimits } from './encoding-limits.js';
+import { Entry } from './entry.js';
+import type { KeyEvent } from './key-events.js';
+import type { KeyTable } from './store/key-table.js';
 
-/** The effect of an access to an expired key; see `Database.live`. */
+/** The effect of an access to an expired key; see `Entry.forPeek`. */
 export type ExpiryMode = 'delete' | 'hide' | 'see';
 
 /** The events that a keyspace reports to the server. */
 export interface KeyspaceHooks {
   /**
-   * Whether the key in an argument is observed together with a whole range of keys, for example by notifications. Otherwise, and
-   * if it is not in {@link Keyspace.observed}, no event but {@link keyExpired} has an effect.
+   * Whether a key is observed together with a whole range of keys, for example by a prefix. Otherwise {@link keyRemoved},
+   * {@link keyTouched} and {@link keyReady} are called only for the keys in {@link Keyspace.observed}.
    */
-  observesRange(request: Request, index: number): boolean;
-  keyAdded(database: Database, key: string, value: Value): void;
-  /** A read did not find the key. */
-  keyMissed(database: Database, key: string): void;
+  observesRange(entry: Entry): boolean;
+  /** Called for the events of {@link Keyspace.notifiedClasses}. */
+  keyEvent(entry: Entry, event: KeyEvent): void;
+  tableReplaced(database: Database, before: KeyTable): void;
   /** The key was deleted, expired or renamed, or its collection was replaced. */
   keyRemoved(database: Database, key: string): void;
   keyTouched(database: Database, key: string): void;
   keyReady(database: Database, key: string): void;
-  /** The key expired and has been removed. The server propagates the deletion and notifies of it. */
+  /** The key expired and has been removed. The server propagates the deletion. */
   keyExpired(database: Database, key: string): void;
 }
 
 /** A running snapshot: saves entries before they change. */
 export interface SnapshotObserver {
   /** Called before a change or the removal of an entry that the snapshot has not saved yet. */
-  beforeChange(database: Database, entry: Entry): void;
+  beforeChange(entry: Entry): void;
 }
+
+const REUSED_ENTRIES = 12;
 
 const SILENT_HOOKS: KeyspaceHooks = {
   observesRange: () => false,
-  keyAdded: () => undefined,
-  keyMissed: () => undefined,
+  keyEvent: () => undefined,
+  tableReplaced: () => undefined,
   keyRemoved: () => undefined,
   keyTouched: () => undefined,
   keyReady: () => undefined,
@@ -55,6 +58,8 @@ export class Keyspace {
   loadedFields = new Map<string, string>();
   readonly observed: ObservedKeys;
   hooks: KeyspaceHooks = SILENT_HOOKS;
+  /** The classes of events that are published. */
+  notifiedClasses = 0;
   expiryMode: ExpiryMode = 'delete';
   /** While writes are paused, a master hides expired keys instead of deleting them. */
   expiryPaused = false;
@@ -89,15 +94,38 @@ export class Keyspace {
   snapshot: SnapshotObserver | null = null;
   snapshotNumber = 0;
 
+  /** The entries that commands use again and again, and the number of those that the running one has. */
+  private readonly entries: Entry[] = [];
+  private usedEntries = 0;
+
   constructor(
     databaseCount: number,
     readonly limits: EncodingLimits,
     /** Cluster mode: the keyspace maintains the keys of each slot. */
     hasSlots = false,
   ) {
-    this.observed = new ObservedKeys(limits.hashSeed | 0);
+    this.observed = new ObservedKeys(limits.hashSeed);
     if (hasSlots) this.slotIndex = new SlotIndex(this.databases);
     for (let index = 0; index < databaseCount; index++) this.databases.push(new Database(this, index));
+    for (let i = 0; i < REUSED_ENTRIES; i++) this.entries.push(new Entry(this.databases[0]));
+  }
+
+  /** An entry for {@link Database.at}. */
+  nextEntry(): Entry {
+    return this.usedEntries < REUSED_ENTRIES ? this.entries[this.usedEntries++] : new Entry(this.databases[0]);
+  }
+
+  /** Ends the entries of {@link Database.at}. Dispatch calls it before each command, and loops over many keys in each round. */
+  reuseEntries(): void {
+    this.usedEntries = 0;
+  }
+
+  /** Lets go of all that the reused entries refer to. It must not be called while a command runs. */
+  clearEntries(): void {
+    for (const entry of this.entries) {
+      entry.clear();
+      entry.handles = null;
+    }
   }
 
   /** An empty keyspace with the same settings, into which another dataset can be loaded. */
@@ -106,10 +134,6 @@ export class Keyspace {
     copy.snapshotNumber = this.snapshotNumber;
     copy.accessMark = this.accessMark;
     return copy;
-  }
-
-  get hashSeed(): number {
-    return this.limits.hashSeed;
   }
 
   /** The number of keys in all databases. */
@@ -129,7 +153,7 @@ export class Keyspace {
   /** The memory of the tables, without keys and values. */
   get overheadBytes(): number {
     let bytes = 0;
-    for (const { entries } of this.databases) if (entries.size > 0) bytes += entries.overheadBytes;
+    for (const { table } of this.databases) if (table.size > 0) bytes += table.overheadBytes;
     return bytes;
   }
 
@@ -137,20 +161,15 @@ export class Keyspace {
   get memoryBytes(): number {
     let bytes = 0;
     // With `maxmemory` every command asks, and most databases are empty.
-    for (const { entries } of this.databases)
-      if (entries.size > 0) bytes += entries.overheadBytes + entries.contentBytes;
+    for (const { table } of this.databases)
+      if (table.size > 0) bytes += table.overheadBytes + table.contentBytes;
     return bytes;
-  }
-
-  /** Packs collections that were not used for a while. It must not be called while a command runs. */
-  packOldCollections(): void {
-    for (const { entries } of this.databases) entries.packOld();
   }
 
   /** Exchanges the contents of two databases. Clients keep their database number. */
   swap(first: Database, second: Database): void {
-    const { entries } = first;
-    first.replaceContents(second.entries);
-    second.replaceContents(entries);
+    const { table } = first;
+    first.replaceTable(second.table);
+    second.replaceTable(table);
   }
 }

@@ -2,13 +2,13 @@
  * The keys that somebody watches, waits for, tracks or holds, in any database. They are known by their hashes, so a command
  * learns without a string that nobody observes its key. Keys that do not exist can be observed too.
  */
-import { hashKey } from './store/key-hash.js';
+import { hashKey, type HashSeed } from './store/key-hash.js';
 
 export class ObservedKeys {
   /** The number of observations for each hash. */
   private readonly counts = new Map<number, number>();
 
-  constructor(private readonly hashSeed: number) {}
+  constructor(private readonly hashSeed: HashSeed) {}
 
   /** Each call needs its own call of {@link remove}. */
   add(key: string): void {

@@ -33,7 +33,7 @@ export class SlotIndex {
   }
 
   private get lists(): SlotLists {
-    const { slots } = this.databases[0].entries;
+    const { slots } = this.databases[0].table;
     if (slots === null) throw new Error('slot index: the table has no lists of slots');
     return slots;
   }

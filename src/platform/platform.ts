@@ -47,7 +47,11 @@ export interface Randomness {
   integer(bound: number): number;
   /** `length` random lower-case hexadecimal characters, for run ids, replication ids and node ids. */
   hex(length: number): string;
+  secret(): Secret;
 }
+
+/** 64 random bits as two words. */
+export type Secret = Int32Array;
 
 /** An address to listen on or connect to: TCP or a Unix socket. */
 export type Address = { readonly host: string; readonly port: number } | { readonly path: string };

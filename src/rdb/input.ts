@@ -6,7 +6,7 @@
  * the bytes received, not with the length that a header announces.
  */
 
-import { parseSafeInteger } from '../resp/numbers.js';
+import type { ByteRange } from '../resp/byte-range.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import { dialectOf, type Dialect } from './dialect.js';
@@ -20,7 +20,7 @@ export const UNDERFLOW = Symbol('more bytes are needed');
 /** The limit of the packed form of a collection, or of a part of one. Redis begins another one at 1 GiB. */
 const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
 
-/** String values of this size or more are read into a Buffer without becoming text first. */
+/** String values of this size or more are read piece by piece. */
 const LARGE_STRING_BYTES = 1024 * 1024;
 
 /** Compressed text up to this size is expanded in a buffer that is reused. */
@@ -181,7 +181,7 @@ export class RdbInput {
 
   /**
    * The length of a string value that is so long that it is read piece by piece, with {@link someOf}. Returns null and
-   * reads nothing for a shorter one, which {@link stringValue} reads.
+   * reads nothing for a shorter one, which {@link range} reads.
    */
   longValueLength(): number | null {
     const mark = this.position;
@@ -200,22 +200,22 @@ export class RdbInput {
   }
 
   /**
-   * A string value in the form that the keyspace uses: a canonical integer is a number, a very long string is a Buffer.
+   * Reads a string into a range, which is valid until more bytes are appended.
+   * @param isValue it is the value of a key, which may be longer than an element
    */
-  stringValue(): string | number | Buffer {
+  range(into: ByteRange, isValue = false): ByteRange {
     const first = this.byte();
-    if (first < 0xc0) {
-      const length = valueLength(this.lengthFrom(first));
-      if (length < LARGE_STRING_BYTES) return storedString(this.text(length));
-      const at = this.advance(length);
-      return Buffer.from(this.window.subarray(at, at + length));
+    const isPlain = first < 0xc0;
+    if (!isPlain && (first as StringEncoding) !== StringEncoding.Compressed) {
+      this.position--;
+      return into.setElement(this.stringOrInteger());
     }
-    if ((first as StringEncoding) === StringEncoding.Compressed) {
-      const length = valueLength(this.compressedLengths());
-      return length < LARGE_STRING_BYTES ? storedString(this.expandedText(length)) : this.expanded(length);
-    }
-    this.position--;
-    return this.stringOrInteger();
+    const announced = isPlain ? this.lengthFrom(first) : this.compressedLengths();
+    const length = isValue ? valueLength(announced) : textLength(announced);
+    const at = this.advance(isPlain ? length : this.packedLength);
+    if (isPlain) return into.set(this.window, at, at + length);
+    expandLzf(this.window, at, at + this.packedLength, into.reserve(length).bytes, length);
+    return into;
   }
 
   string(): string {
@@ -299,11 +299,6 @@ export class RdbInput {
     this.end = left;
     this.isOwn = true;
   }
-}
-
-function storedString(text: string): string | number {
-  const integer = text.length > 17 ? NaN : parseSafeInteger(text);
-  return Number.isNaN(integer) ? text : integer;
 }
 
 /** Checks the length of a key, a field, an element or a function source. */

@@ -2,7 +2,8 @@
 
 import { backLengthSize, LISTPACK_OVERHEAD_BYTES } from './listpack-size.js';
 import { copyBytes } from '../resp/byte-ranges.js';
-import { formatDouble, parseInt64, parseSafeInteger } from '../resp/numbers.js';
+import { integerIn } from '../resp/number-bytes.js';
+import { formatDouble, parseInt64, parseSafeInteger, SAFE_DIGITS } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 
 const HEADER_BYTES = 6;
@@ -43,7 +44,11 @@ export class ListpackBuilder {
   /** As {@link append}, for an element that lies in a buffer. */
   appendRange(source: Buffer, start: number, end: number): void {
     const length = end - start;
-    if (mayBeInteger(source[start], length)) return this.append(sliceBytes(source, start, length));
+    if (mayBeInteger(source[start], length)) {
+      const integer = integerIn(source, start, end);
+      if (!Number.isNaN(integer)) return this.appendInteger(integer);
+      if (length > SAFE_DIGITS) return this.append(sliceBytes(source, start, length));
+    }
     const at = this.appendSpace(length);
     copyBytes(source, start, this.bytes, at, length);
   }

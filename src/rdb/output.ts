@@ -3,7 +3,9 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
-import { sliceBytes } from '../resp/short-bytes.js';
+import { copyBytes } from '../resp/byte-ranges.js';
+import { integerIn } from '../resp/number-bytes.js';
+import { ListpackBuilder } from './listpack-builder.js';
 import { LONGEST_BUFFER_BYTES } from '../resp/string-limits.js';
 import { LzfCompressor } from './lzf.js';
 import { dialectOf, type Dialect } from './dialect.js';
@@ -23,6 +25,8 @@ const UINT32_LIMIT = 0x1_0000_0000;
 const MOST_SPARE_BUFFERS = 4;
 
 export class RdbOutput {
+  /** For a value that is written as a listpack. It must be finished within one step. */
+  readonly listpack = new ListpackBuilder();
   private bytes: Buffer = Buffer.allocUnsafeSlow(FIRST_CAPACITY);
   private readonly spare: Buffer[] = [];
   private used = 0;
@@ -140,14 +144,14 @@ export class RdbOutput {
 
   /** As {@link string}, for a part of a buffer. */
   range(bytes: Buffer, start: number, end: number): void {
-    if (end - start <= SHORTEST_COMPRESSED) this.string(sliceBytes(bytes, start, end - start));
-    else this.blob(bytes.subarray(start, end));
-  }
-
-  /** A safe integer as a string. */
-  numberString(value: number): void {
-    if (value >= -0x8000_0000 && value <= 0x7fff_ffff) this.integerString(value);
-    else this.string(String(value));
+    const length = end - start;
+    if (length > SHORTEST_COMPRESSED) return this.blob(bytes.subarray(start, end));
+    const integer = integerIn(bytes, start, end);
+    if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
+    this.lengthOf(length);
+    this.reserve(length);
+    copyBytes(bytes, start, this.bytes, this.used, length);
+    this.used += length;
   }
 
   /** A string whose bytes are in a buffer. */

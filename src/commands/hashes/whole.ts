@@ -1,95 +1,76 @@
-/** Commands about all fields of a hash: HKEYS, HVALS, HSCAN, HRANDFIELD. */
-import type { HashValue } from '../../keyspace/values/hash-value.js';
-import { isWord } from '../../resp/ascii.js';
+/** Commands about all fields of a hash. */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { SYNTAX_ERROR } from '../error-texts.js';
-import { readCollection } from '../lookups.js';
-import { distinctPositions, pickCountArgument, writeRepeatedPicks } from '../random-picks.js';
-import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
+import { keyAt } from '../../server/dispatch/command.js';
+import type { Hash } from '../../value-types/hash/hash.js';
+import { HASH } from '../../value-types/hash/type.js';
+import { commandsWith } from '../declaration.js';
+import { readAs } from '../lookups.js';
+import { pickRandom } from '../random-picks.js';
+import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
 
-export function fieldNames(client: Client, args: string[]): void {
-  const hash = readCollection(client, args[1], 'hash');
+const lists = commandsWith({
+  group: 'hash',
+  complexity: 'O(N) in the size of the hash',
+  flags: ['readonly'],
+  keys: [keyAt(1, 'RO', 'access')],
+  tips: ['nondeterministic_output_order'],
+});
+
+export const wholeHashCommands = [
+  lists('hgetall key@0', 2, '2.0.0', 'Reads a whole hash.', hgetall),
+  lists('hkeys key@0', 2, '2.0.0', 'Lists the fields of a hash.', hkeys),
+  lists('hvals key@0', 2, '2.0.0', 'Lists the values of a hash.', hvals),
+  lists('hrandfield key@0 [options{count:integer [WITHVALUES]}]', -2, '6.2.0', 'Picks fields.', hrandfield, {
+    complexity: 'O(N) in the fields returned',
+    tips: ['nondeterministic_output'],
+  }),
+  lists(
+    'hscan key@0 cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOVALUES]',
+    -3,
+    '2.8.0',
+    'Lists fields and values of a hash, some at a time.',
+    hscan,
+    { complexity: 'O(1) per call, O(N) for the whole hash', tips: ['nondeterministic_output'] },
+  ),
+];
+
+function writeField({ reply }: Client, hash: Hash, withValue: boolean): void {
+  reply.bulkBuffer(hash.bytes, hash.fieldStart, hash.fieldEnd);
+  if (withValue) reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
+}
+
+function hgetall(client: Client, request: Request): void {
+  const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  client.reply.arrayHeader(hash?.size ?? 0);
-  hash?.forEach((field) => client.reply.bulk(field));
+  client.reply.mapHeader(hash.size);
+  for (hash.rewind(); hash.next(); ) writeField(client, hash, true);
 }
 
-export function fieldValues(client: Client, args: string[]): void {
-  const hash = readCollection(client, args[1], 'hash');
+function hkeys(client: Client, request: Request): void {
+  const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  client.reply.arrayHeader(hash?.size ?? 0);
-  hash?.forEach((_field, value) => client.reply.bulk(value));
+  client.reply.arrayHeader(hash.size);
+  for (hash.rewind(); hash.next(); ) writeField(client, hash, false);
 }
 
-export function scanFields(client: Client, args: string[]): void {
-  const cursor = cursorArgument(client, args[2]);
-  if (Number.isNaN(cursor)) return;
-  const hash = readCollection(client, args[1], 'hash');
+function hvals(client: Client, request: Request): void {
+  const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  if (hash === undefined) {
-    writeScanReply(client, 0, []);
-    return;
-  }
-  const options = scanOptions(client, args, 3);
-  if (options === null) return;
-  const found: string[] = [];
-  const next = hash.scan(cursor, options.count, (field, value) => {
-    if (isMatch(options, field)) found.push(field, value);
-  });
-  writeScanReply(client, next, found);
+  client.reply.arrayHeader(hash.size);
+  for (hash.rewind(); hash.next(); ) client.reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
 }
 
-export function randomFields(client: Client, args: string[]): void {
-  if (args.length === 2) {
-    randomField(client, args[1]);
-    return;
-  }
-  const withValues = args.length === 4 && isWord(args[3], 'withvalues');
-  const count = pickCountArgument(client, args[2], withValues);
-  if (Number.isNaN(count)) return;
-  if (args.length > 3 && !withValues) {
-    client.reply.error(SYNTAX_ERROR);
-    return;
-  }
-  const hash = readCollection(client, args[1], 'hash');
-  if (hash === null) return;
-  if (hash === undefined || count === 0) {
-    client.reply.arrayHeader(0);
-    return;
-  }
-  if (count < 0) writeRepeatedFields(client, hash, -count, withValues);
-  else writeDistinctFields(client, hash, Math.min(count, hash.size), withValues);
+function hrandfield(client: Client, request: Request): void {
+  pickRandom(client, request, HASH, 'withvalues', writeField);
 }
 
-function randomField(client: Client, key: string): void {
-  const hash = readCollection(client, key, 'hash');
-  if (hash === null) return;
-  if (hash === undefined) client.reply.nullBulk();
-  else client.reply.bulk(hash.fieldAt(client.server.platform.random.integer(hash.size)));
+function hscan(client: Client, request: Request): void {
+  const cursor = cursorAt(client, request, 2);
+  const hash = Number.isNaN(cursor) ? null : readAs(client, request, 1, HASH);
+  if (hash !== null) scanCollection(client, request, cursor, hash, 'novalues', matchesField, writeField);
 }
 
-function writeRepeatedFields(client: Client, hash: HashValue, count: number, withValues: boolean): void {
-  writePairsHeader(client, count, withValues);
-  writeRepeatedPicks(client, hash.size, count, (position) => writePair(client, hash, position, withValues));
-}
-
-function writeDistinctFields(client: Client, hash: HashValue, count: number, withValues: boolean): void {
-  writePairsHeader(client, count, withValues);
-  const { random } = client.server.platform;
-  for (const position of distinctPositions(random, hash.size, count)) {
-    writePair(client, hash, position, withValues);
-  }
-}
-
-/** With values, a RESP3 reply is an array of pairs and a RESP2 reply is one flat array. */
-function writePairsHeader(client: Client, count: number, withValues: boolean): void {
-  const { reply } = client;
-  reply.arrayHeader(withValues && reply.protocol === 2 ? count * 2 : count);
-}
-
-function writePair(client: Client, hash: HashValue, position: number, withValues: boolean): void {
-  const { reply } = client;
-  if (withValues && reply.protocol === 3) reply.arrayHeader(2);
-  reply.bulk(hash.fieldAt(position));
-  if (withValues) reply.bulk(hash.valueAt(position));
+function matchesField(hash: Hash, options: ScanOptions): boolean {
+  return isMatch(options, hash.bytes, hash.fieldStart, hash.fieldEnd);
 }

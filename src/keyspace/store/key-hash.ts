@@ -5,22 +5,23 @@
  * The SipHash family has this property (stock Redis uses SipHash-1-2). The half-width form computes with
  * 32-bit words, which JavaScript handles fast; it costs about as much as FNV.
  */
+import type { Secret } from '../../platform/platform.js';
 import { scratchBytesOf, viewOf } from '../../resp/byte-ranges.js';
 
+/** One per server is enough. */
+export type HashSeed = Secret;
+
 /** As {@link hashBytes}, for a byte string. */
-export function hashKey(key: string, seed: number): number {
+export function hashKey(key: string, seed: HashSeed): number {
   return hashBytes(scratchBytesOf(key), 0, key.length, seed);
 }
 
-/**
- * Hashes the bytes from `start` up to but not including `end` to a signed 32-bit integer.
- * @param seed a secret 32-bit integer; one per server is enough
- */
-export function hashBytes(bytes: Buffer, start: number, end: number, seed: number): number {
+/** Hashes the bytes from `start` up to but not including `end` to a signed 32-bit integer. */
+export function hashBytes(bytes: Buffer, start: number, end: number, seed: HashSeed): number {
   const length = end - start;
   const view = viewOf(bytes);
-  let v0 = seed;
-  let v1 = Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995;
+  let v0 = seed[0];
+  let v1 = seed[1];
   let v2 = 0x6c796765 ^ v0;
   let v3 = 0x74656462 ^ v1;
   const lastWord = start + (length & ~3);

@@ -2,8 +2,8 @@
  * The keys of each hash slot in cluster mode, the newest first, which is the order of stock Redis. The records of a slot
  * form a doubly linked list. The slot of a key is not stored but computed again, because that costs less than the memory.
  */
-import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
-import type { Records } from './records.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
+import { Word, type Records } from './records.js';
 
 const NONE = 0;
 
@@ -28,7 +28,7 @@ export class SlotLists {
     for (
       let address = this.newest[slot];
       address !== NONE && keys.length < limit;
-      address = records.olderInSlot(address)
+      address = records.word(address, Word.OlderInSlot)
     ) {
       keys.push(records.key(address));
     }
@@ -47,7 +47,7 @@ export class SlotLists {
   nextOfWalk(): string | null {
     const { records, walkAt } = this;
     if (walkAt === NONE) return null;
-    this.walkAt = records.olderInSlot(walkAt);
+    this.walkAt = records.word(walkAt, Word.OlderInSlot);
     return records.key(walkAt);
   }
 
@@ -58,25 +58,25 @@ export class SlotLists {
     return slots;
   }
 
-  added(address: number, key: string): void {
+  added(address: number): void {
     const { records } = this;
-    const slot = keySlot(key);
+    const slot = records.slot(address);
     const older = this.newest[slot];
-    records.setOlderInSlot(address, older);
-    records.setNewerInSlot(address, NONE);
-    if (older !== NONE) records.setNewerInSlot(older, address);
+    records.setWord(address, Word.OlderInSlot, older);
+    records.setWord(address, Word.NewerInSlot, NONE);
+    if (older !== NONE) records.setWord(older, Word.NewerInSlot, address);
     this.newest[slot] = address;
     this.counts[slot]++;
   }
 
   removed(address: number): void {
     const { records } = this;
-    const slot = keySlot(records.key(address));
-    const older = records.olderInSlot(address);
-    const newer = records.newerInSlot(address);
+    const slot = records.slot(address);
+    const older = records.word(address, Word.OlderInSlot);
+    const newer = records.word(address, Word.NewerInSlot);
     if (newer === NONE) this.newest[slot] = older;
-    else records.setOlderInSlot(newer, older);
-    if (older !== NONE) records.setNewerInSlot(older, newer);
+    else records.setWord(newer, Word.OlderInSlot, older);
+    if (older !== NONE) records.setWord(older, Word.NewerInSlot, newer);
     if (this.walkAt === address) this.walkAt = older;
     this.counts[slot]--;
   }
@@ -84,13 +84,13 @@ export class SlotLists {
   /** A record has moved to another address; `to` has no links yet. */
   moved(from: number, to: number): void {
     const { records } = this;
-    const older = records.olderInSlot(from);
-    const newer = records.newerInSlot(from);
-    records.setOlderInSlot(to, older);
-    records.setNewerInSlot(to, newer);
-    if (newer === NONE) this.newest[keySlot(records.key(to))] = to;
-    else records.setOlderInSlot(newer, to);
-    if (older !== NONE) records.setNewerInSlot(older, to);
+    const older = records.word(from, Word.OlderInSlot);
+    const newer = records.word(from, Word.NewerInSlot);
+    records.setWord(to, Word.OlderInSlot, older);
+    records.setWord(to, Word.NewerInSlot, newer);
+    if (newer === NONE) this.newest[records.slot(to)] = to;
+    else records.setWord(newer, Word.OlderInSlot, to);
+    if (older !== NONE) records.setWord(older, Word.NewerInSlot, to);
     if (this.walkAt === from) this.walkAt = to;
   }
 }

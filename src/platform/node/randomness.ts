@@ -3,7 +3,7 @@
  * be slow.
  */
 import { randomFillSync } from 'node:crypto';
-import type { Randomness } from '../platform.js';
+import type { Randomness, Secret } from '../platform.js';
 
 const POOL_BYTES = 4096;
 const BYTES_PER_FRACTION = 6;
@@ -19,6 +19,10 @@ export class NodeRandomness implements Randomness {
 
   integer(bound: number): number {
     return Math.floor(this.fraction() * bound);
+  }
+
+  secret(): Secret {
+    return randomFillSync(new Int32Array(2));
   }
 
   hex(length: number): string {

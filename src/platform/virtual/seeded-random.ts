@@ -3,7 +3,7 @@
  *
  * The generator is xoshiro128** (Blackman and Vigna). Its state is filled by splitmix32.
  */
-import type { Randomness } from '../platform.js';
+import type { Randomness, Secret } from '../platform.js';
 
 export class SeededRandom implements Randomness {
   private s0: number;
@@ -32,6 +32,12 @@ export class SeededRandom implements Randomness {
 
   integer(bound: number): number {
     return Math.floor(this.fraction() * bound);
+  }
+
+  /** A simulation has no attacker, so the second word is derived from the first. */
+  secret(): Secret {
+    const first = this.integer(2 ** 32);
+    return Int32Array.of(first, Math.imul(first, 0x9e3779b1) ^ 0x5bd1e995);
   }
 
   hex(length: number): string {

@@ -1,12 +1,13 @@
 /** Passes the encoding thresholds of the configuration to the keyspace, which must not import the configuration. */
 import type { ServerConfig } from '../../config/server-config.js';
-import type { EncodingLimits } from '../../keyspace/values/value.js';
+import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
+import type { HashSeed } from '../../keyspace/store/key-hash.js';
 
 /**
  * Reads the current values, so a threshold changed by CONFIG SET applies from the next write on, as in Redis.
  * @param hashSeed random, so that clients cannot choose keys that collide
  */
-export function encodingLimitsOf(config: ServerConfig, hashSeed: number): EncodingLimits {
+export function encodingLimitsOf(config: ServerConfig, hashSeed: HashSeed): EncodingLimits {
   const { values } = config;
   return {
     hashSeed,

@@ -10,37 +10,31 @@
  * Methods return addresses of entries. An address is valid until the next removal, or replacement by a longer or shorter
  * value.
  */
-import { HashIndex } from './hash-index.js';
-import { hashBytes } from './key-hash.js';
-import type { Prefetchable } from './prefetchable.js';
-import { AddressList, type AddressView } from './address-list.js';
-import { EntrySegments, type EntryBytes } from './entry-segments.js';
+import { HashIndex } from '../../keyspace/store/hash-index.js';
+import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
+import { LargeValue } from '../../keyspace/store/large-value.js';
+import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
+import { AddressList } from './address-list.js';
+import { EntrySegments } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
 
-/** The entries of a dictionary at the time of {@link ByteDictionary.freeze}, in no particular order. */
-export interface ByteDictionaryView {
-  readonly size: number;
-  readonly entries: EntryBytes;
-  readonly addresses: AddressView;
-}
+/** The objects of a dictionary on V8's heap. */
+const OWN_BYTES = 1024;
 
-export class ByteDictionary implements Prefetchable {
-  readonly entries = new EntrySegments();
+export class ByteDictionary extends LargeValue implements Prefetchable {
   /** Its references are addresses plus one, because 0 is an address. */
-  private index = new HashIndex();
-  private readonly addresses = new AddressList();
-  private readonly hashSeed: number;
+  private readonly index = new HashIndex();
 
-  /**
-   * @param hashSeed a random 32-bit integer that is secret from clients; one per server
-   * @param onMoved is called when an entry has moved to another address; the old one can still be read
-   */
+  /** @param onMoved is called when an entry has moved to another address; the old one can still be read */
   constructor(
-    hashSeed: number,
+    private readonly hashSeed: HashSeed,
     private readonly onMoved: ((from: number, to: number) => void) | null = null,
+    readonly entries = new EntrySegments(),
+    private readonly addresses = new AddressList(),
   ) {
-    this.hashSeed = hashSeed | 0;
+    super();
   }
 
   get size(): number {
@@ -48,7 +42,11 @@ export class ByteDictionary implements Prefetchable {
   }
 
   get sizeBytes(): number {
-    return this.entries.sizeBytes + this.index.sizeBytes + this.addresses.sizeBytes;
+    return OWN_BYTES + this.entries.sizeBytes + this.index.sizeBytes + this.addresses.sizeBytes;
+  }
+
+  override get members(): Prefetchable {
+    return this;
   }
 
   /** The address of the entry with a key, or {@link NO_ENTRY}. */
@@ -85,7 +83,7 @@ export class ByteDictionary implements Prefetchable {
     if (entries.resizeValue(old, valueLength)) return old;
     const position = entries.positionOf(old);
     this.replace(hash, old, entries.add(bytes, start, length, valueLength));
-    this.free(old);
+    this.freeEntry(old);
     return this.addresses.at(position);
   }
 
@@ -100,30 +98,13 @@ export class ByteDictionary implements Prefetchable {
     this.index.remove(hash, removed + 1);
     const last = this.addresses.pop();
     if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
-    this.free(removed);
+    this.freeEntry(removed);
     return true;
   }
 
   /** The address of the entry at a position below `size`. A removal can change the positions of other entries. */
   at(position: number): number {
     return this.addresses.at(position);
-  }
-
-  /**
-   * Visits up to `count` entries from a cursor on. The caller may add and remove entries between calls and inside `visit`.
-   * @param cursor 0 to begin, otherwise the result of the last call
-   * @returns the next cursor; 0 when the scan is complete
-   */
-  scan(cursor: number, count: number, visit: (address: number) => void): number {
-    let position = cursor === 0 || cursor > this.size ? this.size : cursor;
-    for (let visited = 0; visited < count && position > 0; visited++) {
-      position--;
-      // `visit` may have removed entries, so that this position no longer exists.
-      if (position >= this.size) position = this.size - 1;
-      if (position < 0) return 0;
-      visit(this.addresses.at(position));
-    }
-    return position;
   }
 
   copy(): ByteDictionary {
@@ -138,20 +119,19 @@ export class ByteDictionary implements Prefetchable {
         entries.keyLength(from),
         entries.valueLength(from),
       );
-      const start = entries.valueStart(from);
-      bytes.copy(
-        copy.entries.bytesOf(to),
-        copy.entries.valueStart(to),
-        start,
-        start + entries.valueLength(from),
-      );
+      const target = copy.entries;
+      copyBytes(bytes, entries.valueStart(from), target.bytesOf(to), target.valueStart(to), entries.valueLength(from));
     }
     return copy;
   }
 
-  /** An immutable view of the current entries. */
-  freeze(): ByteDictionaryView {
-    return { size: this.size, entries: this.entries.freeze(), addresses: this.addresses.freeze() };
+  /** The frozen dictionary has the entries and their positions, but finds none by its key. */
+  freeze(): ByteDictionary {
+    return new ByteDictionary(this.hashSeed, null, this.entries.freeze(), this.addresses.freeze());
+  }
+
+  free(): void {
+    this.entries.freeAll();
   }
 
   private findHashed(hash: number, bytes: Buffer, start: number, length: number): number {
@@ -181,7 +161,7 @@ export class ByteDictionary implements Prefetchable {
   }
 
   /** Frees an entry. When half of its segment is free, the other entries leave the segment too. */
-  private free(address: number): void {
+  private freeEntry(address: number): void {
     const { entries } = this;
     if (!entries.free(address)) return;
     for (const from of entries.entriesWith(address)) {

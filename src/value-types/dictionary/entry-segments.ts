@@ -4,14 +4,14 @@
  * An entry begins with three words: the lengths of its key and its value, and its position in the owner's list. It takes
  * whole words. New entries go to the end of the last segment.
  *
- * The owner frees entries; when half of a segment is free, the owner moves the others and the segment is given back. So the
- * garbage collector sees a few large buffers, and deletes them together with the collection.
+ * The owner frees entries; when half of a segment is free, the owner moves the others and the segment is given back. 
  *
- * A view for a snapshot shares the segments. A segment is copied before its first change in place after that.
+ * A frozen value shares the segments. A segment is copied before its first change in place after that.
  */
-import { allocateBytes, copyBytes, equalBytes } from '../../resp/byte-ranges.js';
+import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock } from '../../keyspace/store/blocks.js';
+import { copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
-import { touchWords } from './prefetchable.js';
+import { touchWords } from '../../keyspace/store/prefetchable.js';
 
 /** An address is the number of a segment, and in the lower bits the word inside it. */
 const SEGMENT_BITS = 14;
@@ -19,8 +19,8 @@ const WORD_MASK = (1 << SEGMENT_BITS) - 1;
 const SEGMENT_BYTES = 4 << SEGMENT_BITS;
 const FIRST_SEGMENT_BYTES = 256;
 const MAX_SEGMENTS = 1 << (32 - SEGMENT_BITS);
-/** A larger entry has a segment of its own. */
-const LARGEST_SHARED_WORDS = 1 << (SEGMENT_BITS - 3);
+/** A larger entry has a segment of its own. So every segment has at least 32 KiB, and a collection can have 8 GiB. */
+const LARGEST_SHARED_WORDS = 1 << (SEGMENT_BITS - 1);
 const HEADER_BYTES = 12;
 const POSITION = 2;
 /** The position of an entry that was freed. */
@@ -28,15 +28,23 @@ const FREED = -1;
 /** In the place of a key's length: no more entries follow in this segment. */
 const END = -1;
 
-const NO_BYTES = Buffer.alloc(0);
 const NO_WORDS = new Int32Array(0);
 
-/** The entries at the time of {@link EntrySegments.freeze}. */
-export class EntryBytes {
+export class EntrySegments {
+  /** The memory of all segments. */
+  sizeBytes = 0;
+  private last = -1;
+  private usedWords = 0;
+  private readonly freeWords: number[] = [];
+  private readonly freeSegments: number[] = [];
+  /** The number of frozen values so far, and for each segment the number at its creation or last copy. */
+  private generation = 0;
+  private readonly generations: number[] = [];
+
   constructor(
     /** The segments by number, as bytes and as words. One that was given back is empty. */
-    readonly bytes: Buffer[],
-    readonly words: Int32Array[],
+    private readonly bytes: Buffer[] = [],
+    private readonly words: Int32Array[] = [],
   ) {}
 
   /** The bytes in which {@link keyStart} and {@link valueStart} are positions. */
@@ -76,22 +84,6 @@ export class EntryBytes {
     const start = (word << 2) + HEADER_BYTES;
     return equalBytes(bytes, start, keyBytes, keyStart, keyLength);
   }
-}
-
-export class EntrySegments extends EntryBytes {
-  /** The memory of all segments. */
-  sizeBytes = 0;
-  private last = -1;
-  private usedWords = 0;
-  private readonly freeWords: number[] = [];
-  private readonly freeSegments: number[] = [];
-  /** The number of views so far, and for each segment the number at its creation or last copy. */
-  private generation = 0;
-  private readonly generations: number[] = [];
-
-  constructor() {
-    super([], []);
-  }
 
   /** Adds an entry. The caller writes its value at {@link valueStart}. */
   add(keyBytes: Buffer, keyStart: number, keyLength: number, valueLength: number): number {
@@ -113,7 +105,7 @@ export class EntrySegments extends EntryBytes {
     return this.words[address >>> SEGMENT_BITS][(address & WORD_MASK) + POSITION];
   }
 
-  /** Views do not read positions, so a shared segment need not be copied for this change. */
+  /** Frozen values do not read positions, so a shared segment need not be copied for this change. */
   setPosition(address: number, position: number): void {
     this.words[address >>> SEGMENT_BITS][(address & WORD_MASK) + POSITION] = position;
   }
@@ -140,7 +132,7 @@ export class EntrySegments extends EntryBytes {
     if (segment !== this.last) return this.freeWords[segment] * 2 >= this.words[segment].length;
     if (this.usedWords < FIRST_SEGMENT_BYTES / 4 || this.freeWords[segment] * 2 < this.usedWords)
       return false;
-    this.endSegment();
+    this.endSegment(segment, this.usedWords);
     this.last = -1;
     return true;
   }
@@ -170,20 +162,28 @@ export class EntrySegments extends EntryBytes {
   /** Gives back the segment of an entry. */
   release(address: number): void {
     const segment = address >>> SEGMENT_BITS;
-    this.sizeBytes -= this.bytes[segment].length;
+    this.freeSegment(segment);
     this.bytes[segment] = NO_BYTES;
     this.words[segment] = NO_WORDS;
     this.freeSegments.push(segment);
   }
 
-  /** A view of the entries that later changes do not affect. */
-  freeze(): EntryBytes {
+  freeAll(): void {
+    for (let segment = 0; segment < this.bytes.length; segment++) this.freeSegment(segment);
+  }
+
+  /** The present entries, for reading. Later changes do not affect them. */
+  freeze(): EntrySegments {
     this.generation++;
-    return new EntryBytes(this.bytes.slice(), this.words.slice());
+    return new EntrySegments(this.bytes.slice(), this.words.slice());
   }
 
   private allocate(words: number): number {
-    if (words > LARGEST_SHARED_WORDS) return (this.newSegment(words * 4) << SEGMENT_BITS) | 0;
+    if (words > LARGEST_SHARED_WORDS) {
+      const segment = this.newSegment(words * 4);
+      this.endSegment(segment, words);
+      return (segment << SEGMENT_BITS) | 0;
+    }
     if (this.last === -1 || this.usedWords + words > this.words[this.last].length) this.makeRoom(words);
     const address = ((this.last << SEGMENT_BITS) + this.usedWords) | 0;
     this.usedWords += words;
@@ -199,36 +199,41 @@ export class EntrySegments extends EntryBytes {
       this.replaceSegment(last, Math.min(SEGMENT_BYTES, Math.max(sizeBytes * 2, neededBytes)));
       if (neededBytes <= SEGMENT_BYTES) return;
     }
-    if (last !== -1) this.endSegment();
+    if (last !== -1) this.endSegment(last, this.usedWords);
     this.last = this.newSegment(last === -1 ? Math.max(FIRST_SEGMENT_BYTES, words * 4) : SEGMENT_BYTES);
     this.usedWords = 0;
   }
 
   private newSegment(sizeBytes: number): number {
     const segment = this.freeSegments.pop() ?? this.bytes.length;
-    if (segment >= MAX_SEGMENTS) throw new RangeError('a collection has too many large elements');
-    this.setSegment(segment, allocateBytes(sizeBytes));
-    this.sizeBytes += sizeBytes;
+    if (segment >= MAX_SEGMENTS) throw new RangeError('a collection exceeds 8 GiB');
+    this.setSegment(segment, allocateBlock(sizeBytes));
     this.freeWords[segment] = 0;
     return segment;
   }
 
-  /** Marks where the entries of the last segment end. The rest counts as free. */
-  private endSegment(): void {
-    const words = this.words[this.last];
-    if (this.usedWords < words.length) words[this.usedWords] = END;
-    this.freeWords[this.last] += words.length - this.usedWords;
+  /** Marks where the entries of a segment end. The rest counts as free. */
+  private endSegment(segment: number, usedWords: number): void {
+    const words = this.words[segment];
+    if (usedWords < words.length) words[usedWords] = END;
+    this.freeWords[segment] += words.length - usedWords;
   }
 
   private replaceSegment(segment: number, sizeBytes: number): void {
-    const old = this.bytes[segment];
-    const bytes = allocateBytes(sizeBytes);
-    old.copy(bytes);
-    this.sizeBytes += sizeBytes - old.length;
+    const bytes = allocateBlock(sizeBytes);
+    this.bytes[segment].copy(bytes);
+    this.freeSegment(segment);
     this.setSegment(segment, bytes);
   }
 
+  private freeSegment(segment: number): void {
+    const bytes = this.bytes[segment];
+    if (bytes.length > 0) this.sizeBytes -= bytes.length + BLOCK_OVERHEAD_BYTES;
+    if (this.generations[segment] === this.generation) freeBlock(bytes);
+  }
+
   private setSegment(segment: number, bytes: Buffer): void {
+    this.sizeBytes += bytes.length + BLOCK_OVERHEAD_BYTES;
     this.bytes[segment] = bytes;
     this.words[segment] = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
     this.generations[segment] = this.generation;

@@ -3,8 +3,7 @@
  * and four bytes. In a sorted set each member is followed by an element with its score: a double, or a whole number in up
  * to six bytes.
  */
-import { copyBytes, equalBytes, viewOf, writeLatin1 } from '../../resp/byte-ranges.js';
-import { sliceBytes } from '../../resp/short-bytes.js';
+import { copyBytes, equalBytes, viewOf } from '../resp/byte-ranges.js';
 
 const LONG = 255;
 const LONG_PREFIX_BYTES = 5;
@@ -47,34 +46,22 @@ export function elementEnd(bytes: Buffer, at: number): number {
 /** Whether the element at a position consists of these bytes. */
 export function isElement(bytes: Buffer, at: number, other: Buffer, start: number, end: number): boolean {
   const length = end - start;
-  if (bytes[at] !== (length < LONG ? length : LONG)) return false;
-  const position = elementStart(bytes, at);
-  if (elementEnd(bytes, at) - position !== length) return false;
-  return equalBytes(bytes, position, other, start, length);
+  if (length < LONG) return bytes[at] === length && equalBytes(bytes, at + 1, other, start, length);
+  if (bytes[at] !== LONG || bytes.readUInt32LE(at + 1) !== length) return false;
+  return equalBytes(bytes, at + LONG_PREFIX_BYTES, other, start, length);
 }
 
-/** Writes a string as an element. Returns the position after it. */
-export function writeText(target: Buffer, at: number, text: string): number {
-  return writeLatin1(target, writeElementLength(target, at, text.length), text);
-}
-
-export function textAt(bytes: Buffer, at: number): string {
-  const start = elementStart(bytes, at);
-  return sliceBytes(bytes, start, elementEnd(bytes, at) - start);
-}
-
-/** The number of elements between two positions. */
-export function countIn(bytes: Buffer, start: number, end: number): number {
-  let count = 0;
-  for (let at = start; at < end; at = elementEnd(bytes, at)) count++;
-  return count;
-}
-
-/** All elements between two positions as strings. */
-export function textsIn(bytes: Buffer, start: number, end: number): string[] {
-  const texts: string[] = [];
-  for (let at = start; at < end; at = elementEnd(bytes, at)) texts.push(textAt(bytes, at));
-  return texts;
+/** Among pairs of elements from `from` to `to`: the position of the pair that begins with these bytes, or -1. */
+export function findPair(bytes: Buffer, from: number, to: number, other: Buffer, start: number, end: number): number {
+  const length = end - start;
+  // Names mostly differ in their last byte. That of an empty name is its length.
+  const last = length === 0 ? 0 : other[end - 1];
+  for (let at = from; at < to; ) {
+    const second = elementEnd(bytes, at);
+    if (bytes[second - 1] === last && isElement(bytes, at, other, start, end)) return at;
+    at = elementEnd(bytes, second);
+  }
+  return -1;
 }
 
 /** The size of the element for a score. */

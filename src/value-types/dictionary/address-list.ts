@@ -1,30 +1,25 @@
 /**
  * A list of 32-bit addresses in chunks of typed arrays, so that growing never copies more than one chunk.
  *
- * A view for a snapshot shares the chunks. A chunk is copied before its first change after that.
+ * A frozen list shares the chunks. A chunk is copied before its first change after that.
  */
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;
 const SHORTEST_CHUNK_LENGTH = 16;
 
-/** The addresses at the time of {@link AddressList.freeze}. */
-export class AddressView {
-  constructor(protected readonly chunks: Int32Array[]) {}
-
-  at(position: number): number {
-    return this.chunks[position >>> CHUNK_BITS][position & CHUNK_MASK];
-  }
-}
-
-export class AddressList extends AddressView {
-  length = 0;
-  /** The number of views so far, and for each chunk the number at its creation or last copy. */
+export class AddressList {
+  /** The number of frozen lists so far, and for each chunk the number at its creation or last copy. */
   private generation = 0;
   private readonly generations: number[] = [0];
 
-  constructor() {
-    super([new Int32Array(SHORTEST_CHUNK_LENGTH)]);
+  constructor(
+    private readonly chunks: Int32Array[] = [new Int32Array(SHORTEST_CHUNK_LENGTH)],
+    public length = 0,
+  ) {}
+
+  at(position: number): number {
+    return this.chunks[position >>> CHUNK_BITS][position & CHUNK_MASK];
   }
 
   get sizeBytes(): number {
@@ -65,9 +60,10 @@ export class AddressList extends AddressView {
     return address;
   }
 
-  freeze(): AddressView {
+  /** The present addresses, for reading. */
+  freeze(): AddressList {
     this.generation++;
-    return new AddressView(this.chunks.slice());
+    return new AddressList(this.chunks.slice(), this.length);
   }
 
   private replaceChunk(chunk: number, length: number): void {

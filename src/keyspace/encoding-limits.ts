@@ -1,13 +1,14 @@
 /**
  * The directives that determine the encoding of values, and their defaults in Redis 7.2.
  *
- * A value gets this object at its creation and reads it whenever it grows, so a CONFIG SET also affects
+ * A value reads this object whenever it grows, so a CONFIG SET also affects
  * existing values, as in Redis.
  */
+import type { HashSeed } from './store/key-hash.js';
 
 export interface EncodingLimits {
-  /** The secret seed of the server's dictionaries: a random 32-bit integer. */
-  readonly hashSeed: number;
+  /** The secret seed of the server's dictionaries. */
+  readonly hashSeed: HashSeed;
   /** `list-max-listpack-size`: -1 to -5 for 4 to 64 KiB per node, positive for a count of elements. */
   readonly listMaxListpackSize: number;
   readonly hashMaxListpackEntries: number;
@@ -24,7 +25,7 @@ export interface EncodingLimits {
 }
 
 export const DEFAULT_ENCODING_LIMITS: EncodingLimits = {
-  hashSeed: 0,
+  hashSeed: new Int32Array(2),
   listMaxListpackSize: -2,
   hashMaxListpackEntries: 512,
   hashMaxListpackValue: 64,

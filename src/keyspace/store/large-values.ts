@@ -1,0 +1,57 @@
+/**
+ * The large values of a table, to which records refer by number, and their memory. A value is opened when it may change.
+ * Its size is read again only when the total is needed.
+ */
+import type { LargeValue } from './large-value.js';
+
+/** The values are in pieces, because the growth of one array with millions of elements would stall the server. */
+const PIECE_BITS = 12;
+const PIECE_MASK = (1 << PIECE_BITS) - 1;
+
+export class LargeValues {
+  private readonly pieces: (LargeValue | null)[][] = [];
+  private length = 0;
+  private readonly freeIds: number[] = [];
+  private openValues: LargeValue[] = [];
+  private countedBytes = 0;
+
+  get sizeBytes(): number {
+    const { openValues } = this;
+    for (let value = openValues.pop(); value !== undefined; value = openValues.pop()) {
+      if (value.openIn !== this) continue;
+      const { sizeBytes } = value;
+      this.countedBytes += sizeBytes - value.countedBytes;
+      value.countedBytes = sizeBytes;
+      value.openIn = null;
+    }
+    return this.countedBytes;
+  }
+
+  get(id: number): LargeValue {
+    return this.pieces[id >>> PIECE_BITS][id & PIECE_MASK] as LargeValue;
+  }
+
+  add(value: LargeValue): number {
+    const id = this.freeIds.pop() ?? this.length++;
+    if (id >>> PIECE_BITS === this.pieces.length) this.pieces.push([]);
+    this.pieces[id >>> PIECE_BITS][id & PIECE_MASK] = value;
+    this.open(value);
+    return id;
+  }
+
+  remove(id: number): void {
+    const value = this.get(id);
+    this.countedBytes -= value.countedBytes;
+    value.countedBytes = 0;
+    value.openIn = null;
+    this.pieces[id >>> PIECE_BITS][id & PIECE_MASK] = null;
+    // Nobody asks for the size of an empty table.
+    if (this.freeIds.push(id) === this.length) this.openValues = [];
+  }
+
+  open(value: LargeValue): void {
+    if (value.openIn === this) return;
+    value.openIn = this;
+    this.openValues.push(value);
+  }
+}

@@ -1,0 +1,61 @@
+/** A string or a packed collection in a block of its own, because it is too long for a record or belongs to no key. */
+import { copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
+import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
+import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock } from './blocks.js';
+import { LargeValue } from './large-value.js';
+
+/** Bytes that grow get this share as spare room, so that growth takes constant time for each byte. */
+const SPARE_SHARE = 1 / 4;
+
+export class LongBytes extends LargeValue {
+  block = NO_BYTES;
+  length = 0;
+  count = 0;
+  /** A frozen value reads the block, so it is copied before a change. */
+  private isShared = false;
+
+  get size(): number {
+    return this.count;
+  }
+
+  get sizeBytes(): number {
+    return this.block.length + BLOCK_OVERHEAD_BYTES;
+  }
+
+  /** Makes the block writable and gives it another length. The first `keptBytes` stay. */
+  resize(length: number, keptBytes: number): void {
+    const old = this.block;
+    const roomBytes = old.length;
+    this.length = length;
+    const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length) + 256;
+    if (length <= roomBytes && !isRoomy && !this.isShared) return;
+    const spareBytes = length > roomBytes ? Math.floor(keptBytes * SPARE_SHARE) : 0;
+    const block = allocateBlock(Math.min(Math.max(length, keptBytes + spareBytes), LONGEST_BUFFER_BYTES));
+    copyBytes(old, 0, block, 0, keptBytes);
+    this.free();
+    this.block = block;
+  }
+
+  copy(): LongBytes {
+    const copy = new LongBytes();
+    copy.resize(this.length, 0);
+    copy.count = this.count;
+    copyBytes(this.block, 0, copy.block, 0, this.length);
+    return copy;
+  }
+
+  freeze(): LongBytes {
+    const frozen = new LongBytes();
+    frozen.block = this.block;
+    frozen.length = this.length;
+    frozen.count = this.count;
+    frozen.isShared = this.isShared = true;
+    return frozen;
+  }
+
+  free(): void {
+    if (!this.isShared) freeBlock(this.block);
+    this.block = NO_BYTES;
+    this.isShared = false;
+  }
+}

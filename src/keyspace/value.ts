@@ -1,0 +1,184 @@
+/**
+ * A value as bytes, whatever its type. It has one of two forms: a range of bytes with a count of elements (a string or a
+ * packed collection), or a {@link LargeValue}. Only the handle of its type (value-types/) knows what the bytes mean.
+ */
+import { copyBytes, NO_BYTES } from '../resp/byte-ranges.js';
+import type { EncodingLimits } from './encoding-limits.js';
+import type { LargeValue } from './store/large-value.js';
+import { LongBytes } from './store/long-bytes.js';
+import { LONGEST_INLINE_BYTES } from './store/records.js';
+
+export const enum TypeCode {
+  /** The key does not exist. */
+  None,
+  String,
+  List,
+  Set,
+  SortedSet,
+  Hash,
+  Stream,
+}
+
+export abstract class Value {
+  type = TypeCode.None;
+  /** Three bits that the type defines, for example for its encoding. */
+  variant = 0;
+  /** The bytes and their count of elements. Each change may move them, so read these fields again after it. */
+  bytes = NO_BYTES;
+  start = 0;
+  length = 0;
+  count = 0;
+  /** The large form. The value then has no bytes. */
+  large: LargeValue | null = null;
+  /** The handles of this object by type, made at their first use. */
+  handles: unknown[] | null = null;
+  /** The owner of the bytes, unless they lie in a record. */
+  protected long: LongBytes | null = null;
+
+  constructor(readonly limits: EncodingLimits) {}
+
+  get end(): number {
+    return this.start + this.length;
+  }
+
+  /** The number of elements of a collection, in either form. */
+  get size(): number {
+    return this.large === null ? this.count : this.large.size;
+  }
+
+  /** The memory of the value alone. */
+  get sizeBytes(): number {
+    return this.outside?.sizeBytes ?? this.length;
+  }
+
+  /** A collection without elements, which no key may hold. Strings and streams may be empty. */
+  get isEmptied(): boolean {
+    return this.type !== TypeCode.String && this.type !== TypeCode.Stream && this.size === 0;
+  }
+
+  /**
+   * Replaces some bytes by room for others, which the caller writes.
+   * @param at the distance from {@link start}
+   * @param addedElements the change of {@link count}
+   * @returns the position of the room in {@link bytes}
+   */
+  splice(at: number, removedBytes: number, insertedBytes: number, addedElements: number): number {
+    const oldLength = this.length;
+    const length = oldLength + insertedBytes - removedBytes;
+    const tail = at + removedBytes;
+    this.count += addedElements;
+    if (length >= oldLength) this.resize(length, oldLength);
+    if (length !== oldLength && tail < oldLength) {
+      const { start } = this;
+      this.bytes.copyWithin(start + at + insertedBytes, start + tail, start + oldLength);
+    }
+    if (length < oldLength) this.resize(length, length);
+    return this.start + at;
+  }
+
+  /** Gives the bytes another length, and stores {@link count} and {@link variant}. The first `keptBytes` stay. */
+  abstract resize(length: number, keptBytes: number): void;
+
+  /** Replaces the bytes, or the large form so far, which is freed. */
+  abstract setLarge(large: LargeValue): void;
+
+  setVariant(variant: number): void {
+    this.variant = variant;
+  }
+
+  /** Replaces the whole value by room for bytes, which the caller writes. This also ends the large form. */
+  reset(type: TypeCode, variant: number, length: number, count: number): void {
+    if (this.large !== null) this.giveUpOutside().free();
+    this.type = type;
+    this.variant = variant;
+    this.count = count;
+    this.resize(length, 0);
+  }
+
+  /** Replaces the value by another one, which loses its content. Long and large values are not copied. */
+  take(source: Value): void {
+    const { type, variant, length, count } = source;
+    if (source.large === null && length <= LONGEST_INLINE_BYTES) {
+      this.reset(type, variant, length, count);
+      copyBytes(source.bytes, source.start, this.bytes, this.start, length);
+      if (source.long !== null) source.giveUpOutside().free();
+      return;
+    }
+    this.type = type;
+    this.variant = variant;
+    this.setLarge(source.giveUpOutside());
+  }
+
+  /** An independent value with the same content. */
+  copy(): DetachedValue {
+    return this.detachedWith(this.outside?.copy());
+  }
+
+  /** The present content for the type's `encode`; see {@link LargeValue.freeze}. */
+  freeze(): DetachedValue {
+    return this.detachedWith(this.outside?.freeze());
+  }
+
+  /** The part that does not lie in a record. */
+  protected get outside(): LargeValue | null {
+    return this.large ?? this.long;
+  }
+
+  /** Leaves the part outside, which must exist, to the caller. The value is empty afterwards. */
+  protected giveUpOutside(): LargeValue {
+    const outside = this.outside as LargeValue;
+    this.showOutside(null);
+    return outside;
+  }
+
+  /** Sets the fields for a value that does not lie in a record. */
+  protected showOutside(outside: LargeValue | null): void {
+    const long = outside instanceof LongBytes ? outside : null;
+    this.long = long;
+    this.large = long === null ? outside : null;
+    this.bytes = long === null ? NO_BYTES : long.block;
+    this.start = 0;
+    this.length = long === null ? 0 : long.length;
+    this.count = long === null ? 0 : long.count;
+  }
+
+  /** {@link resize} for bytes in a block of their own. */
+  protected resizeLong(long: LongBytes, length: number, keptBytes: number): void {
+    long.resize(length, keptBytes);
+    long.count = this.count;
+    this.showOutside(long);
+  }
+
+  private detachedWith(outside: LargeValue | undefined): DetachedValue {
+    const detached = new DetachedValue(this.type, this.limits);
+    detached.variant = this.variant;
+    if (outside !== undefined) detached.setLarge(outside);
+    else {
+      detached.splice(0, 0, this.length, this.count);
+      copyBytes(this.bytes, this.start, detached.bytes, 0, this.length);
+    }
+    return detached;
+  }
+}
+
+/** A value that belongs to no key: one that is being loaded or computed, or a frozen one. A key can take it. */
+export class DetachedValue extends Value {
+  constructor(type: TypeCode, limits: EncodingLimits) {
+    super(limits);
+    this.type = type;
+  }
+
+  resize(length: number, keptBytes: number): void {
+    this.resizeLong(this.long ?? new LongBytes(), length, keptBytes);
+  }
+
+  setLarge(large: LargeValue): void {
+    this.free();
+    this.showOutside(large);
+  }
+
+  /** Gives the memory back at once, if no key has taken the value. */
+  free(): void {
+    if (this.outside !== null) this.giveUpOutside().free();
+  }
+}

@@ -1,0 +1,49 @@
+/** A reusable reference to some bytes: to a range of another buffer, or to a text or number in a buffer of its own. */
+import { allocateBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
+import { integerLength, writeInteger } from './number-bytes.js';
+
+const OWN_BYTES = 4096;
+
+export class ByteRange {
+  bytes = NO_BYTES;
+  start = 0;
+  end = 0;
+  private readonly own = allocateBytes(OWN_BYTES);
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  set(bytes: Buffer, start: number, end: number): this {
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    return this;
+  }
+
+  /** Refers to room for so many bytes from position 0 on, which the caller writes. */
+  reserve(length: number): this {
+    return this.set(length > OWN_BYTES ? allocateBytes(length) : this.own, 0, length);
+  }
+
+  setText(text: string): this {
+    writeLatin1(this.reserve(text.length).bytes, 0, text);
+    return this;
+  }
+
+  setInteger(integer: number): this {
+    const length = integerLength(integer);
+    writeInteger(this.reserve(length).bytes, 0, integer, length);
+    return this;
+  }
+
+  /** An element of a compact encoding; a number stands for its digits. */
+  setElement(element: string | number | bigint): this {
+    return typeof element === 'number' ? this.setInteger(element) : this.setText(String(element));
+  }
+
+  /** Lets go of the bytes, so that a large buffer does not stay in memory. */
+  clear(): void {
+    this.set(NO_BYTES, 0, 0);
+  }
+}

@@ -1,0 +1,60 @@
+/** The types of values by their codes. */
+import type { EncodingLimits } from '../keyspace/encoding-limits.js';
+import { DetachedValue, type Value } from '../keyspace/value.js';
+import { corrupt, unsupported } from '../rdb/errors.js';
+import { ValueTypeCode } from '../rdb/format.js';
+import { HASH } from './hash/type.js';
+// TO CONVERT: import { LIST } from './list/type.js';
+
+// TO CONVERT: import { SET } from './set/type.js';
+
+// TO CONVERT: import { SORTED_SET } from './sorted-set/type.js';
+
+// TO CONVERT: import { STREAM } from './stream/type.js';
+import { STRING } from './string/type.js';
+import type { LoadStep, ValueType } from './value-type.js';
+
+const TYPES: readonly ValueType[] = [
+  STRING,
+  // TO CONVERT: LIST,
+
+  // TO CONVERT: SET,
+
+  // TO CONVERT: SORTED_SET,
+
+  HASH,
+  // TO CONVERT: STREAM,
+];
+
+const BY_CODE: ValueType[] = [];
+for (const type of TYPES) BY_CODE[type.code] = type;
+
+/** The type of a value that exists. */
+export function typeOf(value: Value): ValueType {
+  return BY_CODE[value.type];
+}
+
+/** A value that is being read from a snapshot or a payload. */
+export interface Load {
+  readonly value: DetachedValue;
+  readonly step: LoadStep;
+}
+
+/** Throws MalformedPart for a type byte that does not exist or is not supported. */
+export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load {
+  for (const { code, loaders } of TYPES) {
+    const load = loaders[rdbType];
+    if (load === undefined) continue;
+    const value = new DetachedValue(code, limits);
+    return { value, step: load(value) };
+  }
+  if (rdbType === ValueTypeCode.Module) return unsupported('The value belongs to a module');
+  if (rdbType === ValueTypeCode.ModulePreRelease)
+    return unsupported('The value belongs to a module of a Redis pre-release');
+  return corrupt(`Unknown RDB encoding type ${String(rdbType)}`);
+}
+
+/** Whether writing the value takes more than a fraction of a millisecond, so that it is frozen and written in steps. */
+export function needsSteps(value: Value): boolean {
+  return value.sizeBytes > 64 * 1024 || value.size > 2048;
+}

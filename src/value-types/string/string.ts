@@ -1,0 +1,65 @@
+/** The string type, which bitmaps and HyperLogLogs use too. The value's bytes are the string; an integer is its digits. */
+import type { Value } from '../../keyspace/value.js';
+import { copyBytes, writeLatin1 } from '../../resp/byte-ranges.js';
+import { integerIn, integerLength, LONGEST_INTEGER, writeInteger } from '../../resp/number-bytes.js';
+import { parseInt64 } from '../../resp/numbers.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
+
+/** The variants decide only the reply of OBJECT ENCODING. */
+export const enum StringVariant {
+  AsGiven,
+  /** Changed in place. */
+  Raw,
+  /** Never shown as an integer. */
+  Text,
+}
+
+export function textOf({ bytes, start, length }: Value): string {
+  return sliceBytes(bytes, start, length);
+}
+
+/** NaN unless the string is the canonical form of a safe integer. */
+export function safeIntegerOf({ bytes, start, length }: Value): number {
+  return integerIn(bytes, start, start + length);
+}
+
+/** Null unless the string is the canonical form of a 64-bit integer. */
+export function int64Of(value: Value): bigint | null {
+  return value.length > LONGEST_INTEGER ? null : parseInt64(textOf(value));
+}
+
+export function writeString(reply: ReplySink, { bytes, start, length }: Value): void {
+  reply.bulkBuffer(bytes, start, start + length);
+}
+
+export function setText(value: Value, text: string, variant = StringVariant.AsGiven): void {
+  value.variant = variant;
+  value.resize(text.length, 0);
+  writeLatin1(value.bytes, value.start, text);
+}
+
+export function setInteger(value: Value, integer: number): void {
+  const length = integerLength(integer);
+  value.variant = StringVariant.AsGiven;
+  value.resize(length, 0);
+  writeInteger(value.bytes, value.start, integer, length);
+}
+
+/** Prepares a change in place: pads the string with zeros up to a length. */
+export function padTo(value: Value, length: number): void {
+  const oldLength = value.length;
+  if (length <= oldLength && (value.variant as StringVariant) === StringVariant.Raw) return;
+  value.variant = StringVariant.Raw;
+  value.resize(Math.max(length, oldLength), oldLength);
+  const { bytes, start } = value;
+  if (length - oldLength > 16) bytes.fill(0, start + oldLength, start + length);
+  else for (let i = oldLength; i < length; i++) bytes[start + i] = 0;
+}
+
+/** Overwrites a part of the string, which grows as needed. */
+export function setRange(value: Value, at: number, source: Buffer, start: number, length: number): void {
+  padTo(value, at);
+  if (at + length > value.length) value.resize(at + length, value.length);
+  copyBytes(source, start, value.bytes, value.start + at, length);
+}

@@ -1,0 +1,61 @@
+/** The one entry of a type of value: all that code outside of the type's commands needs to know of it. */
+import type { TypeCode, Value } from '../keyspace/value.js';
+import type { ValueTypeCode } from '../rdb/format.js';
+import type { RdbInput } from '../rdb/input.js';
+import type { RdbOutput } from '../rdb/output.js';
+import type { Digest } from './digest.js';
+
+export type TypeName = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream';
+
+/** Work that pauses whenever the output has {@link STEP_BYTES}. */
+export type Steps = Generator<void, void>;
+
+export const STEP_BYTES = 16 * 1024;
+
+/**
+ * Reads the next piece of a value, and returns true when the value is complete. It reads a whole piece before it changes
+ * anything, because the input may end in the middle, and the step then runs again.
+ */
+export type LoadStep = (input: RdbInput) => boolean;
+
+export interface ValueType<Handle = unknown> {
+  readonly code: TypeCode;
+  /** The reply of TYPE. */
+  readonly name: TypeName;
+  /** Makes the object through which commands use a value; see {@link handleOf}. */
+  readonly open: (value: Value) => Handle;
+  /** The reply of OBJECT ENCODING: the encoding that the value would have in Redis. */
+  readonly encoding: (value: Value) => string;
+  /** The number of allocations that Redis would free. */
+  readonly freeEffort: (value: Value) => number;
+  /** Adds the content to a digest, as Redis's DEBUG DIGEST does. */
+  readonly digest: (value: Value, digest: Digest) => void;
+  /** The type byte of {@link encode}. */
+  readonly rdbType: (value: Value, output: RdbOutput) => ValueTypeCode;
+  /** Writes the value without type and key. A value that can change between the steps must be frozen. */
+  readonly encode: (value: Value, output: RdbOutput) => Steps;
+  /** For each form in snapshots: fills an empty value. The checks are Redis's, such as that for duplicates. */
+  readonly loaders: Readonly<Partial<Record<ValueTypeCode, (value: Value) => LoadStep>>>;
+  /** The commands that Redis writes for a key with `aof-use-rdb-preamble no`. */
+  readonly commands: (key: string, value: Value) => Iterable<readonly string[]>;
+}
+
+/**
+ * The handle of a value of this type. It is made once for each Value object, and an entry is reused for other keys, so a
+ * handle keeps nothing but the position of its last look-up.
+ */
+export function handleOf<Handle>(value: Value, type: ValueType<Handle>): Handle {
+  const handles = (value.handles ??= [null, null, null, null, null, null, null]);
+  return (handles[type.code] ??= type.open(value)) as Handle;
+}
+
+/** AOF_REWRITE_ITEMS_PER_CMD in Redis. */
+const ITEMS_PER_COMMAND = 64;
+
+/** Commands with up to 64 items each. @param next gives the arguments of the next item */
+export function* inGroups(head: readonly string[], count: number, next: () => string[]): Iterable<string[]> {
+  for (let start = 0; start < count; start += ITEMS_PER_COMMAND) {
+    const items = Array.from({ length: Math.min(count - start, ITEMS_PER_COMMAND) }, next);
+    yield head.concat(items.flat());
+  }
+}
