@@ -18,7 +18,8 @@ const OVERFLOW_EXPONENT = 16384;
  * 5120.
  */
 const EXPONENT_BOUND = 12000;
-const MAX_TEXT_LENGTH = 5120;
+/** A longer text is no number. */
+export const LONGEST_FLOAT = 5119;
 const SHOWN_DECIMALS = 17;
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
@@ -30,7 +31,7 @@ const INFINITE = /^[+-]?[iI][nN][fF](?:[iI][nN][iI][tT][yY])?$/;
  * format.
  */
 export function parseLongDouble(text: string): LongDouble | null {
-  if (text.length >= MAX_TEXT_LENGTH) return null;
+  if (text.length > LONGEST_FLOAT) return null;
   if (INFINITE.test(text)) return 'infinite';
   const hexadecimal = HEXADECIMAL.exec(text);
   if (hexadecimal !== null) {

@@ -17,11 +17,12 @@ import type { KeyTable } from './store/key-table.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
 import { LONGEST_INLINE_BYTES, Marks, Word, wordAt } from './store/records.js';
-import { TypeCode, Value } from './value.js';
+import { HAS_EXTENSION, TypeCode, Value } from './value.js';
 
 /** A value does not move to a smaller record for less than this. */
 const ROOM_TO_KEEP_BYTES = 48;
 const LOW_MARKS = (1 << Marks.AccessShift) - 1;
+const EXTENSION_MARK = HAS_EXTENSION << Marks.VariantShift;
 
 /** For keys that are given as text. The usual scratch buffer may hold an element while the key is created. */
 const keyScratch = allocateBytes(1024);
@@ -249,6 +250,7 @@ export class Entry extends Value {
   remove(): void {
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
     if (this.outside !== null) this.giveUpOutside().free();
+    if ((this.variant & HAS_EXTENSION) !== 0) this.setVariant(0);
     this.table.remove(this.hash, this.address);
     this.load(0).reportRemoval();
   }
@@ -340,10 +342,18 @@ export class Entry extends Value {
   private store(value: number, isLarge: number): void {
     const words = this.table.records.wordsOf(this.address);
     const at = wordAt(this.address);
-    const kept = words[at + Word.Marks] & (~LOW_MARKS | Marks.HasExpiry);
+    const old = words[at + Word.Marks];
+    const kind = (this.variant << Marks.VariantShift) | (this.type << Marks.TypeShift) | isLarge;
+    const marks = (old & (~LOW_MARKS | Marks.HasExpiry)) | kind;
     words[at + Word.Value] = value;
-    words[at + Word.Marks] =
-      kept | (this.variant << Marks.VariantShift) | (this.type << Marks.TypeShift) | isLarge;
+    words[at + Word.Marks] = marks;
+    if (((old | marks) & EXTENSION_MARK) !== 0 && old !== marks) this.listExtension(old, marks);
+  }
+
+  private listExtension(oldMarks: number, marks: number): void {
+    const { table, key } = this;
+    if ((oldMarks & EXTENSION_MARK) !== 0) table.extendedKeys((oldMarks >> Marks.TypeShift) & 7).delete(key);
+    if ((marks & EXTENSION_MARK) !== 0) table.extendedKeys(this.type).add(key);
   }
 
   /** Whether the record has room for so many bytes, and not much more if they shrink. */

@@ -19,9 +19,12 @@ export const enum TypeCode {
   Stream,
 }
 
+/** The bit of a variant that says that the value has an extension of the RDB format. A table lists the keys of such values. */
+export const HAS_EXTENSION = 4;
+
 export abstract class Value {
   type = TypeCode.None;
-  /** Three bits that the type defines, for example for its encoding. */
+  /** {@link HAS_EXTENSION}, and two bits that the type defines, for example for its encoding. */
   variant = 0;
   /** The bytes and their count of elements. Each change may move them, so read these fields again after it. */
   bytes = NO_BYTES;

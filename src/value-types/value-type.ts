@@ -1,5 +1,6 @@
 /** The one entry of a type of value: all that code outside of the type's commands needs to know of it. */
 import type { TypeCode, Value } from '../keyspace/value.js';
+import type { Extension } from '../rdb/dialect.js';
 import type { ValueTypeCode } from '../rdb/format.js';
 import type { RdbInput } from '../rdb/input.js';
 import type { RdbOutput } from '../rdb/output.js';
@@ -30,6 +31,8 @@ export interface ValueType<Handle = unknown> {
   readonly freeEffort: (value: Value) => number;
   /** Adds the content to a digest, as Redis's DEBUG DIGEST does. */
   readonly digest: (value: Value, digest: Digest) => void;
+  /** The newest extension of the RDB format that a value with the variant HAS_EXTENSION needs. */
+  readonly extension: (value: Value) => Extension | null;
   /** The type byte of {@link encode}. */
   readonly rdbType: (value: Value, output: RdbOutput) => ValueTypeCode;
   /** Writes the value without type and key. A value that can change between the steps must be frozen. */

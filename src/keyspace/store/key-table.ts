@@ -6,6 +6,8 @@
  */
 import type { Randomness } from '../../platform/platform.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
+import { BytesSet } from '../../resp/bytes-map.js';
+import type { TypeCode } from '../value.js';
 import { ExpiringRecords } from './expiring-records.js';
 import { HashIndex } from './hash-index.js';
 import { hashBytes, type HashSeed } from './key-hash.js';
@@ -22,6 +24,7 @@ export class KeyTable implements Prefetchable {
   readonly index = new HashIndex();
   readonly expiring = new ExpiringRecords();
   size = 0;
+  private readonly extended: (BytesSet | undefined)[] = [];
 
   constructor(
     private readonly hashSeed: HashSeed,
@@ -39,6 +42,11 @@ export class KeyTable implements Prefetchable {
   /** The memory of the table's own structures. */
   get overheadBytes(): number {
     return this.index.sizeBytes + this.expiring.sizeBytes + (this.slots === null ? 0 : this.slots.sizeBytes);
+  }
+
+  /** The keys of a type whose values have an extension. */
+  extendedKeys(type: TypeCode): BytesSet {
+    return (this.extended[type] ??= new BytesSet());
   }
 
   find(hash: number, bytes: Buffer, start: number, length: number): number {

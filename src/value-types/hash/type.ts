@@ -21,6 +21,7 @@ export const HASH: ValueType<Hash> = {
   digest(value, digest) {
     for (const hash = new Hash(value); hash.next(); ) digest.foldGroup(textsOf(hash));
   },
+  extension: () => null,
   rdbType: ({ variant }) => (variant === IS_TABLE ? ValueTypeCode.Hash : ValueTypeCode.HashListpack),
   encode,
   loaders: {

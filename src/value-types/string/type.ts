@@ -28,6 +28,7 @@ export const STRING: ValueType<Value> = {
   },
   freeEffort: () => 1,
   digest: ({ bytes, start, end }, digest) => digest.mix(bytes.subarray(start, end)),
+  extension: () => null,
   rdbType: () => ValueTypeCode.String,
   encode,
   loaders: { [ValueTypeCode.String]: load },
