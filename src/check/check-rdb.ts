@@ -34,7 +34,7 @@ export class RdbCheck implements RdbSink {
     path: string,
     private readonly print: (line: string) => void,
   ) {
-    const limits = encodingLimitsOf(new ServerConfig(platform.processes), 0);
+    const limits = encodingLimitsOf(new ServerConfig(platform.processes), platform.random.secret());
     this.reader = new RdbReader(this, { limits, verifyChecksum: true });
     this.printWithOffset(`Checking RDB file ${path}`);
   }

@@ -19,6 +19,15 @@ export type Declare = (
 export function commandsWith(traits: Traits): Declare {
   return (usage, arity, since, summary, handler, differences) => {
     const [name] = usage.split(' ', 1);
-    return { ...traits, ...differences, name, syntax: usage.slice(name.length + 1), arity, since, summary, handler };
+    return {
+      ...traits,
+      ...differences,
+      name,
+      syntax: usage.slice(name.length + 1),
+      arity,
+      since,
+      summary,
+      handler,
+    };
   };
 }

@@ -11,7 +11,12 @@ import { handleOf, type ValueType } from '../value-types/value-type.js';
 import { WRONG_TYPE } from './error-texts.js';
 
 /** The handle for reading the key in an argument. */
-export function readAs<Handle>(client: Client, request: Request, index: number, type: ValueType<Handle>): Handle | null {
+export function readAs<Handle>(
+  client: Client,
+  request: Request,
+  index: number,
+  type: ValueType<Handle>,
+): Handle | null {
   return asType(client, client.database.at(request, index).forRead(), type);
 }
 

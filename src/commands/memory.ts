@@ -31,8 +31,8 @@ function usage(client: Client, request: Request): void {
       return;
     }
   }
-  const entry = database.peek(args[2]);
-  if (entry === undefined) reply.nullBulk();
+  const entry = database.at(request, 2).forPeek();
+  if (!entry.exists) reply.nullBulk();
   else reply.integer(entry.memoryBytes);
 }
 
@@ -69,12 +69,12 @@ function statistics(client: Client): (readonly [string, Statistic])[] {
     ['functions.caches', integer(scripts.functionBytes)],
     ...keyspace.databases
       .filter(({ size }) => size > 0)
-      .map(({ index, entries }): [string, Statistic] => [
+      .map(({ index, table }): [string, Statistic] => [
         `db.${index}`,
         {
           map: [
-            ['overhead.hashtable.main', integer(entries.overheadBytes - entries.expiringBytes)],
-            ['overhead.hashtable.expires', integer(entries.expiringBytes)],
+            ['overhead.hashtable.main', integer(table.overheadBytes - table.expiring.sizeBytes)],
+            ['overhead.hashtable.expires', integer(table.expiring.sizeBytes)],
             ['overhead.hashtable.slot-to-keys', integer(0)],
           ],
         },

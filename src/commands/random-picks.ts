@@ -85,7 +85,8 @@ export function distinctPositions(random: Randomness, size: number, count: numbe
       for (let i = positions.length; i < count; i++) positions.push(random.integer(size));
       sortAscending(positions);
       let distinct = 1;
-      for (let i = 1; i < count; i++) if (positions[i] !== positions[i - 1]) positions[distinct++] = positions[i];
+      for (let i = 1; i < count; i++)
+        if (positions[i] !== positions[i - 1]) positions[distinct++] = positions[i];
       if (distinct < count) positions.length = distinct;
     }
     return positions;

@@ -57,7 +57,7 @@ export class Entry extends Value {
     this.keyStart = start;
     this.keyLength = length;
     this.keyText = null;
-    return this.load(this.table.find(hash, bytes, start, length));
+    return this.show(this.table.find(hash, bytes, start, length));
   }
 
   /** As {@link locate}. The table may be one that the database had before a flush, for a running snapshot. */
@@ -67,7 +67,7 @@ export class Entry extends Value {
     this.keyLength = key.length;
     const bytes = bytesOfKey(key);
     this.hash = table.hashOfBytes(bytes, 0, key.length);
-    return this.load(table.find(this.hash, bytes, 0, key.length));
+    return this.show(table.find(this.hash, bytes, 0, key.length));
   }
 
   locateRecord(table: KeyTable, address: number): this {
@@ -75,7 +75,7 @@ export class Entry extends Value {
     this.keyText = table.records.key(address);
     this.keyLength = this.keyText.length;
     this.hash = table.hashOf(address);
-    return this.load(address);
+    return this.show(address);
   }
 
   /** Lets go of the key and the value, so that a reused entry keeps nothing in memory. */
@@ -83,7 +83,7 @@ export class Entry extends Value {
     this.table = this.database.table;
     this.keyBytes = NO_BYTES;
     this.keyText = null;
-    this.load(0);
+    this.show(0);
   }
 
   get key(): string {
@@ -147,7 +147,7 @@ export class Entry extends Value {
     if (expiryMode === 'delete' && !expiryPaused) this.expire();
     else {
       const { address } = this;
-      this.load(0).hiddenAddress = address;
+      this.show(0).hiddenAddress = address;
     }
     return this;
   }
@@ -174,7 +174,7 @@ export class Entry extends Value {
    */
   forWrite(): this {
     if (this.forPeek().address === 0) {
-      if (this.hiddenAddress !== 0) this.load(this.hiddenAddress).expire();
+      if (this.hiddenAddress !== 0) this.show(this.hiddenAddress).expire();
       return this;
     }
     this.markAccess();
@@ -215,9 +215,20 @@ export class Entry extends Value {
 
   /** Replaces the value and the expire time; see {@link take}. */
   replace(source: Value, expiresAtMs: number | null = null): void {
-    const isInline = source.large === null && source.length <= LONGEST_INLINE_BYTES;
-    this.resetExpiring(source.type, isInline ? source.length : 0, expiresAtMs);
+    this.resetExpiring(source.type, inlineBytesOf(source), expiresAtMs);
     this.take(source);
+  }
+
+  /** Stores a value of a snapshot. That is no change, so nobody is told of it. */
+  load(source: Value, expiresAtMs: number | null, access: number): void {
+    if (this.exists) this.remove();
+    this.length = inlineBytesOf(source);
+    this.expires = expiresAtMs !== null;
+    this.address = this.createRecord(this.length, this.expires);
+    this.showInline();
+    this.take(source);
+    if (expiresAtMs !== null) this.table.records.setExpiresAtMs(this.address, expiresAtMs);
+    this.access = access;
   }
 
   setLarge(large: LargeValue): void {
@@ -248,11 +259,12 @@ export class Entry extends Value {
 
   /** Removes a key that exists, whether or not it has expired. The caller reports the change. */
   remove(): void {
+    this.keyspace.hooks.beforeRemoval?.(this);
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
     if (this.outside !== null) this.giveUpOutside().free();
     if ((this.variant & HAS_EXTENSION) !== 0) this.setVariant(0);
     this.table.remove(this.hash, this.address);
-    this.load(0).reportRemoval();
+    this.show(0).reportRemoval();
   }
 
   /** Deletes an expired key, and reports the expiry. */
@@ -287,7 +299,8 @@ export class Entry extends Value {
   /** Tells WATCH and tracking of a change, without an event and without counting it. */
   touch(): void {
     const { observed, hooks } = this.keyspace;
-    if (observed.mayInclude(this.hash) || hooks.observesRange(this)) hooks.keyTouched(this.database, this.key);
+    if (observed.mayInclude(this.hash) || hooks.observesRange(this))
+      hooks.keyTouched(this.database, this.key);
   }
 
   /** Reports that the key may serve clients that are blocked on it. A new key does so by itself. */
@@ -304,7 +317,7 @@ export class Entry extends Value {
     return outside;
   }
 
-  private load(address: number): this {
+  private show(address: number): this {
     this.address = address;
     this.hiddenAddress = 0;
     this.large = this.long = null;
@@ -428,6 +441,10 @@ export class Entry extends Value {
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyRemoved(this.database, this.key);
   }
+}
+
+function inlineBytesOf({ length }: Value): number {
+  return length <= LONGEST_INLINE_BYTES ? length : 0;
 }
 
 function bytesOfKey(key: string): Buffer {

@@ -22,6 +22,8 @@ export interface KeyspaceHooks {
   /** Called for the events of {@link Keyspace.notifiedClasses}. */
   keyEvent(entry: Entry, event: KeyEvent): void;
   tableReplaced(database: Database, before: KeyTable): void;
+  /** For the simulator, which needs the value of a key that leaves. */
+  beforeRemoval?: (entry: Entry) => void;
   /** The key was deleted, expired or renamed, or its collection was replaced. */
   keyRemoved(database: Database, key: string): void;
   keyTouched(database: Database, key: string): void;
@@ -112,7 +114,9 @@ export class Keyspace {
 
   /** An entry for {@link Database.at}. */
   nextEntry(): Entry {
-    return this.usedEntries < REUSED_ENTRIES ? this.entries[this.usedEntries++] : new Entry(this.databases[0]);
+    return this.usedEntries < REUSED_ENTRIES
+      ? this.entries[this.usedEntries++]
+      : new Entry(this.databases[0]);
   }
 
   /** Ends the entries of {@link Database.at}. Dispatch calls it before each command, and loops over many keys in each round. */

@@ -6,10 +6,11 @@
  * {@link KeySender.takeAnswered} returns.
  */
 import type { Database } from '../keyspace/database.js';
-import type { Entry } from '../keyspace/store/entry.js';
+import type { Entry } from '../keyspace/entry.js';
 import { Deque } from '../keyspace/store/deque.js';
 import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
-import { smallValueOf } from '../persistence/rdb/value-encoder.js';
+import { DetachedValue, TypeCode } from '../keyspace/value.js';
+import { needsSteps } from '../value-types/index.js';
 import { encodeCommand } from '../resp/command-writer.js';
 import type { KeyHold } from '../server/keys/key-holds.js';
 import type { Server } from '../server/server.js';
@@ -182,28 +183,30 @@ export class KeySender {
     const isCounted = repeated !== null || this.nextKey === 0;
     if (repeated === null) this.nextKey++;
     else this.repeated.shift();
-    const entry = isCounted ? this.database.peek(key) : this.database.readEntry(key);
-    if (entry === undefined) {
+    const entry = this.database.named(key);
+    if (!(isCounted ? entry.forPeek() : entry.forInspection()).exists) {
       if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
       server.keyHolds.release(hold);
       return 0;
     }
     this.closeAbandonedLinks();
-    const small = smallValueOf(entry);
-    if (small === null) {
-      const payload = new LargePayload(entry.value, this.context.dumpOptions());
+    if (needsSteps(entry)) {
+      const payload = new LargePayload(entry, this.context.dumpOptions());
       this.large = new KeyInTransit(key, replaces, entry, hold, payload);
       return 0;
     }
     const sent = new KeyInTransit(key, replaces, entry, hold, null);
-    const payloadBytes = dumps.prepare(small);
+    const payloadBytes = dumps.prepare(entry);
     this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
     if (messages.isBatchFull) this.closeBatch();
     return sent.sizeBytes;
   }
 
   private addDeletion(key: string, hold: KeyHold): number {
-    const command = deletionOf(key, this.context.dumps.whole(''));
+    const command = deletionOf(
+      key,
+      this.context.dumps.whole(new DetachedValue(TypeCode.String, this.database.keyspace.limits)),
+    );
     this.closeAbandonedLinks();
     this.closeBatch();
     this.outgoing.pushBack(command);
@@ -231,9 +234,10 @@ export class KeySender {
     const pieceBytes = payload.serialiseNext();
     if (pieceBytes > 0) return pieceBytes;
     const { server, messages } = this.context;
-    const { key, replaces, entry, hold } = sent;
+    const { key, replaces, hold } = sent;
     this.large = null;
-    if (entry === null || this.database.isExpired(entry)) {
+    const entry = sent.entry === null ? null : this.database.named(key, sent.entry.table);
+    if (entry?.exists !== true || entry.isExpired) {
       server.keyHolds.release(hold);
       return 0;
     }

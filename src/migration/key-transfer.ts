@@ -16,7 +16,7 @@ import type { Database } from '../keyspace/database.js';
 import { pushAll } from '../platform/arrays.js';
 import type { Timer } from '../platform/platform.js';
 import type { Client } from '../server/clients/client.js';
-import { EventClass } from '../server/keys/notifications.js';
+import { DELETED } from '../keyspace/key-events.js';
 import { KeyInTransit, KeySender, type MigrationContext } from './key-sender.js';
 import type { MigrateRequest } from './request.js';
 import type { LinkFailure, LinkUser, TargetLink } from './target-link.js';
@@ -185,17 +185,16 @@ export class KeyTransfer implements LinkUser {
     const { targetCopies } = this.sender;
     const deleted: string[] = [];
     for (const { key, entry, hold } of this.request.copies ? [] : keys) {
-      const found = database.entries.get(key);
-      const isSame = found === undefined ? entry === null : entry?.belongsTo(database.entries) === true;
+      const found = database.get(key);
+      const isSame = found === undefined ? entry === null : entry?.table === database.table;
       if (!isSame || hold.isChanged) {
         if (found !== undefined || targetCopies?.isPinned(key) === true) this.sender.sendChanged(key);
         continue;
       }
       targetCopies?.noteMoved(key);
       if (found === undefined) continue;
-      database.remove(found);
-      database.modified(key);
-      server.notify(EventClass.Generic, 'del', key, database.index);
+      found.remove();
+      found.changed(DELETED);
       deleted.push(key);
     }
     if (deleted.length > 0) server.propagation.add(database.index, ['DEL', ...deleted]);

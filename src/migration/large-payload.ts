@@ -1,5 +1,5 @@
-/** Serialises a large value piece by piece, so that the server can serve its clients between two pieces. */
-import type { Value } from '../keyspace/values/value.js';
+/** Serialises the present content of a large value piece by piece, so that the server can serve its clients between two pieces. */
+import type { Value } from '../keyspace/value.js';
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
 
 export class LargePayload {
@@ -8,7 +8,7 @@ export class LargePayload {
   private readonly rest: Generator<Buffer, void>;
 
   constructor(value: Value, options: DumpOptions) {
-    this.rest = new DumpEncoder(options).pieces(value);
+    this.rest = new DumpEncoder(options).pieces(value.freeze());
   }
 
   /** Serialises the next piece, of about 16 KiB. Returns its size, or 0 when the payload is complete. */

@@ -30,7 +30,6 @@ export class Migration {
     this.links = new LinkCache(server.tls.clusterNetwork, () => platform.clock.monotonicMs());
     const dumpOptions = (): DumpOptions => ({
       compression: config.values.rdbcompression,
-      listMaxListpackSize: config.values['list-max-listpack-size'],
     });
     let dumps = new DumpEncoder(dumpOptions());
     const followConfig = (): void => {
@@ -98,7 +97,7 @@ export class Migration {
     const copies = request.copies ? null : server.targetCopies;
     // The search stops at the first existing key. The transfer looks up the others when it sends them.
     const first = keys.findIndex(
-      (key) => database.readEntry(key) !== undefined || copies?.isPinned(key) === true,
+      (key) => database.named(key).forInspection().exists || copies?.isPinned(key) === true,
     );
     if (first === -1) {
       reply.simple('NOKEY');

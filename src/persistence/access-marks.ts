@@ -6,7 +6,7 @@
  * modulo 2^16, and the 8-bit counter below it.
  */
 
-import type { Entry } from '../keyspace/store/entry.js';
+import type { Entry } from '../keyspace/entry.js';
 
 /** `idleSeconds` and `frequency` are -1 when they are not given. */
 export interface Access {

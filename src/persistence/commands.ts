@@ -1,24 +1,14 @@
-/** SAVE, BGSAVE, LASTSAVE, DUMP, RESTORE, and DEBUG RELOAD. */
+/** SAVE, BGSAVE, LASTSAVE and DEBUG RELOAD. */
 
-import { parseInteger } from '../commands/arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
-import { notify } from '../commands/lookups.js';
+import { SYNTAX_ERROR } from '../commands/error-texts.js';
 import { isError } from '../platform/is-error.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
-import {
-  keyAt,
-  type CommandHandler,
-  type CommandSpec,
-  type LongArgumentFinder,
-} from '../server/dispatch/command.js';
-import { EventClass } from '../server/keys/notifications.js';
-import { markFor } from './access-marks.js';
+import { type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
 import { DATASET_LOST } from './dataset-loss.js';
-import { LargePayloads } from './large-payloads.js';
 import { loadFileSync } from './loading/file-load.js';
 import type { Persistence } from './persistence.js';
-import { DumpDecoder, encodeDumpPayload } from './rdb/dump-payload.js';
+import { dumpCommands } from './dump-commands.js';
 
 const IN_PROGRESS = 'ERR Background save already in progress';
 const AOF_IN_PROGRESS =
@@ -26,12 +16,6 @@ const AOF_IN_PROGRESS =
   'BGSAVE whenever possible.';
 
 export function persistenceCommands(persistence: Persistence): CommandSpec[] {
-  const decoder = new DumpDecoder();
-  const largePayloads = new LargePayloads(persistence);
-  const findLongArgument: LongArgumentFinder = (client, request) =>
-    LargePayloads.isLarge(request) && typeof optionsFor(client, request.texts()) !== 'string'
-      ? largePayloads.find(client, request)
-      : null;
   return [
     {
       name: 'save',
@@ -69,59 +53,7 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
         client.reply.integer(Math.floor(client.server.persistenceStatus.lastSaveAtMs / 1000));
       },
     },
-    {
-      name: 'dump',
-      syntax: 'key@0',
-      summary: 'Serialises a value.',
-      since: '2.6.0',
-      group: 'generic',
-      complexity: 'O(N) in the elements of the value',
-      arity: 2,
-      flags: ['readonly'],
-      keys: [keyAt(1, 'RO', 'access')],
-      tips: ['nondeterministic_output'],
-      handler: (client, request) => dump(persistence, client, request.texts()),
-    },
-    {
-      name: 'restore',
-      summary: 'Creates a key from a payload of DUMP.',
-      syntax:
-        'key@0 ttl:integer serialized-value [REPLACE^3.0.0] [ABSTTL^5.0.0] [IDLETIME=seconds:integer^5.0.0] [FREQ=frequency:integer^5.0.0]',
-      since: '2.6.0',
-      changes: [
-        '3.0.0 the option `REPLACE`',
-        '5.0.0 the option `ABSTTL`',
-        '5.0.0 the options `IDLETIME` and `FREQ`',
-      ],
-      group: 'generic',
-      complexity: 'O(N*log(N)) in the elements of a sorted set, O(N) for others',
-      arity: -4,
-      flags: ['write', 'denyoom'],
-      categories: ['dangerous'],
-      keys: [keyAt(1, 'OW', 'update')],
-      findLongArgument,
-      handler: (client, request) => restore(persistence, decoder, largePayloads, client, request.texts()),
-    },
-    {
-      name: 'restore-asking',
-      summary: 'The RESTORE that MIGRATE sends to a node that is importing a slot.',
-      syntax:
-        'key@0 ttl:integer serialized-value [REPLACE^3.0.0] [ABSTTL^5.0.0] [IDLETIME=seconds:integer^5.0.0] [FREQ=frequency:integer^5.0.0]',
-      since: '3.0.0',
-      changes: [
-        '3.0.0 the option `REPLACE`',
-        '5.0.0 the option `ABSTTL`',
-        '5.0.0 the options `IDLETIME` and `FREQ`',
-      ],
-      group: 'server',
-      complexity: 'O(N*log(N)) in the elements of a sorted set, O(N) for others',
-      arity: -4,
-      flags: ['write', 'denyoom', 'asking'],
-      categories: ['keyspace', 'dangerous'],
-      keys: [keyAt(1, 'OW', 'update')],
-      findLongArgument,
-      handler: (client, request) => restore(persistence, decoder, largePayloads, client, request.texts()),
-    },
+    ...dumpCommands(persistence),
   ];
 }
 
@@ -169,124 +101,6 @@ function backgroundSave({ saving, aof }: Persistence, client: Client, args: read
     saving.begin();
     reply.simple('Background saving started');
   }
-}
-
-function dump({ snapshots }: Persistence, client: Client, args: readonly string[]): void {
-  const value = client.database.readStored(args[1]);
-  if (value === undefined) {
-    client.reply.nullBulk();
-    return;
-  }
-  const { values } = client.server.config;
-  client.reply.bulkBuffer(
-    encodeDumpPayload(value, {
-      version: snapshots.version,
-      listMaxListpackSize: values['list-max-listpack-size'],
-      compression: values.rdbcompression,
-    }),
-  );
-}
-
-interface RestoreOptions {
-  replace: boolean;
-  isAbsolute: boolean;
-  idleSeconds: number;
-  frequency: number;
-}
-
-/** The options of most keys that MIGRATE sends. */
-const NO_OPTIONS: Readonly<RestoreOptions> = {
-  replace: false,
-  isAbsolute: false,
-  idleSeconds: -1,
-  frequency: -1,
-};
-
-function restore(
-  persistence: Persistence,
-  decoder: DumpDecoder,
-  largePayloads: LargePayloads,
-  client: Client,
-  args: readonly string[],
-): void {
-  const { database, reply, server } = client;
-  const options = optionsFor(client, args);
-  if (typeof options === 'string') {
-    reply.error(options);
-    return;
-  }
-  const key = args[1];
-  const timeToLive = parseInteger(args[2]);
-  if (!(timeToLive >= 0)) {
-    reply.error(Number.isNaN(timeToLive) ? NOT_AN_INTEGER : 'ERR Invalid TTL value, must be >= 0');
-    return;
-  }
-  const decoded =
-    largePayloads.take(client.request) ??
-    decoder.decodeText(args[3], server.keyspace.limits, persistence.verifiesChecksums);
-  if (!decoded.ok) {
-    if (decoded.problem === 'format') server.log.warning(`RESTORE: ${decoded.reason}`);
-    reply.error(
-      decoded.problem === 'footer' ? 'ERR DUMP payload version or checksum are wrong' : 'ERR Bad data format',
-    );
-    return;
-  }
-  if (server.config.values['sanitize-dump-payload'] !== 'no') server.statistics.dumpPayloadSanitizations++;
-  const wasDeleted = options.replace && database.delete(key);
-  const expireAtMs = timeToLive === 0 || options.isAbsolute ? timeToLive : timeToLive + server.keyspace.nowMs;
-  // A replica keeps expired keys until its master deletes them.
-  if (expireAtMs !== 0 && expireAtMs <= server.keyspace.nowMs && server.keyspace.expiryMode === 'delete') {
-    if (wasDeleted) {
-      const word = server.config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
-      server.dispatcher.propagateTexts(client, [word, key]);
-      database.modified(key);
-      notify(client, EventClass.Generic, 'del', key);
-    }
-    reply.ok();
-    return;
-  }
-  const entry = database.add(key, decoded.content, expireAtMs === 0 ? null : expireAtMs);
-  if (expireAtMs !== 0 && !options.isAbsolute) {
-    const absolute = [...args.slice(0, 2), String(expireAtMs), ...args.slice(3), 'ABSTTL'];
-    server.dispatcher.propagateTexts(client, absolute);
-  }
-  const { accessMark, nowMs } = server.keyspace;
-  entry.access = markFor(options, server.config.values['maxmemory-policy'], accessMark, nowMs);
-  database.modified(key);
-  notify(client, EventClass.Generic, 'restore', key);
-  reply.ok();
-}
-
-/** Parses the options of RESTORE. Returns the text of the error if they are invalid or the key exists. */
-function optionsFor({ database }: Client, args: readonly string[]): Readonly<RestoreOptions> | string {
-  const options = args.length === 4 ? NO_OPTIONS : restoreOptions(args);
-  if (typeof options === 'string' || options.replace || !database.exists(args[1])) return options;
-  return 'BUSYKEY Target key name already exists.';
-}
-
-function restoreOptions(args: readonly string[]): RestoreOptions | string {
-  const options: RestoreOptions = { replace: false, isAbsolute: false, idleSeconds: -1, frequency: -1 };
-  for (let i = 4; i < args.length; i++) {
-    const hasMore = i + 1 < args.length;
-    if (isWord(args[i], 'replace')) {
-      options.replace = true;
-    } else if (isWord(args[i], 'absttl')) {
-      options.isAbsolute = true;
-    } else if (isWord(args[i], 'idletime') && hasMore && options.frequency === -1) {
-      const seconds = parseInteger(args[++i]);
-      if (Number.isNaN(seconds)) return NOT_AN_INTEGER;
-      if (seconds < 0) return 'ERR Invalid IDLETIME value, must be >= 0';
-      options.idleSeconds = seconds;
-    } else if (isWord(args[i], 'freq') && hasMore && options.idleSeconds === -1) {
-      const frequency = parseInteger(args[++i]);
-      if (Number.isNaN(frequency)) return NOT_AN_INTEGER;
-      if (frequency < 0 || frequency > 255) return 'ERR Invalid FREQ value, must be >= 0 and <= 255';
-      options.frequency = frequency;
-    } else {
-      return SYNTAX_ERROR;
-    }
-  }
-  return options;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Reads large RESTORE payloads in slices before their command is executed, and keeps the values until then. */
-import type { Value } from '../keyspace/values/value.js';
+import type { DetachedValue } from '../keyspace/value.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { LongArgument } from '../server/dispatch/long-arguments.js';
@@ -26,7 +26,7 @@ export class LargePayloads {
     let reader = this.readers.get(request);
     if (reader === undefined) {
       reader = new LargeDumpReader(
-        request.text(3),
+        request.buffer.subarray(request.startOf(3), request.endOf(3)),
         server.keyspace.limits,
         this.persistence.verifiesChecksums,
       );
@@ -37,7 +37,7 @@ export class LargePayloads {
   }
 
   /** Returns the value that was read for a command, or null if it was not read in advance. */
-  take(request: Request): DecodedDump<Value> | null {
+  take(request: Request): DecodedDump<DetachedValue> | null {
     const outcome = this.readers.get(request)?.outcome ?? null;
     // A command can be executed twice, but a value must not be in the keyspace twice.
     this.readers.delete(request);

@@ -7,6 +7,7 @@
  */
 
 import type { ByteRange } from '../resp/byte-range.js';
+import { NO_BYTES } from '../resp/byte-ranges.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import { dialectOf, type Dialect } from './dialect.js';
@@ -31,7 +32,7 @@ const UINT32_LIMIT = 0x1_0000_0000;
 export class RdbInput {
   /** The version of the snapshot or payload. The owner sets it when it has read the magic or the footer. */
   version: number = DEFAULT_RDB_VERSION;
-  private window: Buffer = Buffer.alloc(0);
+  private window = NO_BYTES;
   private position = 0;
   private end = 0;
   /** Whether the window is memory of this class, to which bytes can be appended. */

@@ -104,6 +104,11 @@ export class PubSub {
     return receivers;
   }
 
+  /** False if no message on an ordinary channel would reach anyone. */
+  get hasListeners(): boolean {
+    return this.channels.size > 0 || this.patterns.size > 0 || this.observers.size > 0;
+  }
+
   countSubscribers(channel: string): number {
     return this.channels.get(channel)?.size ?? 0;
   }

@@ -37,7 +37,7 @@ import {
 import { Info } from './info.js';
 import { Blocking } from './keys/blocking.js';
 import { KeyHolds } from './keys/key-holds.js';
-import { EventClass, Notifications } from './keys/notifications.js';
+import { Notifications } from './keys/notifications.js';
 import type { TargetCopies } from './keys/target-copies.js';
 import { Tracking } from './keys/tracking.js';
 import { Watching } from './keys/watching.js';
@@ -207,7 +207,7 @@ export class Server {
     this.runId = parts.platform.random.hex(40);
     this.keyspace = new Keyspace(
       parts.config.values.databases,
-      encodingLimitsOf(parts.config, parts.platform.random.integer(0x100000000)),
+      encodingLimitsOf(parts.config, parts.platform.random.secret()),
       parts.mode === 'cluster',
     );
     this.accessFrequency = new AccessFrequency(parts.platform.random, () => ({
@@ -215,7 +215,7 @@ export class Server {
       decayMinutes: this.config.values['lfu-decay-time'],
     }));
     this.acl = new Acl(this);
-    this.notifications = new Notifications(this.pubsub, parts.config);
+    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace);
     this.blocking = new Blocking(this);
     this.pause = new Pause(this);
     this.keyHolds = new KeyHolds(this);
@@ -370,11 +370,6 @@ export class Server {
     );
   }
 
-  /** Publishes a keyspace event. */
-  notify(eventClass: EventClass, event: string, key: string, databaseIndex: number): void {
-    this.notifications.publish(eventClass, event, key, databaseIndex);
-  }
-
   private readonly endTurn = (): void => {
     this.turnEndScheduled = false;
     if (this.resumeList.length > 0) {
@@ -396,8 +391,6 @@ export class Server {
       if (this.clients.measuresMemory) this.clients.remeasure(client);
     }
     if (this.clients.measuresMemory) this.clients.evictSurplus();
-    // A suspended command keeps the collections that it works on.
-    if (!this.dispatcher.isExecuting) this.keyspace.packOldCollections();
     this.accountTurn();
   };
 
@@ -419,6 +412,7 @@ export class Server {
     this.cronRuns++;
     const { nowMs } = this;
     this.statistics.sample(nowMs);
+    this.keyspace.clearEntries();
     this.memory.check();
     this.tracking.forgetSurplus();
     if (this.expiryTimer === null) this.expireActively();
@@ -502,17 +496,12 @@ export class Server {
 
   private keyspaceHooks(): KeyspaceHooks {
     return {
-      observesRange: (request, index) =>
-        this.notifications.areEnabled ||
-        this.targetCopies?.arePossible === true ||
-        this.tracking.hasPrefixOf(request, index),
-      keyAdded: (database, key) => {
-        this.blocking.keyReady(database, key);
-        this.notify(EventClass.NewKey, 'new', key, database.index);
-      },
-      keyMissed: (database, key) => this.notify(EventClass.KeyMiss, 'keymiss', key, database.index),
+      observesRange: (entry) => this.targetCopies?.arePossible === true || this.tracking.hasPrefixOf(entry),
+      keyEvent: (entry, event) => this.notifications.publish(entry, event),
+      tableReplaced: (database, before) => this.watching.tableReplaced(database, before),
       keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
       keyTouched: (database, key) => {
+        this.watching.keyTouched(database, key);
         if (!this.keyHolds.isIdle) this.keyHolds.noteChange(database, key);
         if (this.targetCopies?.arePossible === true) this.targetCopies.noteChange(key);
         this.tracking.keyTouched(key);
@@ -522,7 +511,6 @@ export class Server {
         this.tracking.keyExpired(key);
         const word = this.config.values['lazyfree-lazy-expire'] ? 'UNLINK' : 'DEL';
         this.propagation.add(database.index, [word, key]);
-        this.notify(EventClass.Expired, 'expired', key, database.index);
         if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
       },
     };

@@ -52,11 +52,18 @@ export function isElement(bytes: Buffer, at: number, other: Buffer, start: numbe
 }
 
 /** Among pairs of elements from `from` to `to`: the position of the pair that begins with these bytes, or -1. */
-export function findPair(bytes: Buffer, from: number, to: number, other: Buffer, start: number, end: number): number {
+export function findPair(
+  bytes: Buffer,
+  from: number,
+  to: number,
+  other: Buffer,
+  start: number,
+  end: number,
+): number {
   const length = end - start;
   // Names mostly differ in their last byte. That of an empty name is its length.
   const last = length === 0 ? 0 : other[end - 1];
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const second = elementEnd(bytes, at);
     if (bytes[second - 1] === last && isElement(bytes, at, other, start, end)) return at;
     at = elementEnd(bytes, second);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Keyspace } from '../../src/keyspace/keyspace.js';
-import { DEFAULT_ENCODING_LIMITS } from '../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../src/keyspace/encoding-limits.js';
 import type { Logger } from '../../src/log/logger.js';
 import { SnapshotFrame } from '../../src/persistence/snapshot/snapshot-frame.js';
 import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
@@ -151,7 +151,7 @@ describe('snapshots and a stock redis-server', () => {
     await stock.client.select(0);
     const differences: string[] = [];
     const checks: Promise<void>[] = [];
-    keyspace.databases[0].entries.forEach(({ key, value }) => {
+    keyspace.databases[0].forEach(({ key, value }) => {
       if (typeof value !== 'object' || Buffer.isBuffer(value)) return;
       const ours = value.encoding;
       const check = async (): Promise<void> => {

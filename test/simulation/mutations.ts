@@ -17,6 +17,8 @@ import { KeyTransfer } from '../../src/migration/key-transfer.js';
 import { AppendLog } from '../../src/persistence/aof/append-log.js';
 import { CommandBuffer } from '../../src/persistence/aof/command-buffer.js';
 import { KeyspaceLoader } from '../../src/persistence/loading/keyspace-loader.js';
+import { DetachedValue, TypeCode } from '../../src/keyspace/value.js';
+import { setText } from '../../src/value-types/string/string.js';
 import { DumpEncoder } from '../../src/persistence/rdb/dump-payload.js';
 import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
 import { FileSystem } from '../../src/platform/virtual/disk/file-system.js';
@@ -388,8 +390,10 @@ export const mutations: readonly Mutation[] = [
         DumpEncoder,
         'prepare',
         (original) =>
-          function (this: DumpEncoder) {
-            return original.call(this, 'another value');
+          function (this: DumpEncoder, value) {
+            const other = new DetachedValue(TypeCode.String, value.limits);
+            setText(other, 'another value');
+            return original.call(this, other);
           },
       ),
     plan: (seed) => clusterScenario(seed, SLOW_MOVE),

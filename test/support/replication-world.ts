@@ -2,7 +2,7 @@
 import { dataCommands } from '../../src/commands/index.js';
 import { serverCommands } from '../../src/commands/server-commands.js';
 import { ServerConfig } from '../../src/config/server-config.js';
-import { freezeValue } from '../../src/keyspace/values/value.js';
+import { runToEnd } from '../../src/persistence/rdb/value-writing.js';
 import { createLogger } from '../../src/log/logger.js';
 import type { SnapshotFacts } from '../../src/persistence/loading/keyspace-loader.js';
 import { NO_ACCESS_VALUES } from '../../src/persistence/access-marks.js';
@@ -201,11 +201,11 @@ export class ReplicatedServer {
   dataset(): Record<string, string> {
     const all: [string, string][] = [];
     for (const database of this.server.keyspace.databases) {
-      database.entries.forEach((entry) => {
+      database.forEach((entry) => {
         const output = new RdbOutput(false);
-        const writer = new RdbWriter(output, { version: 10, listMaxListpackSize: -2 });
+        const writer = new RdbWriter(output);
         const expireAtMs = entry.expiresAtMs ?? -1;
-        writer.entry('', freezeValue(entry.value), expireAtMs, NO_ACCESS_VALUES);
+        runToEnd(writer.entry('', entry, expireAtMs, NO_ACCESS_VALUES));
         all.push([`${database.index}/${entry.key}`, output.take().latin1Slice()]);
       });
     }

@@ -46,8 +46,7 @@ export class SlotTargetCopies implements TargetCopies {
 
   /** The pinned keys of a slot that do not exist. A cluster manager must pass them to MIGRATE like the others. */
   deletedKeysIn(slot: Slot): string[] {
-    const { entries } = this.database;
-    return [...(this.recorded.pinned.get(slot) ?? [])].filter((key) => entries.get(key) === undefined);
+    return [...(this.recorded.pinned.get(slot) ?? [])].filter((key) => this.database.get(key) === undefined);
   }
 
   noteUnsettled(key: string): void {
@@ -72,7 +71,7 @@ export class SlotTargetCopies implements TargetCopies {
   noteMoved(key: string): void {
     if (!this.mayExist(key)) return;
     if (this.isPinned(key)) this.record('unpinned', key);
-    this.movedKey = this.database.entries.get(key) === undefined ? null : key;
+    this.movedKey = this.database.get(key) === undefined ? null : key;
   }
 
   private record(kind: 'pinned' | 'unpinned', key: string): void {

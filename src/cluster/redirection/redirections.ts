@@ -76,10 +76,8 @@ export class Redirections implements Gate, SlotRules {
   ) {
     const [database] = server.keyspace.databases;
     const isStored = (key: string): boolean => {
-      const entry = database.entries.get(key);
-      return (
-        (entry !== undefined && !database.isExpired(entry)) || server.targetCopies?.isPinned(key) === true
-      );
+      const entry = database.get(key);
+      return (entry !== undefined && !entry.isExpired) || server.targetCopies?.isPinned(key) === true;
     };
     this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
   }

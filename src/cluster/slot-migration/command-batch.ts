@@ -2,7 +2,7 @@
  * Encodes the commands that create keys at the target of a slot migration, and collects them in large buffers. Small
  * strings are sent as SET, which costs both sides the least. Other values are sent as RESTORE.
  */
-import type { StoredValue } from '../../keyspace/store/packed-collections.js';
+import type { Value } from '../../keyspace/value.js';
 import type { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
 import { writeLatin1 } from '../../resp/byte-ranges.js';
 import { encodeCommands } from '../../resp/command-writer.js';
@@ -28,14 +28,13 @@ export class CommandBatch {
   }
 
   /** @param expireAtMs 0: the key does not expire */
-  set(key: string, value: string | StoredValue, expireAtMs: number): void {
-    const length = typeof value === 'string' ? value.length : value.end - value.start;
+  set(key: string, value: Value, expireAtMs: number): void {
+    const { length } = value;
     this.reserve(key.length + length + FRAME_BYTES);
     const { buffer } = this;
     const head = `*${expireAtMs === 0 ? 3 : 5}\r\n${bulk('SET')}${bulk(key)}`;
     const at = writeHeader(buffer, writeLatin1(buffer, this.used, head), BULK, length);
-    if (typeof value === 'string') writeLatin1(buffer, at, value);
-    else value.bytes.copy(buffer, at, value.start, value.end);
+    value.bytes.copy(buffer, at, value.start, value.end);
     const tail = expireAtMs === 0 ? '\r\n' : `\r\n${bulk('PXAT')}${bulk(String(expireAtMs))}`;
     this.advance(writeLatin1(buffer, at + length, tail));
   }

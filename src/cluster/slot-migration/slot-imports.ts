@@ -90,7 +90,7 @@ export class SlotImports {
       input: new ImportInput(client),
       mark: this.foreignKeys.mark('begin', name, sourceId, slots),
       entry,
-      dataset: server.keyspace.databases[0].entries,
+      dataset: server.keyspace.databases[0].table,
       errorsBefore: client.reply.errorCount,
       state: 'receiving-snapshot',
       preparedMs: 0,
@@ -261,7 +261,7 @@ export class SlotImports {
   private problemOf({ client, errorsBefore, dataset }: SlotImport): string | null {
     const { reply } = client;
     if (reply.errorCount !== errorsBefore) return `a command was refused: ${reply.lastError}`;
-    const isSame = this.parts.server.keyspace.databases[0].entries === dataset;
+    const isSame = this.parts.server.keyspace.databases[0].table === dataset;
     return isSame ? null : 'the dataset was emptied or replaced';
   }
 

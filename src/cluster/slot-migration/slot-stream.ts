@@ -12,12 +12,10 @@
 import type { Database } from '../../keyspace/database.js';
 import type { SlotIndex } from '../../keyspace/slot-index.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
-import { Packed } from '../../keyspace/store/packed-collections.js';
-import { copyOf } from '../../keyspace/values/value.js';
 import { LargePayload } from '../../migration/large-payload.js';
 import { DumpEncoder, type DumpOptions } from '../../persistence/rdb/dump-payload.js';
-import { isStored } from '../../persistence/rdb/stored-encoder.js';
-import { smallValueOf } from '../../persistence/rdb/value-encoder.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { needsSteps } from '../../value-types/index.js';
 import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { Request } from '../../resp/request.js';
 import { NO_DATABASE, type PropagationSink } from '../../server/dispatch/propagation.js';
@@ -52,7 +50,7 @@ export class SlotStream implements PropagationSink {
   private readonly phases = new Uint8Array(SLOT_COUNT);
   private readonly waiting: Iterator<number>;
   private readonly database: Database;
-  private readonly entries: KeyTable;
+  private readonly table: KeyTable;
   private readonly batch: CommandBatch;
   private readonly dumps: DumpEncoder;
   private readonly dumpOptions: DumpOptions;
@@ -84,12 +82,11 @@ export class SlotStream implements PropagationSink {
     onBytes: (bytes: Buffer) => boolean,
     private readonly onChange: () => void,
   ) {
-    const { values } = server.config;
     [this.database] = server.keyspace.databases;
-    this.entries = this.database.entries;
+    this.table = this.database.table;
     this.batch = new CommandBatch(onBytes);
     // Both sides are usually in the same network, where compression costs more time than it saves.
-    this.dumpOptions = { compression: false, listMaxListpackSize: values['list-max-listpack-size'] };
+    this.dumpOptions = { compression: false };
     this.dumps = new DumpEncoder(this.dumpOptions);
     this.waiting = [...slots].values();
     for (const slot of slots) this.phases[slot] = WAITING;
@@ -179,7 +176,7 @@ export class SlotStream implements PropagationSink {
   }
 
   private checkDataset(): void {
-    if (this.database.entries !== this.entries) this.isBroken = true;
+    if (this.database.table !== this.table) this.isBroken = true;
   }
 
   private step(): boolean {
@@ -217,19 +214,18 @@ export class SlotStream implements PropagationSink {
   /** Returns false, and sends nothing, if the value is large. */
   private sendKey(key: string): boolean {
     const { batch, dumps } = this;
-    const entry = this.database.peek(key);
-    if (entry === undefined) {
+    const entry = this.database.named(key).forPeek();
+    if (!entry.exists) {
       // The target may have an older value.
       batch.add(['DEL', key]);
       return true;
     }
-    const value = smallValueOf(entry);
-    if (value === null) return false;
+    if (needsSteps(entry)) return false;
     const expireAtMs = entry.expiresAtMs ?? 0;
-    if (typeof value === 'string' || (isStored(value) && value.kind === Packed.Not)) {
-      batch.set(key, value, expireAtMs);
+    if (entry.type === TypeCode.String) {
+      batch.set(key, entry, expireAtMs);
     } else {
-      batch.restore(key, expireAtMs, dumps, dumps.prepare(value));
+      batch.restore(key, expireAtMs, dumps, dumps.prepare(entry));
     }
     this.keysSent++;
     return true;
@@ -238,17 +234,13 @@ export class SlotStream implements PropagationSink {
   private freezeLarge(keys: readonly string[]): void {
     const large: LargeKey[] = [];
     for (const key of keys) {
-      const entry = this.database.peek(key);
-      if (entry === undefined) {
+      const entry = this.database.named(key).forPeek();
+      if (!entry.exists) {
         this.batch.add(['DEL', key]);
         continue;
       }
-      const { value, expiresAtMs } = entry;
-      // A Buffer can change in place, so it cannot be frozen.
-      const payload = new LargePayload(Buffer.isBuffer(value) ? copyOf(value) : value, this.dumpOptions);
-      // The value is frozen when its first piece is serialised.
-      payload.serialiseNext();
-      large.push({ key, expireAtMs: expiresAtMs ?? 0, payload });
+      const payload = new LargePayload(entry, this.dumpOptions);
+      large.push({ key, expireAtMs: entry.expiresAtMs ?? 0, payload });
     }
     this.large = large;
   }

@@ -4,8 +4,9 @@
  * As in Redis, its subcommands are not in the command table. Other parts of the server (persistence, the
  * cluster) register subcommands of their own, such as RELOAD and LOADAOF.
  */
-import { encodingOf } from '../../keyspace/values/string-value.js';
-import { isStringValue, memoryOf } from '../../keyspace/values/value.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { typeOf } from '../../value-types/index.js';
+import { setText } from '../../value-types/string/string.js';
 import type { Request } from '../../resp/request.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseDouble } from '../../resp/numbers.js';
@@ -45,20 +46,20 @@ function digest({ reply, server }: Client): void {
 function digestValues({ reply, server, database }: Client, request: Request): void {
   const keys = request.texts(2);
   reply.arrayHeader(keys.length);
-  for (const key of keys) reply.simple(digestOfEntry(database.peek(key), server.platform.hash));
+  for (const key of keys) reply.simple(digestOfEntry(database.named(key).forPeek(), server.platform.hash));
 }
 
 function describeObject({ reply, server, database }: Client, request: Request): void {
   // An expired key is shown too, because a replica keeps it until its master deletes it.
-  const entry = database.entries.get(request.text(2));
+  const entry = database.get(request.text(2));
   if (entry === undefined) {
     reply.error(NO_SUCH_KEY);
     return;
   }
   const idleSeconds = Math.max(0, (Math.floor(server.keyspace.nowMs / 1000) & 0xffffff) - entry.access);
   reply.simple(
-    `Value at:${addressOfValue(entry)} refcount:1 encoding:${encodingOf(entry.value)} ` +
-      `serializedlength:${memoryOf(entry.value)} lru:${entry.access} lru_seconds_idle:${idleSeconds}`,
+    `Value at:${addressOfValue(entry)} refcount:1 encoding:${typeOf(entry).encoding(entry)} ` +
+      `serializedlength:${entry.sizeBytes} lru:${entry.access} lru_seconds_idle:${idleSeconds}`,
   );
 }
 
@@ -75,11 +76,12 @@ function populate(client: Client, request: Request): void {
     return;
   }
   for (let i = 0; i < count; i++) {
-    const key = `${prefix}:${i}`;
-    if (database.exists(key)) continue;
+    const entry = database.named(`${prefix}:${i}`).forWrite();
+    if (entry.exists) continue;
     const value = `value:${i}`;
-    database.add(key, size === 0 ? value : value.slice(0, size).padEnd(size, '\0'));
-    database.touched(key);
+    entry.makeWritable(TypeCode.String);
+    setText(entry, size === 0 ? value : value.slice(0, size).padEnd(size, '\0'));
+    entry.touch();
   }
   reply.ok();
 }
@@ -107,21 +109,19 @@ function hashTableStatistics(client: Client, request: Request): void {
 }
 
 function hashTableStatisticsOfKey({ reply, database }: Client, request: Request): void {
-  const entry = database.peek(request.text(2));
-  if (entry === undefined) {
+  const entry = database.at(request, 2).forPeek();
+  if (!entry.exists) {
     reply.error(NO_SUCH_KEY);
     return;
   }
-  const { value } = entry;
-  const isHashTable =
-    !isStringValue(value) && (value.encoding === 'hashtable' || value.encoding === 'skiplist');
-  if (!isHashTable) {
+  const encoding = typeOf(entry).encoding(entry);
+  if (encoding !== 'hashtable' && encoding !== 'skiplist') {
     reply.error('ERR The value stored at the specified key is not represented using an hash table');
     return;
   }
   reply.verbatim(
     'txt',
-    `Hash table 0 stats (main hash table):\n table size: ${value.size}\n number of elements: ${value.size}\n`,
+    `Hash table 0 stats (main hash table):\n table size: ${entry.size}\n number of elements: ${entry.size}\n`,
   );
 }
 

@@ -1,196 +1,173 @@
-/** Commands about keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, MOVE, KEYS, RANDOMKEY. */
-import { copyOf } from '../../keyspace/values/value.js';
-import { isWord } from '../../resp/ascii.js';
-import { matchesGlob } from '../../resp/glob.js';
-import { freeEffort, LAZY_FREE_EFFORT } from '../../keyspace/values/free-effort.js';
+/** Commands about given keys of any type. */
+import type { Entry } from '../../keyspace/entry.js';
+import { DELETED, keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { DATABASE_OUT_OF_RANGE, NO_SUCH_KEY, SAME_OBJECT, SYNTAX_ERROR } from '../error-texts.js';
-import { notify } from '../lookups.js';
-import { databaseIndexArgument } from './databases.js';
+import { keyAt, keyRange } from '../../server/dispatch/command.js';
+import { typeOf } from '../../value-types/index.js';
+import { commandsWith } from '../declaration.js';
+import { NO_SUCH_KEY, SAME_OBJECT, SYNTAX_ERROR } from '../error-texts.js';
+import { databaseAt } from './databases.js';
 
-/** The number of attempts after which RANDOMKEY on a replica may return an expired key. */
-const MAX_TRIES = 100;
+/** Redis frees values with a greater effort in the background. */
+const LAZY_FREE_EFFORT = 64;
 
-export function deleteKeys(client: Client, args: string[]): void {
-  deleteAll(client, args, client.server.config.values['lazyfree-lazy-user-del']);
+const RENAME_FROM = keyEvent('Generic', 'rename_from');
+const RENAME_TO = keyEvent('Generic', 'rename_to');
+const MOVE_FROM = keyEvent('Generic', 'move_from');
+const MOVE_TO = keyEvent('Generic', 'move_to');
+const COPY_TO = keyEvent('Generic', 'copy_to');
+
+const MANY = {
+  group: 'generic',
+  complexity: 'O(N) in the keys given',
+  tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
+};
+const deletes = commandsWith({
+  ...MANY,
+  flags: ['write', 'fast'],
+  keys: [keyRange(1, -1, 1, 'RM', 'delete')],
+});
+const counts = commandsWith({ ...MANY, flags: ['readonly', 'fast'], keys: [keyRange(1, -1, 1, 'RO')] });
+const single = commandsWith({ group: 'generic', complexity: 'O(1)', flags: ['write', 'fast'] });
+
+export const keyCommands = [
+  deletes('del key@0...', -2, '1.0.0', 'Deletes keys.', del, { flags: ['write'] }),
+  deletes('unlink key@0...', -2, '4.0.0', 'Deletes keys, as DEL does.', unlink),
+  counts('exists key@0...', -2, '1.0.0', 'Counts which of the keys exist.', exists, {
+    changes: ['3.0.3 several keys'],
+  }),
+  counts('touch key@0...', -2, '3.2.1', 'Marks keys as just used, and counts those that exist.', touch),
+  single('type key@0', 2, '1.0.0', 'Tells the type of a value.', type, {
+    flags: ['readonly', 'fast'],
+    keys: [keyAt(1, 'RO')],
+  }),
+  single('rename key@0 newkey@1', 3, '1.0.0', 'Renames a key, replacing the one of the new name.', rename, {
+    flags: ['write'],
+    keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'OW', 'update')],
+  }),
+  single('renamenx key@0 newkey@1', 3, '1.0.0', 'Renames a key if the new name is free.', renamenx, {
+    changes: ['3.2.0 no error when both names are the same'],
+    keys: [keyAt(1, 'RW', 'access', 'delete'), keyAt(2, 'OW', 'insert')],
+  }),
+  single('move key@0 db:integer', 3, '1.0.0', 'Moves a key to another database.', move, {
+    keys: [keyAt(1, 'RW', 'access', 'update')],
+  }),
+  single(
+    'copy source@0 destination@1 [DB=destination-db:integer] [REPLACE]',
+    -3,
+    '6.2.0',
+    'Copies a value to another key.',
+    copy,
+    {
+      complexity: 'O(N) in the elements of the value',
+      flags: ['write', 'denyoom'],
+      keys: [keyAt(1, 'RO', 'access'), keyAt(2, 'OW', 'update')],
+    },
+  ),
+];
+
+function del(client: Client, request: Request): void {
+  deleteAll(client, request, client.server.config.values['lazyfree-lazy-user-del']);
 }
 
-export function unlinkKeys(client: Client, args: string[]): void {
-  deleteAll(client, args, true);
+function unlink(client: Client, request: Request): void {
+  deleteAll(client, request, true);
 }
 
-/**
- * Deletes keys. Deleting takes constant time for a value of any size.
- * @param lazily count large values as freed lazily in the statistics
- */
-function deleteAll(client: Client, args: string[], lazily: boolean): void {
-  const { database, server } = client;
+/** @param lazily count large values as freed lazily in the statistics */
+function deleteAll({ database, reply, server }: Client, request: Request, lazily: boolean): void {
   let deleted = 0;
-  for (let i = 1; i < args.length; i++) {
-    const value = lazily ? database.peek(args[i])?.value : undefined;
-    if (!database.delete(args[i])) continue;
-    if (value !== undefined && freeEffort(value) > LAZY_FREE_EFFORT) server.statistics.lazilyFreedObjects++;
-    database.modified(args[i]);
-    notify(client, EventClass.Generic, 'del', args[i]);
+  for (let i = 1; i < request.count; i++) {
+    server.keyspace.reuseEntries();
+    const entry = database.at(request, i).forWrite();
+    if (!entry.exists) continue;
+    if (lazily && typeOf(entry).freeEffort(entry) > LAZY_FREE_EFFORT) server.statistics.lazilyFreedObjects++;
+    entry.remove();
+    entry.changed(DELETED);
     deleted++;
   }
-  client.reply.integer(deleted);
+  reply.integer(deleted);
 }
 
-export function exists(client: Client, args: string[]): void {
+function exists(client: Client, request: Request): void {
+  countExisting(client, request, false);
+}
+
+function touch(client: Client, request: Request): void {
+  countExisting(client, request, true);
+}
+
+function countExisting({ database, reply }: Client, request: Request, marksAccess: boolean): void {
   let count = 0;
-  for (let i = 1; i < args.length; i++) {
-    if (client.database.readEntry(args[i]) !== undefined) count++;
+  for (let i = 1; i < request.count; i++) {
+    database.keyspace.reuseEntries();
+    const entry = database.at(request, i);
+    if ((marksAccess ? entry.forRead() : entry.forInspection()).exists) count++;
   }
-  client.reply.integer(count);
+  reply.integer(count);
 }
 
-export function touch(client: Client, args: string[]): void {
-  let count = 0;
-  for (let i = 1; i < args.length; i++) {
-    if (client.database.read(args[i]) !== undefined) count++;
-  }
-  client.reply.integer(count);
+function type({ database, reply }: Client, request: Request): void {
+  const entry = database.at(request, 1).forInspection();
+  reply.simple(entry.exists ? typeOf(entry).name : 'none');
 }
 
-export function type(client: Client, args: string[]): void {
-  const entry = client.database.readEntry(args[1]);
-  client.reply.simple(entry === undefined ? 'none' : entry.type);
+function rename({ database, reply }: Client, request: Request): void {
+  const source = database.at(request, 1).forWrite();
+  if (!source.exists) return reply.error(NO_SUCH_KEY);
+  if (!request.areEqual(1, 2)) transfer(source, database.at(request, 2).forWrite(), RENAME_FROM, RENAME_TO);
+  reply.ok();
 }
 
-export function rename(client: Client, args: string[]): void {
-  if (renameKey(client, args[1], args[2], false) !== 'no such key') client.reply.ok();
+function renamenx({ database, reply }: Client, request: Request): void {
+  const source = database.at(request, 1).forWrite();
+  if (!source.exists) return reply.error(NO_SUCH_KEY);
+  const target = database.at(request, 2).forWrite();
+  reply.integer(target.exists ? 0 : 1);
+  if (!target.exists) transfer(source, target, RENAME_FROM, RENAME_TO);
 }
 
-export function renameIfMissing(client: Client, args: string[]): void {
-  const outcome = renameKey(client, args[1], args[2], true);
-  if (outcome !== 'no such key') client.reply.integer(outcome === 'renamed' ? 1 : 0);
-}
-
-function renameKey(
-  client: Client,
-  from: string,
-  to: string,
-  onlyIfMissing: boolean,
-): 'renamed' | 'left' | 'no such key' {
-  const { database } = client;
-  const entry = database.entryForWrite(from);
-  if (entry === undefined) {
-    client.reply.error(NO_SUCH_KEY);
-    return 'no such key';
-  }
-  if (from === to || (onlyIfMissing && database.exists(to))) return 'left';
-  const { value, expiresAtMs } = entry;
-  database.delete(to);
-  database.remove(entry);
-  database.add(to, value, expiresAtMs);
-  database.touched(from);
-  database.modified(to);
-  notify(client, EventClass.Generic, 'rename_from', from);
-  notify(client, EventClass.Generic, 'rename_to', to);
-  return 'renamed';
-}
-
-export function move(client: Client, args: string[]): void {
-  const { database: source, reply, server } = client;
-  if (server.mode === 'cluster') {
-    reply.error('ERR MOVE is not allowed in cluster mode');
-    return;
-  }
-  const key = args[1];
-  const index = databaseIndexArgument(client, args[2]);
-  if (Number.isNaN(index)) return;
-  const target = server.keyspace.databases[index];
-  if (target === undefined || source === target) {
-    reply.error(target === undefined ? DATABASE_OUT_OF_RANGE : SAME_OBJECT);
-    return;
-  }
-  const entry = source.entryForWrite(key);
-  if (entry === undefined || target.entryForWrite(key) !== undefined) {
-    reply.integer(0);
-    return;
-  }
-  const { value, expiresAtMs } = entry;
-  source.remove(entry);
-  target.add(key, value, expiresAtMs);
-  source.touched(key);
-  target.modified(key);
-  server.notify(EventClass.Generic, 'move_from', key, source.index);
-  server.notify(EventClass.Generic, 'move_to', key, target.index);
-  reply.integer(1);
-}
-
-export function copy(client: Client, args: string[]): void {
-  const { database: source, reply, server } = client;
-  const [, from, to] = args;
-  let target = source;
-  let replace = false;
-  for (let i = 3; i < args.length; i++) {
-    if (isWord(args[i], 'replace')) {
-      replace = true;
-    } else if (isWord(args[i], 'db') && i + 1 < args.length) {
-      const index = databaseIndexArgument(client, args[++i]);
-      if (Number.isNaN(index)) return;
-      const chosen = server.keyspace.databases[index];
-      if (chosen === undefined) {
-        reply.error(DATABASE_OUT_OF_RANGE);
-        return;
-      }
-      target = chosen;
-    } else {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
-  }
-  if (source === target && from === to) {
-    reply.error(SAME_OBJECT);
-    return;
-  }
-  const value = source.read(from);
-  const taken = target.entryForWrite(to);
-  if (value === undefined || (taken !== undefined && !replace)) {
-    reply.integer(0);
-    return;
-  }
-  const expiresAtMs = source.peek(from)?.expiresAtMs ?? null;
-  if (taken !== undefined) target.remove(taken);
-  target.add(to, copyOf(value), expiresAtMs);
-  target.modified(to);
-  server.notify(EventClass.Generic, 'copy_to', to, target.index);
-  reply.integer(1);
-}
-
-export function keys(client: Client, args: string[]): void {
+function move(client: Client, request: Request): void {
   const { database, reply } = client;
-  const pattern = args[1];
-  const { hiddenSlots } = database.keyspace;
-  const found: string[] = [];
-  database.entries.forEach((entry) => {
-    if (database.isExpired(entry) || hiddenSlots?.hasKey(entry.key) === true) return;
-    if (pattern === '*' || matchesGlob(pattern, entry.key)) found.push(entry.key);
-  });
-  reply.arrayHeader(found.length);
-  for (const key of found) reply.bulk(key);
+  if (client.server.mode === 'cluster') return reply.error('ERR MOVE is not allowed in cluster mode');
+  const other = databaseAt(client, request, 2);
+  if (other === null) return;
+  if (other === database) return reply.error(SAME_OBJECT);
+  const source = database.at(request, 1).forWrite();
+  const target = source.exists ? other.at(request, 1).forWrite() : null;
+  if (target === null || target.exists) return reply.integer(0);
+  transfer(source, target, MOVE_FROM, MOVE_TO);
+  reply.integer(1);
 }
 
-export function randomKey(client: Client): void {
-  const { database, reply, server } = client;
-  const { hiddenSlots } = server.keyspace;
-  const isEmpty = hiddenSlots !== null && server.keyspace.visibleSize(database) === 0;
-  for (let tries = 1; ; tries++) {
-    const entry = isEmpty ? undefined : database.entries.randomEntry(server.platform.random);
-    if (entry === undefined) {
-      reply.nullBulk();
-      return;
-    }
-    if (hiddenSlots?.hasKey(entry.key) === true) continue;
-    // A replica does not delete expired keys. When all its keys may have expired, the search must end after
-    // some attempts.
-    const mayGiveUp = tries > MAX_TRIES && database.expiringSize === database.size;
-    if (database.peek(entry.key) !== undefined || (mayGiveUp && server.keyspace.expiryMode !== 'delete')) {
-      reply.bulk(entry.key);
-      return;
-    }
+function transfer(source: Entry, target: Entry, fromEvent: KeyEvent, toEvent: KeyEvent): void {
+  if (target.exists) target.remove();
+  target.replace(source, source.expiresAtMs);
+  source.remove();
+  source.changed(fromEvent, 0);
+  target.changed(toEvent);
+}
+
+function copy(client: Client, request: Request): void {
+  const { database, reply } = client;
+  let other = database;
+  let replaces = false;
+  for (let i = 3; i < request.count; i++) {
+    if (request.isWord(i, 'replace')) replaces = true;
+    else if (request.isWord(i, 'db') && i + 1 < request.count) {
+      const chosen = databaseAt(client, request, ++i);
+      if (chosen === null) return;
+      other = chosen;
+    } else return reply.error(SYNTAX_ERROR);
   }
+  if (other === database && request.areEqual(1, 2)) return reply.error(SAME_OBJECT);
+  const source = database.at(request, 1).forRead();
+  const target = other.at(request, 2).forWrite();
+  if (!source.exists || (target.exists && !replaces)) return reply.integer(0);
+  const value = source.copy();
+  if (target.exists) target.remove();
+  target.replace(value, source.expiresAtMs);
+  target.changed(COPY_TO);
+  reply.integer(1);
 }

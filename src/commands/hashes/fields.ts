@@ -9,7 +9,13 @@ import { keyAt } from '../../server/dispatch/command.js';
 import type { Hash } from '../../value-types/hash/hash.js';
 import { HASH } from '../../value-types/hash/type.js';
 import { commandsWith } from '../declaration.js';
-import { NOT_A_FLOAT, NOT_AN_INTEGER, WOULD_BE_INFINITE, WOULD_OVERFLOW, wrongArgumentCount } from '../error-texts.js';
+import {
+  NOT_A_FLOAT,
+  NOT_AN_INTEGER,
+  WOULD_BE_INFINITE,
+  WOULD_OVERFLOW,
+  wrongArgumentCount,
+} from '../error-texts.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { addLongDoubles, formatLongDouble, LONGEST_FLOAT, parseLongDouble } from '../long-double.js';
 import { readAs, sizeOf, writeAs } from '../lookups.js';
@@ -64,7 +70,14 @@ function findField(hash: Hash, request: Request, index: number): boolean {
 function setField(hash: Hash, request: Request, index: number): boolean {
   const { buffer } = request;
   const valueStart = request.startOf(index + 1);
-  return hash.set(buffer, request.startOf(index), request.endOf(index), buffer, valueStart, request.endOf(index + 1));
+  return hash.set(
+    buffer,
+    request.startOf(index),
+    request.endOf(index),
+    buffer,
+    valueStart,
+    request.endOf(index + 1),
+  );
 }
 
 function hset(client: Client, request: Request): void {

@@ -44,21 +44,21 @@ function hgetall(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
   client.reply.mapHeader(hash.size);
-  for (hash.rewind(); hash.next(); ) writeField(client, hash, true);
+  for (hash.rewind(); hash.next();) writeField(client, hash, true);
 }
 
 function hkeys(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
   client.reply.arrayHeader(hash.size);
-  for (hash.rewind(); hash.next(); ) writeField(client, hash, false);
+  for (hash.rewind(); hash.next();) writeField(client, hash, false);
 }
 
 function hvals(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
   client.reply.arrayHeader(hash.size);
-  for (hash.rewind(); hash.next(); ) client.reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
+  for (hash.rewind(); hash.next();) client.reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
 }
 
 function hrandfield(client: Client, request: Request): void {

@@ -182,11 +182,11 @@ export function keyspaceSection(server: Server): InfoSection {
   };
 }
 
-function meanTtlMs({ entries }: Database, nowMs: number): number {
-  const samples = Math.min(entries.expiringSize, TTL_SAMPLES);
+function meanTtlMs({ table, expiringSize }: Database, nowMs: number): number {
+  const samples = Math.min(expiringSize, TTL_SAMPLES);
   if (samples === 0) return 0;
   let sum = 0;
   for (let position = 0; position < samples; position++)
-    sum += Math.max(0, entries.expireTimeAt(position) - nowMs);
+    sum += Math.max(0, table.expireTimeAt(position) - nowMs);
   return Math.floor(sum / samples);
 }

@@ -1,60 +1,54 @@
 /** APPEND and SETRANGE: commands that change a string value in place. */
-import { appended, lengthOfString, storedString, writableBytes } from '../../keyspace/values/string-value.js';
-import { isStringValue } from '../../keyspace/values/value.js';
+import { keyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument } from '../arguments.js';
-import { WRONG_TYPE } from '../error-texts.js';
-import { notify } from '../lookups.js';
+import { keyAt } from '../../server/dispatch/command.js';
+import { setRange, StringVariant } from '../../value-types/string/string.js';
+import { STRING } from '../../value-types/string/type.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
+import { writeAs } from '../lookups.js';
 import { mayHaveLength } from '../value-length.js';
 
-export function append(client: Client, args: string[]): void {
-  const { database } = client;
-  const [, key, text] = args;
-  const entry = database.entryForWrite(key);
-  let length = text.length;
-  if (entry === undefined) {
-    database.add(key, storedString(text));
-  } else {
-    const { value } = entry;
-    if (!isStringValue(value)) {
-      client.reply.error(WRONG_TYPE);
-      return;
-    }
-    length += lengthOfString(value);
-    if (!mayHaveLength(client, length)) return;
-    entry.value = appended(value, text);
-  }
-  database.modified(key);
-  notify(client, EventClass.String, 'append', key);
-  client.reply.integer(length);
+const APPEND = keyEvent('String', 'append');
+const SETRANGE = keyEvent('String', 'setrange');
+
+const changes = commandsWith({ group: 'string', flags: ['write', 'denyoom'] });
+
+export const changeCommands = [
+  changes('append key@0 value', 3, '2.0.0', 'Adds to the end of a string.', append, {
+    complexity: 'O(1) amortized',
+    flags: ['write', 'denyoom', 'fast'],
+    keys: [keyAt(1, 'RW', 'insert')],
+  }),
+  changes('setrange key@0 offset:integer value', 4, '2.2.0', 'Overwrites part of a string.', setrange, {
+    complexity: 'O(1) amortized, apart from the bytes written',
+    keys: [keyAt(1, 'RW', 'update')],
+  }),
+];
+
+function append(client: Client, request: Request): void {
+  const entry = client.database.at(request, 1);
+  if (writeAs(client, entry, STRING) === null || !mayHaveLength(client, entry.length + request.lengthOf(2)))
+    return;
+  const { exists } = entry;
+  setRange(entry, entry.length, request.buffer, request.startOf(2), request.lengthOf(2));
+  if (!exists) entry.setVariant(StringVariant.AsGiven);
+  entry.changed(APPEND);
+  client.reply.integer(entry.length);
 }
 
-export function setRange(client: Client, args: string[]): void {
-  const { database, reply } = client;
-  const [, key, offsetText, text] = args;
-  const offset = integerArgument(client, offsetText);
+function setrange(client: Client, request: Request): void {
+  const offset = integerAt(client, request, 2);
   if (Number.isNaN(offset)) return;
-  if (offset < 0) {
-    reply.error('ERR offset is out of range');
-    return;
+  if (offset < 0) return client.reply.error('ERR offset is out of range');
+  const entry = client.database.at(request, 1);
+  if (writeAs(client, entry, STRING) === null) return;
+  const length = request.lengthOf(3);
+  if (length > 0) {
+    if (!mayHaveLength(client, offset + length)) return;
+    setRange(entry, offset, request.buffer, request.startOf(3), length);
+    entry.changed(SETRANGE);
   }
-  const entry = database.entryForWrite(key);
-  const value = entry === undefined ? '' : entry.value;
-  if (!isStringValue(value)) {
-    reply.error(WRONG_TYPE);
-    return;
-  }
-  if (text.length === 0) {
-    reply.integer(lengthOfString(value));
-    return;
-  }
-  if (!mayHaveLength(client, offset + text.length)) return;
-  const bytes = writableBytes(value, offset + text.length);
-  bytes.latin1Write(text, offset, text.length);
-  if (entry === undefined) database.add(key, bytes);
-  else entry.value = bytes;
-  database.modified(key);
-  notify(client, EventClass.String, 'setrange', key);
-  reply.integer(bytes.length);
+  client.reply.integer(entry.length);
 }

@@ -1,123 +1,127 @@
 /** Commands that read string values, among them GETDEL and GETEX, which also change the key. */
-import { lengthOfString, sliceOfString } from '../../keyspace/values/string-value.js';
-import type { StringValue } from '../../keyspace/values/value.js';
-import { isStringValue } from '../../keyspace/values/value.js';
-import { isWord } from '../../resp/ascii.js';
+import type { Entry } from '../../keyspace/entry.js';
+import { DELETED } from '../../keyspace/key-events.js';
+import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument } from '../arguments.js';
+import { keyAt, keyRange } from '../../server/dispatch/command.js';
+import { writeString } from '../../value-types/string/string.js';
+import { STRING } from '../../value-types/string/type.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../error-texts.js';
-import { applyExpiry, clearExpiry, positiveExpireTimeArgument, type ExpireForm } from '../expire-time.js';
-import { notify, readString } from '../lookups.js';
-import { expireFormOf } from './expire-forms.js';
+import { applyExpiry, clearExpiry, expireFormAt, expireTimeAt, type ExpireForm } from '../expire-time.js';
+import { readAs } from '../lookups.js';
 
-/** Writes a string value as a bulk string, whichever of its forms it is stored in. */
-export function writeString(client: Client, value: StringValue): void {
-  if (typeof value === 'string') client.reply.bulk(value);
-  else if (typeof value === 'number') client.reply.bulkInteger(value);
-  else client.reply.bulkBuffer(value);
-}
+const reads = commandsWith({
+  group: 'string',
+  complexity: 'O(1)',
+  flags: ['readonly', 'fast'],
+  keys: [keyAt(1, 'RO', 'access')],
+});
+const PART = { complexity: 'O(N) in the bytes returned', flags: ['readonly'] } as const;
 
-/**
- * Replies with the value, or with null when the key does not exist. Returns false when the key holds another
- * type.
- */
-function replyWithValue(client: Client, key: string): boolean {
-  const value = readString(client, key);
-  if (value === null) return false;
-  if (value === undefined) client.reply.nullBulk();
-  else writeString(client, value);
+export const getCommands = [
+  reads('get key@0', 2, '1.0.0', 'Reads a string.', get),
+  reads('mget key@0...', -2, '1.0.0', 'Reads several strings.', mget, {
+    complexity: 'O(N) in the keys given',
+    keys: [keyRange(1, -1, 1, 'RO', 'access')],
+    tips: ['request_policy:multi_shard'],
+  }),
+  reads('getdel key@0', 2, '6.2.0', 'Reads a string and deletes the key.', getdel, {
+    flags: ['write', 'fast'],
+    keys: [keyAt(1, 'RW', 'access', 'delete')],
+  }),
+  reads(
+    'getex key@0 [expiration<EX=seconds:integer|PX=milliseconds:integer|EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time|PERSIST>]',
+    -2,
+    '6.2.0',
+    'Reads a string and sets or clears its time to live.',
+    getex,
+    { flags: ['write', 'fast'], keys: [keyAt(1, 'RW', 'access', 'update')] },
+  ),
+  reads('strlen key@0', 2, '2.2.0', 'Tells the length of a string.', strlen, { keys: [keyAt(1, 'RO')] }),
+  reads('getrange key@0 start:integer end:integer', 4, '2.4.0', 'Reads part of a string.', getrange, PART),
+  reads('substr key@0 start:integer end:integer', 4, '1.0.0', 'Reads part of a string.', getrange, {
+    ...PART,
+    deprecatedSince: '2.0.0',
+    replacedBy: '`GETRANGE`',
+  }),
+];
+
+/** Replies with the value, or with null when the key does not exist. Returns false after an error for another type. */
+export function replyWithValue({ reply }: Client, entry: Entry): boolean {
+  if (entry.forRead().type === TypeCode.String) writeString(reply, entry);
+  else if (entry.exists) {
+    reply.error(WRONG_TYPE);
+    return false;
+  } else reply.nullBulk();
   return true;
 }
 
-export function get(client: Client, request: Request): void {
-  const { database, reply } = client;
-  const address = database.findBytes(request, 1);
-  const { records } = database.entries;
-  if (address === 0) {
-    reply.nullBulk();
-  } else if (!records.isText(address)) {
-    const value = records.value(address);
-    if (isStringValue(value)) writeString(client, value);
-    else reply.error(WRONG_TYPE);
-  } else {
-    const start = records.valueStart(address);
-    reply.bulkBuffer(records.bytes(address), start, start + records.valueLength(address));
+function get(client: Client, request: Request): void {
+  replyWithValue(client, client.database.at(request, 1));
+}
+
+function mget({ database, reply }: Client, request: Request): void {
+  reply.arrayHeader(request.count - 1);
+  for (let i = 1; i < request.count; i++) {
+    database.keyspace.reuseEntries();
+    const entry = database.at(request, i).forRead();
+    if (entry.type === TypeCode.String) writeString(reply, entry);
+    else reply.nullBulk();
   }
 }
 
-export function getMany(client: Client, args: string[]): void {
-  const { database, reply } = client;
-  reply.arrayHeader(args.length - 1);
-  for (let i = 1; i < args.length; i++) {
-    const value = database.read(args[i]);
-    if (value === undefined || !isStringValue(value)) reply.nullBulk();
-    else writeString(client, value);
-  }
+function getdel(client: Client, request: Request): void {
+  const entry = client.database.at(request, 1);
+  if (!replyWithValue(client, entry) || !entry.exists) return;
+  entry.remove();
+  entry.changed(DELETED);
+  client.server.dispatcher.propagateAs(client, 2)?.text('DEL').copy(request, 1);
 }
 
-export function getAndDelete(client: Client, args: string[]): void {
-  const key = args[1];
-  if (!replyWithValue(client, key)) return;
-  const { database } = client;
-  if (!database.delete(key)) return;
-  database.modified(key);
-  client.server.dispatcher.propagateTexts(client, ['DEL', key]);
-  notify(client, EventClass.Generic, 'del', key);
-}
-
-/** GETEX: reads a value and sets or removes its expire time. */
-export function getAndExpire(client: Client, args: string[]): void {
-  let persist = false;
+function getex(client: Client, request: Request): void {
+  const { reply } = client;
+  let persists = false;
   let form: ExpireForm | null = null;
-  let expireText = '';
-  for (let i = 2; i < args.length; i++) {
-    if (isWord(args[i], 'persist') && form === null) {
-      persist = true;
+  let timeAt = 0;
+  for (let i = 2; i < request.count; i++) {
+    if (request.isWord(i, 'persist') && form === null) {
+      persists = true;
       continue;
     }
-    const found = expireFormOf(args[i]);
-    if (found === null || persist || i + 1 === args.length || (form !== null && form !== found)) {
-      client.reply.error(SYNTAX_ERROR);
-      return;
-    }
+    const found = expireFormAt(request, i);
+    if (found === null || persists || i + 1 === request.count || (form !== null && form !== found))
+      return reply.error(SYNTAX_ERROR);
     form = found;
-    expireText = args[++i];
+    timeAt = ++i;
   }
-  const key = args[1];
-  const value = readString(client, key);
-  if (value === undefined) client.reply.nullBulk();
-  if (value === undefined || value === null) return;
-  const atMs = form === null ? 0 : positiveExpireTimeArgument(client, expireText, form);
+  const entry = client.database.at(request, 1).forRead();
+  if (!entry.exists) return reply.nullBulk();
+  if (entry.type !== TypeCode.String) return reply.error(WRONG_TYPE);
+  const atMs = form === null ? 0 : expireTimeAt(client, request, timeAt, form, true);
   if (Number.isNaN(atMs)) return;
-  writeString(client, value);
-  if (!persist && form === null) return;
-  const entry = client.database.entryForWrite(key);
-  if (entry === undefined) return;
-  if (form !== null) applyExpiry(client, entry, atMs);
-  else if (clearExpiry(client, entry)) client.server.dispatcher.propagateTexts(client, ['PERSIST', key]);
+  writeString(reply, entry);
+  if (form !== null) applyExpiry(client, request, entry.forWrite(), atMs);
+  else if (persists && clearExpiry(entry.forWrite()))
+    client.server.dispatcher.propagateAs(client, 2)?.text('PERSIST').copy(request, 1);
 }
 
-export function stringLength(client: Client, args: string[]): void {
-  const value = readString(client, args[1]);
-  if (value !== null) client.reply.integer(value === undefined ? 0 : lengthOfString(value));
+function strlen(client: Client, request: Request): void {
+  const value = readAs(client, request, 1, STRING);
+  if (value !== null) client.reply.integer(value.length);
 }
 
-/** GETRANGE and SUBSTR: both ends are included; negative ones count from the end. */
-export function getRange(client: Client, args: string[]): void {
-  let start = integerArgument(client, args[2]);
-  if (Number.isNaN(start)) return;
-  let end = integerArgument(client, args[3]);
-  if (Number.isNaN(end)) return;
-  const value = readString(client, args[1]);
+/** Both ends are included; negative ones count from the end. */
+function getrange(client: Client, request: Request): void {
+  const first = integerAt(client, request, 2);
+  const last = Number.isNaN(first) ? NaN : integerAt(client, request, 3);
+  const value = Number.isNaN(last) ? null : readAs(client, request, 1, STRING);
   if (value === null) return;
-  const length = value === undefined ? 0 : lengthOfString(value);
-  const isBackwards = start < 0 && end < 0 && start > end;
-  if (start < 0) start = Math.max(0, length + start);
-  if (end < 0) end = Math.max(0, length + end);
-  end = Math.min(end, length - 1);
-  if (value === undefined || isBackwards || start > end) client.reply.bulk('');
-  else if (Buffer.isBuffer(value)) client.reply.bulkBuffer(value.subarray(start, end + 1));
-  else client.reply.bulk(sliceOfString(value, start, end + 1));
+  const { bytes, start, length } = value;
+  const from = first < 0 ? Math.max(0, length + first) : first;
+  const to = Math.min(last < 0 ? Math.max(0, length + last) : last, length - 1);
+  if (from > to || (first < 0 && last < 0 && first > last)) client.reply.bulk('');
+  else client.reply.bulkBuffer(bytes, start + from, start + to + 1);
 }

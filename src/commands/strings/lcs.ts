@@ -2,13 +2,28 @@
  * LCS: the longest common subsequence of two strings, by dynamic programming over the lengths of their
  * prefixes.
  */
-import { lengthOfString } from '../../keyspace/values/string-value.js';
-import { bytesOfString, isStringValue } from '../../keyspace/values/value.js';
-import { isWord } from '../../resp/ascii.js';
+import { TypeCode } from '../../keyspace/value.js';
+import type { Request } from '../../resp/request.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
-import { integerArgument } from '../arguments.js';
+import { keyRange } from '../../server/dispatch/command.js';
+import { textOf } from '../../value-types/string/string.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
+
+export const lcsCommand = commandsWith({
+  group: 'string',
+  complexity: 'O(N*M) in the lengths of the strings',
+  flags: ['readonly'],
+  keys: [keyRange(1, 2, 1, 'RO', 'access')],
+})(
+  'lcs key1@0 key2@0 [LEN] [IDX] [MINMATCHLEN=min-match-len:integer] [WITHMATCHLEN]',
+  -3,
+  '7.0.0',
+  'Finds the longest common subsequence of two strings.',
+  lcs,
+);
 
 interface LcsOptions {
   lengthOnly: boolean;
@@ -25,58 +40,44 @@ interface Match {
   bEnd: number;
 }
 
-export function longestCommonSubsequence(client: Client, args: string[]): void {
+function lcs(client: Client, request: Request): void {
   const { database, reply } = client;
-  const first = database.read(args[1]) ?? '';
-  const second = database.read(args[2]) ?? '';
-  if (!isStringValue(first) || !isStringValue(second)) {
-    reply.error('ERR The specified keys must contain string values');
-    return;
-  }
-  const options = parseOptions(client, args);
+  const first = database.at(request, 1).forRead();
+  const second = database.at(request, 2).forRead();
+  if ((first.exists && first.type !== TypeCode.String) || (second.exists && second.type !== TypeCode.String))
+    return reply.error('ERR The specified keys must contain string values');
+  const options = parseOptions(client, request);
   if (options === null) return;
-  if (options.lengthOnly && options.indexes) {
-    reply.error('ERR If you want both the length and indexes, please just use IDX.');
-    return;
-  }
-  if (Math.max(lengthOfString(first), lengthOfString(second)) > LONGEST_STRING_BYTES) {
-    reply.error('ERR String too long for LCS');
-    return;
-  }
-  const cells = (lengthOfString(first) + 1) * (lengthOfString(second) + 1);
-  if (cells * 4 > client.server.config.values['proto-max-bulk-len']) {
-    reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
-    return;
-  }
-  const a = bytesOfString(first);
-  const b = bytesOfString(second);
+  if (options.lengthOnly && options.indexes)
+    return reply.error('ERR If you want both the length and indexes, please just use IDX.');
+  if (Math.max(first.length, second.length) > LONGEST_STRING_BYTES)
+    return reply.error('ERR String too long for LCS');
+  const cells = (first.length + 1) * (second.length + 1);
+  if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
+    return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+  const a = textOf(first);
+  const b = textOf(second);
   const table = makeTable(a, b);
   const length = table[table.length - 1];
-  if (options.lengthOnly) {
-    reply.integer(length);
-    return;
-  }
+  if (options.lengthOnly) return reply.integer(length);
   const matches = matchesFromEnd(table, a, b);
-  if (options.indexes) {
-    writeMatches(client, matches, length, options);
-    return;
-  }
+  if (options.indexes) return writeMatches(client, matches, length, options);
   let common = '';
   for (const { aStart, aEnd } of matches.reverse()) common += a.slice(aStart, aEnd + 1);
   reply.bulk(common);
 }
 
-function parseOptions(client: Client, args: readonly string[]): LcsOptions | null {
+function parseOptions(client: Client, request: Request): LcsOptions | null {
   const options: LcsOptions = { lengthOnly: false, indexes: false, withLengths: false, shortestMatch: 0 };
-  for (let i = 3; i < args.length; i++) {
-    if (isWord(args[i], 'idx')) {
+  for (let i = 3; i < request.count; i++) {
+    if (request.isWord(i, 'idx')) {
       options.indexes = true;
-    } else if (isWord(args[i], 'len')) {
+    } else if (request.isWord(i, 'len')) {
       options.lengthOnly = true;
-    } else if (isWord(args[i], 'withmatchlen')) {
+    } else if (request.isWord(i, 'withmatchlen')) {
       options.withLengths = true;
-    } else if (isWord(args[i], 'minmatchlen') && i + 1 < args.length) {
-      options.shortestMatch = integerArgument(client, args[++i]);
+    } else if (request.isWord(i, 'minmatchlen') && i + 1 < request.count) {
+      options.shortestMatch = integerAt(client, request, ++i);
       if (Number.isNaN(options.shortestMatch)) return null;
     } else {
       client.reply.error(SYNTAX_ERROR);

@@ -2,7 +2,7 @@
  * Writes the base of an append-only log from a snapshot: either the snapshot itself (with a header and a checksum
  * around it) or the commands that make its keys (`aof-use-rdb-preamble no`).
  */
-import type { EncodingLimits } from '../../keyspace/values/encoding-limits.js';
+import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import type { Timer, Timers } from '../../platform/platform.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbOutput } from '../../rdb/output.js';
@@ -14,7 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { positionMark } from './position-marks.js';
-import { commandsFor } from './value-commands.js';
+import { typeOf } from '../../value-types/index.js';
 
 /** Bytes that are written to the file at a time, and produced between two events. */
 const PIECE_BYTES = 64 * 1024;
@@ -102,9 +102,9 @@ export class CommandBase implements SnapshotReceiver, RdbSink {
     this.add(['SELECT', String(index)]);
   }
 
-  onEntry({ key, value, expireAtMs }: RdbEntry): void {
+  onEntry(entry: RdbEntry): void {
     if (this.pieceBytes >= PIECE_BYTES) this.flush();
-    this.steps = commandsFor(key, value, expireAtMs);
+    this.steps = commandsFor(entry);
     if (this.step()) return;
     this.reader.pause();
     this.hold(true);
@@ -181,3 +181,9 @@ export class CommandBase implements SnapshotReceiver, RdbSink {
 }
 
 const NO_OWNER = { recycle: () => undefined };
+
+function* commandsFor({ key, value, expireAtMs }: RdbEntry): Generator<readonly string[], void> {
+  yield* typeOf(value).commands(key, value);
+  if (expireAtMs !== -1) yield ['PEXPIREAT', key, String(expireAtMs)];
+  value.free();
+}

@@ -127,19 +127,16 @@ export class KeyspaceLoader implements RdbSink {
     this.waitIfAsked();
     if (expireAtMs !== -1 && options.dropsExpired && expireAtMs < options.nowMs) {
       this.keysExpired++;
+      value.free();
       if (this.aux.has('repl-id')) this.expiredKeys.push({ databaseIndex: database.index, key });
       return;
     }
     const access = markFor(read, options.evictionPolicy, keyspace.accessMark, options.nowMs);
-    if (database.entries.find(key) !== 0) {
-      if (!options.replacesExisting) {
-        this.reader.fail('duplicate', `RDB has duplicated key ${quoteBytes(key)} in DB ${database.index}`);
-      }
-      database.delete(key);
+    const entry = database.named(key);
+    if (entry.exists && !options.replacesExisting) {
+      this.reader.fail('duplicate', `RDB has duplicated key ${quoteBytes(key)} in DB ${database.index}`);
     }
-    const expiresAtMs = expireAtMs === -1 ? null : expireAtMs;
-    database.entries.add(key, value, access, keyspace.snapshotNumber, expiresAtMs);
-    database.entries.packOld();
+    entry.load(value, expireAtMs === -1 ? null : expireAtMs, access);
     this.keysLoaded++;
   }
 

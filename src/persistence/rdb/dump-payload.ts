@@ -3,28 +3,20 @@
  * FUNCTION DUMP has function opcodes in place of the value.
  */
 
-import type { StoredValue } from '../../keyspace/store/packed-collections.js';
-import {
-  freezeValue,
-  type EncodingLimits,
-  type FrozenValue,
-  type Value,
-} from '../../keyspace/values/value.js';
+import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
+import type { DetachedValue, Value } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { isReadableVersion } from '../../rdb/dialect.js';
 import { MalformedPart } from '../../rdb/errors.js';
-import { DEFAULT_RDB_VERSION, Opcode, ValueTypeCode, type WritableRdbVersion } from '../../rdb/format.js';
+import { DEFAULT_RDB_VERSION, Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { RdbOutput } from '../../rdb/output.js';
-import { writeLatin1 } from '../../resp/byte-ranges.js';
-import { isStored } from './stored-encoder.js';
-import { builderFor } from './value-builder.js';
-import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { beginLoad } from '../../value-types/index.js';
+import { beginValue, runToEnd } from './value-writing.js';
 import { writeFunction } from './writer.js';
 
 export const FOOTER_BYTES = 10;
-/** Smaller payloads are converted to bytes in a buffer that is reused. */
-const SCRATCH_BYTES = 16 * 1024;
 
 /**
  * - `footer`: the version or the checksum is wrong. RESTORE replies "DUMP payload version or checksum are wrong".
@@ -42,41 +34,36 @@ export const WRONG_FOOTER = {
   reason: 'DUMP payload version or checksum are wrong',
 } as const;
 
-export interface DumpOptions extends Partial<EncodingOptions> {
-  readonly listMaxListpackSize: number;
+export interface DumpOptions {
+  readonly version?: WritableRdbVersion;
   /** `rdbcompression`. */
   readonly compression: boolean;
-}
-
-export function encodeDumpPayload(value: Value | StoredValue, options: DumpOptions): Buffer {
-  return new DumpEncoder(options).whole(value);
 }
 
 /** Encodes many payloads, each whole or in steps. */
 export class DumpEncoder {
   private readonly output: RdbOutput;
-  private readonly encoder: ValueEncoder;
-  private readonly version: WritableRdbVersion;
 
-  constructor(options: DumpOptions) {
-    this.version = options.version ?? DEFAULT_RDB_VERSION;
-    this.output = new RdbOutput(options.compression);
-    const { listMaxListpackSize } = options;
-    this.encoder = new ValueEncoder(this.output, { version: this.version, listMaxListpackSize });
+  constructor({ compression, version }: DumpOptions) {
+    this.output = new RdbOutput(compression, version);
   }
 
-  whole(value: Value | StoredValue): Buffer {
-    this.prepare(isStored(value) ? value : freezeValue(value));
+  whole(value: Value): Buffer {
+    this.prepare(value);
     return this.output.take();
   }
 
   /** Encodes a payload for {@link moveTo} and returns its length in bytes. Allocates almost nothing. */
-  prepare(value: FrozenValue | StoredValue): number {
-    const { output, encoder } = this;
-    output.byte(encoder.typeOf(value));
-    encoder.writeWhole(value);
+  prepare(value: Value): number {
+    runToEnd(beginValue(this.output, null, value));
     this.addFooter(new Crc64());
-    return output.length;
+    return this.output.length;
+  }
+
+  reply(value: Value, reply: ReplySink): void {
+    const sizeBytes = this.prepare(value);
+    reply.bulkBuffer(this.output.collected, 0, sizeBytes);
+    this.output.clear();
   }
 
   /** Copies the prepared payload into a buffer that has enough room. */
@@ -86,14 +73,11 @@ export class DumpEncoder {
     output.clear();
   }
 
-  /** Encodes the current value in pieces of about 16 KiB. */
+  /** Encodes a frozen value in pieces of about 16 KiB. */
   *pieces(value: Value): Generator<Buffer, void> {
-    const { output, encoder } = this;
+    const { output } = this;
     const crc = new Crc64();
-    const frozen = freezeValue(value);
-    output.byte(encoder.typeOf(frozen));
-    for (const step of encoder.steps(frozen)) {
-      void step;
+    for (const steps = beginValue(output, null, value); steps.next().done !== true;) {
       const piece = output.take();
       crc.update(piece);
       yield piece;
@@ -104,7 +88,8 @@ export class DumpEncoder {
 
   /** @param crc the checksum of the bytes that were already taken from the output */
   private addFooter(crc: Crc64): void {
-    const { output, version } = this;
+    const { output } = this;
+    const { version } = output;
     output.byte(version & 0xff);
     output.byte(version >>> 8);
     const checksumAt = output.length;
@@ -114,52 +99,22 @@ export class DumpEncoder {
   }
 }
 
-/**
- * @param verifyChecksum false after DEBUG SET-SKIP-CHECKSUM-VALIDATION.
- */
+/** @param verifyChecksum false after DEBUG SET-SKIP-CHECKSUM-VALIDATION */
 export function decodeDumpPayload(
   payload: Buffer,
   limits: EncodingLimits,
   verifyChecksum: boolean,
-): DecodedDump<Value> {
-  return decodeBytes(new RdbInput(), payload, payload.length, limits, verifyChecksum);
-}
-
-/** Decodes many payloads. Small ones leave no garbage except their values. */
-export class DumpDecoder {
-  private readonly input = new RdbInput();
-  private readonly scratch = Buffer.allocUnsafe(SCRATCH_BYTES);
-
-  /** Decodes a payload that is a byte string, see {@link decodeDumpPayload}. */
-  decodeText(payload: string, limits: EncodingLimits, verifyChecksum: boolean): DecodedDump<Value> {
-    const { length } = payload;
-    if (length > SCRATCH_BYTES)
-      return decodeDumpPayload(Buffer.from(payload, 'latin1'), limits, verifyChecksum);
-    writeLatin1(this.scratch, 0, payload);
-    return decodeBytes(this.input, this.scratch, length, limits, verifyChecksum);
-  }
-}
-
-/** @param length the payload's length, which may be less than that of `bytes` */
-function decodeBytes(
-  input: RdbInput,
-  bytes: Buffer,
-  length: number,
-  limits: EncodingLimits,
-  verifyChecksum: boolean,
-): DecodedDump<Value> {
-  if (!isFooterRight(bytes, length, verifyChecksum)) return WRONG_FOOTER;
-  input.restart(bytes, length - FOOTER_BYTES);
-  input.version = bytes.readUInt16LE(length - FOOTER_BYTES);
-  return decoding(() => readValue(input, limits));
-}
-
-function readValue(input: RdbInput, limits: EncodingLimits): Value | null {
-  const type = input.valueType();
-  if (type === ValueTypeCode.String) return input.stringValue();
-  const builder = builderFor(type, limits);
-  while (!builder.step(input));
-  return builder.value();
+): DecodedDump<DetachedValue> {
+  const { length } = payload;
+  if (!isFooterRight(payload, length, verifyChecksum)) return WRONG_FOOTER;
+  const input = new RdbInput();
+  input.restart(payload, length - FOOTER_BYTES);
+  input.version = payload.readUInt16LE(length - FOOTER_BYTES);
+  return decoding(() => {
+    const { value, step } = beginLoad(input.valueType(), limits);
+    while (!step(input));
+    return value.isEmptied ? null : value;
+  });
 }
 
 /** The payload of FUNCTION DUMP: the sources of all libraries. */

@@ -6,7 +6,8 @@
  * complete snapshot or one RdbError with offset and reason.
  */
 
-import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
+import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
+import type { DetachedValue } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js';
 import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
@@ -14,12 +15,12 @@ import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
 import { refuseUnsupportedType } from './unsupported-types.js';
-import { builderFor, type ValueBuilder } from './value-builder.js';
+import { beginLoad, type Load } from '../../value-types/index.js';
 
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
   readonly key: string;
-  readonly value: Value;
+  readonly value: DetachedValue;
   /** Unix time in milliseconds; -1 for none. */
   readonly expireAtMs: number;
   /** Seconds since the last access, or -1 when the snapshot does not say. */
@@ -73,7 +74,7 @@ export class RdbReader {
   private moduleName = '';
   private key = '';
   private type = ValueTypeCode.String;
-  private builder: ValueBuilder | null = null;
+  private load: Load | null = null;
   private expireAtMs = -1;
   private idleSeconds = -1;
   private frequency = -1;
@@ -172,7 +173,7 @@ export class RdbReader {
         this.state = 'value';
         return;
       case 'value':
-        if ((this.builder ??= this.newBuilder()).step(input)) this.finishEntry();
+        if ((this.load ??= this.newLoad()).step(input)) this.finishEntry();
         return;
       case 'module data':
         if (!skipModuleValue(input)) return;
@@ -240,21 +241,21 @@ export class RdbReader {
     }
   }
 
-  private newBuilder(): ValueBuilder {
+  private newLoad(): Load {
     refuseUnsupportedType(this.type, this.input);
-    return builderFor(this.type, this.options.limits);
+    return beginLoad(this.type, this.options.limits);
   }
 
   private finishEntry(): void {
-    const value = (this.builder as ValueBuilder).value();
+    const { value } = this.load as Load;
     const { key, expireAtMs, idleSeconds, frequency } = this;
     this.state = 'opcode';
-    this.builder = null;
+    this.load = null;
     this.key = '';
     this.expireAtMs = -1;
     this.idleSeconds = -1;
     this.frequency = -1;
-    if (value === null) this.sink.onEmptyKey(key);
+    if (value.isEmptied) this.sink.onEmptyKey(key);
     else this.sink.onEntry({ key, value, expireAtMs, idleSeconds, frequency });
   }
 

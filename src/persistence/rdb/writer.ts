@@ -3,24 +3,17 @@
  * an {@link RdbOutput}. {@link SnapshotFrame} adds checksum and trailer.
  */
 
-import type { StoredValue } from '../../keyspace/store/packed-collections.js';
-import type { FrozenValue } from '../../keyspace/values/value.js';
+import type { Value } from '../../keyspace/value.js';
+import type { Steps } from '../../value-types/value-type.js';
 import type { Access } from '../access-marks.js';
 import type { Crc64 } from '../../rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import type { RdbOutput } from '../../rdb/output.js';
-import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
+import { beginValue } from './value-writing.js';
 
 export class RdbWriter {
-  private readonly encoder: ValueEncoder;
-
-  constructor(
-    private readonly output: RdbOutput,
-    options: EncodingOptions,
-  ) {
-    this.encoder = new ValueEncoder(output, options);
-  }
+  constructor(private readonly output: RdbOutput) {}
 
   selectDatabase(index: number): void {
     this.output.byte(Opcode.SelectDatabase);
@@ -34,19 +27,11 @@ export class RdbWriter {
     this.output.lengthOf(keysWithExpiry);
   }
 
-  /** Writes a whole entry. @param expireAtMs -1 for a key that does not expire */
-  entry(key: string, value: FrozenValue | StoredValue, expireAtMs: number, access: Access): void {
-    this.entryHead(key, value, expireAtMs, access);
-    this.encoder.writeWhole(value);
-  }
-
-  /** Writes an entry in steps of about 16 KiB. Nothing else may be written until it is complete. */
-  *entrySteps(key: string, value: FrozenValue, expireAtMs: number, access: Access): Generator<void, void> {
-    this.entryHead(key, value, expireAtMs, access);
-    yield* this.encoder.steps(value);
-  }
-
-  private entryHead(key: string, value: FrozenValue | StoredValue, expireAtMs: number, access: Access): void {
+  /**
+   * Writes the head of an entry. Nothing else may be written until the returned steps have written the value.
+   * @param expireAtMs -1 for a key that does not expire
+   */
+  entry(key: string, value: Value, expireAtMs: number, access: Access): Steps {
     const { output } = this;
     const { idleSeconds, frequency } = access;
     if (expireAtMs !== -1) {
@@ -61,8 +46,7 @@ export class RdbWriter {
       output.byte(Opcode.Frequency);
       output.byte(frequency);
     }
-    output.byte(this.encoder.typeOf(value));
-    output.string(key);
+    return beginValue(output, key, value);
   }
 }
 

@@ -5,7 +5,7 @@
  * The invariant: every entry that existed at the beginning is written exactly once, with the value it had then. Each
  * entry has the number of the last snapshot that includes it. The walk writes the entries that do not have its own
  * number. Before an entry is changed or removed, the walk is called and serialises the old value. New entries get the
- * number of the current snapshot, so the walk skips them. Flushing or swapping databases replaces dictionaries, and the
+ * number of the current snapshot, so the walk skips them. Flushing or swapping databases replaces tables, and the
  * walk continues with the old ones.
  *
  * No call takes longer than a slice (about half a millisecond): a large collection is frozen, which is cheap, and
@@ -17,15 +17,17 @@
 
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace, SnapshotObserver } from '../../keyspace/keyspace.js';
-import type { Entry } from '../../keyspace/store/entry.js';
+import type { Entry } from '../../keyspace/entry.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { Deque } from '../../keyspace/store/deque.js';
-import { copyOf, freezeValue, memoryOf, type FrozenValue } from '../../keyspace/values/value.js';
+import type { Value } from '../../keyspace/value.js';
 import type { Timer, Timers } from '../../platform/platform.js';
 import type { Access } from '../access-marks.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
 import { RdbOutput } from '../../rdb/output.js';
-import { smallValueOf } from '../rdb/value-encoder.js';
+import { needsSteps } from '../../value-types/index.js';
+import type { Steps } from '../../value-types/value-type.js';
+import { runToEnd } from '../rdb/value-writing.js';
 import { RdbWriter } from '../rdb/writer.js';
 import { KeyDelay } from './delay.js';
 
@@ -54,8 +56,8 @@ export interface SnapshotOptions {
 
 /** A database at the beginning of the snapshot. */
 interface Section {
-  readonly index: number;
-  readonly entries: KeyTable;
+  readonly database: Database;
+  readonly table: KeyTable;
   readonly keys: number;
   readonly keysWithExpiry: number;
 }
@@ -64,7 +66,7 @@ interface Section {
 interface LargeEntry {
   readonly section: Section;
   readonly key: string;
-  readonly value: FrozenValue;
+  readonly value: Value;
   readonly expireAtMs: number;
   readonly access: Access;
 }
@@ -89,7 +91,7 @@ export class SnapshotWalk implements SnapshotObserver {
   private readonly earlyWriter: RdbWriter;
   private readonly number: number;
   private readonly sections: Section[] = [];
-  private readonly sectionsByEntries = new Map<KeyTable, Section>();
+  private readonly sectionsByTable = new Map<KeyTable, Section>();
   private readonly delay: KeyDelay;
 
   private sectionNumber = -1;
@@ -103,7 +105,7 @@ export class SnapshotWalk implements SnapshotObserver {
   private selected = -1;
   private earlySelected = -1;
   private readonly largeEntries = new Deque<LargeEntry>();
-  private current: { readonly entry: Entry | null; readonly steps: Generator<void, void> } | null = null;
+  private current: Steps | null = null;
   private timer: Timer | null = null;
   private isPaused = false;
   private isScheduled = false;
@@ -121,20 +123,17 @@ export class SnapshotWalk implements SnapshotObserver {
     private readonly onDone: (isComplete: boolean) => void,
   ) {
     if (keyspace.snapshot !== null) throw new Error('a snapshot of this keyspace is already running');
-    const encoding = {
-      version: options.version,
-      listMaxListpackSize: keyspace.limits.listMaxListpackSize,
-    };
-    this.output = new RdbOutput(options.compression);
-    this.writer = new RdbWriter(this.output, encoding);
-    this.earlyOutput = new RdbOutput(options.compression);
-    this.earlyWriter = new RdbWriter(this.earlyOutput, encoding);
+    this.output = new RdbOutput(options.compression, options.version);
+    this.writer = new RdbWriter(this.output);
+    this.earlyOutput = new RdbOutput(options.compression, options.version);
+    this.earlyWriter = new RdbWriter(this.earlyOutput);
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
-    for (const { index, entries } of keyspace.databases) {
-      if (entries.size === 0) continue;
-      const section = { index, entries, keys: entries.size, keysWithExpiry: entries.expiringSize };
+    for (const database of keyspace.databases) {
+      const { table, size, expiringSize } = database;
+      if (size === 0) continue;
+      const section = { database, table, keys: size, keysWithExpiry: expiringSize };
       this.sections.push(section);
-      this.sectionsByEntries.set(entries, section);
+      this.sectionsByTable.set(table, section);
     }
     this.totalKeys = this.sections.reduce((sum, section) => sum + section.keys, 0);
     this.number = ++keyspace.snapshotNumber;
@@ -142,16 +141,8 @@ export class SnapshotWalk implements SnapshotObserver {
     this.schedule();
   }
 
-  beforeChange(database: Database, entry: Entry): void {
-    const written = this.current?.entry ?? null;
-    if (this.current !== null && written?.key === entry.key && written.belongsTo(database.entries)) {
-      // The entry's Buffer is being written. The snapshot keeps it, and the entry gets a copy.
-      this.copiedBytes += memoryOf(entry.value);
-      entry.value = copyOf(entry.value);
-      this.current = { entry: null, steps: this.current.steps };
-      return;
-    }
-    const section = this.sectionsByEntries.get(database.entries);
+  beforeChange(entry: Entry): void {
+    const section = this.sectionsByTable.get(entry.table);
     // Entries of a dataset that replaced the old one are not part of this snapshot.
     if (section === undefined) return;
     this.processedKeys++;
@@ -160,19 +151,15 @@ export class SnapshotWalk implements SnapshotObserver {
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
     this.copiedBytes += entry.memoryBytes;
-    const small = smallValueOf(entry);
-    if (small === null) {
-      const { value } = entry;
-      this.largeEntries.pushBack({ section, key, value: freezeValue(value), expireAtMs, access });
-      // A Buffer cannot be frozen. The snapshot keeps it, and the entry gets a copy.
-      if (Buffer.isBuffer(value)) entry.value = copyOf(value);
+    if (needsSteps(entry)) {
+      this.largeEntries.pushBack({ section, key, value: entry.freeze(), expireAtMs, access });
       return;
     }
-    if (this.earlySelected !== section.index) {
-      this.earlyWriter.selectDatabase(section.index);
-      this.earlySelected = section.index;
+    if (this.earlySelected !== section.database.index) {
+      this.earlyWriter.selectDatabase(section.database.index);
+      this.earlySelected = section.database.index;
     }
-    this.earlyWriter.entry(key, small, expireAtMs, access);
+    runToEnd(this.earlyWriter.entry(key, entry, expireAtMs, access));
   }
 
   /** Holds the bytes back until {@link resume}. */
@@ -257,7 +244,7 @@ export class SnapshotWalk implements SnapshotObserver {
   /** Does the next piece of work. Returns false when there is nothing left. */
   private step(): boolean {
     if (this.current !== null) {
-      if (this.current.steps.next().done === true) this.finishCurrent();
+      if (this.current.next().done === true) this.current = null;
     } else if (this.earlyOutput.length > 0) {
       const bytes = this.earlyOutput.take();
       this.output.raw(bytes);
@@ -267,7 +254,7 @@ export class SnapshotWalk implements SnapshotObserver {
     } else {
       const large = this.largeEntries.popFront();
       if (large === undefined) return this.walk();
-      this.beginLarge(large, null);
+      this.beginLarge(large);
     }
     return true;
   }
@@ -275,9 +262,10 @@ export class SnapshotWalk implements SnapshotObserver {
   private walk(): boolean {
     const postponed = this.postponedKeys.pop();
     if (postponed !== undefined) {
-      const entry = this.sections[this.sectionNumber].entries.get(postponed);
+      const { database, table } = this.sections[this.sectionNumber];
+      const entry = database.named(postponed, table);
       // A key that was removed meanwhile was saved before.
-      if (entry !== undefined) this.visit(entry);
+      if (entry.exists) this.visit(entry);
       return true;
     }
     if (this.isSectionScanned) {
@@ -289,7 +277,8 @@ export class SnapshotWalk implements SnapshotObserver {
       this.isSectionScanned = false;
       return true;
     }
-    this.cursor = this.sections[this.sectionNumber].entries.scan(this.cursor, 1, this.visit);
+    const { database, table } = this.sections[this.sectionNumber];
+    this.cursor = database.scan(this.cursor, 1, this.visit, table);
     this.isSectionScanned = this.cursor === 0;
     return true;
   }
@@ -306,38 +295,23 @@ export class SnapshotWalk implements SnapshotObserver {
     this.delay.add();
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
-    const small = smallValueOf(entry);
-    if (small !== null) {
-      entry.snapshotNumber = this.number;
-      this.select(section);
-      this.sliceInputBytes += entry.memoryBytes;
-      this.writer.entry(key, small, expireAtMs, access);
-      return;
-    }
-    // A Buffer cannot be frozen. The entry is marked as saved only when the Buffer is written, so that a change before
-    // that is still announced.
-    const { value } = entry;
-    const isBuffer = Buffer.isBuffer(value);
-    if (!isBuffer) entry.snapshotNumber = this.number;
-    this.beginLarge({ section, key, value: freezeValue(value), expireAtMs, access }, isBuffer ? entry : null);
+    entry.snapshotNumber = this.number;
+    if (needsSteps(entry))
+      return this.beginLarge({ section, key, value: entry.freeze(), expireAtMs, access });
+    this.select(section);
+    this.sliceInputBytes += entry.memoryBytes;
+    runToEnd(this.writer.entry(key, entry, expireAtMs, access));
   };
 
-  private beginLarge(large: LargeEntry, entry: Entry | null): void {
-    const { section, key, value, expireAtMs, access } = large;
+  private beginLarge({ section, key, value, expireAtMs, access }: LargeEntry): void {
     this.select(section);
-    this.current = { entry, steps: this.writer.entrySteps(key, value, expireAtMs, access) };
-  }
-
-  private finishCurrent(): void {
-    const entry = this.current?.entry ?? null;
-    if (entry !== null) entry.snapshotNumber = this.number;
-    this.current = null;
+    this.current = this.writer.entry(key, value, expireAtMs, access);
   }
 
   private select(section: Section): void {
-    if (this.selected === section.index) return;
-    this.writer.selectDatabase(section.index);
-    this.selected = section.index;
+    if (this.selected === section.database.index) return;
+    this.writer.selectDatabase(section.database.index);
+    this.selected = section.database.index;
   }
 
   private end(): void {

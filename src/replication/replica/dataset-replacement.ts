@@ -25,7 +25,7 @@ export function discardDataset({ server, persistence, detachReplicas }: Snapshot
 /** The new dataset and its functions are in place: notifies clients that watch keys or are blocked on keys. */
 export function announceDataset({ server, persistence }: SnapshotLoadContext): void {
   for (const database of server.keyspace.databases) {
-    database.touchAllWatchers();
+    database.replaceTable(database.table);
     server.blocking.databaseReplaced(database);
   }
   // The log is opened again when the offset in the master's stream is known.

@@ -97,7 +97,7 @@ export class DisklessLoad implements SnapshotLoad {
     server.tracking.flushed();
     persistence.loading.recordResult(loader);
     server.keyspace.databases.forEach((database, index) => {
-      database.replaceContents(this.built.databases[index].entries);
+      database.replaceTable(this.built.databases[index].table);
     });
     server.keyspace.loadedFields = this.built.loadedFields;
     announceDataset(context);

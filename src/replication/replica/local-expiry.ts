@@ -31,9 +31,9 @@ export class LocalExpiry {
       for (const key of keys) {
         if (checks-- === 0) break;
         keys.delete(key);
-        const entry = database.entries.get(key);
+        const entry = database.get(key);
         if (entry === undefined || entry.expiresAtMs === null) continue;
-        if (database.isExpired(entry)) database.expire(entry);
+        if (entry.isExpired) entry.expire();
         // A Set keeps the order of insertion, so this key is checked again after all others.
         else keys.add(key);
       }

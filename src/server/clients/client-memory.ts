@@ -1,5 +1,5 @@
 /** The memory of a client in bytes, for CLIENT LIST and `maxmemory-clients`. */
-import { stringMemory } from '../../keyspace/values/memory-estimate.js';
+import { stringMemory } from '../../keyspace/memory-estimate.js';
 import type { Client } from './client.js';
 
 /** The objects of a client and its connection. */

@@ -211,6 +211,7 @@ export class Dispatcher {
     this.replaced = false;
     client.command = command;
     client.request = request;
+    keyspace.reuseEntries();
 
     this.depth++;
     try {

@@ -70,7 +70,7 @@ export class Pipeline {
     for (let i = 0; i < count; i++) commands[i] = server.commands.findRequested(requests[i]);
     this.count = count;
     this.usedCount = Math.max(this.usedCount, Math.min(count + 1, BATCH_COMMANDS));
-    prefetchKeys(database.entries, requests, commands, count);
+    prefetchKeys(database.table, requests, commands, count);
     return decoded;
   }
 }

@@ -7,7 +7,8 @@
  * blocked in the same place. There is no polling.
  */
 import type { Database } from '../../keyspace/database.js';
-import { typeOf, type Value, type ValueType } from '../../keyspace/values/value.js';
+import type { Entry } from '../../keyspace/entry.js';
+import type { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
@@ -15,7 +16,7 @@ import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 
 /** True if the command would surely block again on this value of a ready key, so that it need not be executed. */
-export type KeepsWaiting = (value: Value) => boolean;
+export type KeepsWaiting = (entry: Entry) => boolean;
 
 /**
  * The state of a wait. A `keys` wait is served by executing the command again, an `other` wait (WAIT, FAILOVER and
@@ -28,7 +29,7 @@ export interface BlockedState {
   readonly database: Database;
   readonly keys: readonly string[];
   /** The type of value that can serve the client. A key with a value of another type does not wake it. */
-  readonly type: ValueType | null;
+  readonly type: TypeCode | null;
   /** The client is also woken when a key is deleted or changes its type (XREADGROUP). */
   readonly wakeOnDelete: boolean;
   readonly keepsWaiting: KeepsWaiting | null;
@@ -43,7 +44,7 @@ export interface BlockedState {
 
 export interface BlockOnKeysOptions {
   readonly keys: readonly string[];
-  readonly type: ValueType;
+  readonly type: TypeCode;
   /** 0: no timeout. */
   readonly timeoutMs: number;
   readonly wakeOnDelete?: boolean;
@@ -224,7 +225,7 @@ export class Blocking {
   /** After SWAPDB and FLUSHALL any awaited key may exist or be deleted. */
   databaseReplaced(database: Database): void {
     for (const key of this.waiting.get(database)?.keys() ?? []) {
-      if (database.entries.get(key) !== undefined) this.keyReady(database, key);
+      if (database.get(key) !== undefined) this.keyReady(database, key);
       else this.keyRemoved(database, key);
     }
   }
@@ -247,17 +248,17 @@ export class Blocking {
   private serveKey(database: Database, key: string): void {
     const clients = this.waiting.get(database)?.get(key);
     if (clients === undefined) return;
-    let value = liveValue(database, key);
+    let entry = liveEntry(database, key);
     for (const client of [...clients]) {
       const state = client.blocked;
       if (state === null || state.command === null) continue;
-      if (value === undefined || typeOf(value) !== state.type) {
+      if (entry?.type !== state.type) {
         if (!state.wakeOnDelete) continue;
-      } else if (state.keepsWaiting?.(value) === true) continue;
+      } else if (state.keepsWaiting?.(entry) === true) continue;
       const { keyHolds } = this.server;
       if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
       this.server.dispatcher.executeAgain(client, state);
-      value = liveValue(database, key);
+      entry = liveEntry(database, key);
     }
   }
 
@@ -270,8 +271,8 @@ export class Blocking {
   }
 }
 
-/** The value of a key that has not expired. The key is not deleted, and the access is not counted. */
-function liveValue(database: Database, key: string): Value | undefined {
-  const entry = database.entries.get(key);
-  return entry === undefined || database.isExpired(entry) ? undefined : entry.value;
+/** A key that has not expired. The key is not deleted, and the access is not counted. */
+function liveEntry(database: Database, key: string): Entry | undefined {
+  const entry = database.get(key);
+  return entry === undefined || entry.isExpired ? undefined : entry;
 }

@@ -3,6 +3,7 @@
  * invalidations when the keys change. It has no cost while no client uses it. The command itself is in
  * commands/client/tracking.ts.
  */
+import type { Entry } from '../../keyspace/entry.js';
 import type { ObservedKeys } from '../../keyspace/observed-keys.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
@@ -86,9 +87,9 @@ export class Tracking implements Gate {
   }
 
   /** Whether a client follows a prefix of the key in an argument. */
-  hasPrefixOf(request: Request, index: number): boolean {
+  hasPrefixOf(entry: Entry): boolean {
     if (this.prefixes.size === 0) return false;
-    for (const prefix of this.prefixes.keys()) if (request.startsWith(index, prefix)) return true;
+    for (const prefix of this.prefixes.keys()) if (entry.keyStartsWith(prefix)) return true;
     return false;
   }
 

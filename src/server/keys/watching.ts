@@ -1,12 +1,14 @@
 /** WATCH: the watched keys of each client, and whether one of them has changed. */
-import type { Database, KeyWatcher } from '../../keyspace/database.js';
+import type { Database } from '../../keyspace/database.js';
+import type { KeyTable } from '../../keyspace/store/key-table.js';
+import { BytesMap } from '../../resp/bytes-map.js';
 import type { Client } from '../clients/client.js';
 
 /**
  * A key watched by one client. An expired key that is still stored counts as absent, so deleting or overwriting it
  * with nothing does not break WATCH.
  */
-class WatchedKey implements KeyWatcher {
+class WatchedKey {
   private isTouched = false;
   private readonly wasAbsent: boolean;
 
@@ -17,7 +19,7 @@ class WatchedKey implements KeyWatcher {
     this.wasAbsent = this.isAbsent;
   }
 
-  keyTouched(): void {
+  touch(): void {
     if (!this.wasAbsent || !this.isAbsent) this.isTouched = true;
   }
 
@@ -27,35 +29,60 @@ class WatchedKey implements KeyWatcher {
   }
 
   private get isAbsent(): boolean {
-    const entry = this.database.entries.get(this.key);
-    return entry === undefined || this.database.isExpired(entry);
+    return this.database.get(this.key)?.isExpired ?? true;
   }
 }
 
 export class Watching {
-  private readonly keys = new Map<Client, WatchedKey[]>();
+  private readonly byClient = new Map<Client, WatchedKey[]>();
+  private readonly byKey = new Map<Database, BytesMap<Map<Client, WatchedKey>>>();
 
   watch(client: Client, key: string): void {
     const { database } = client;
-    const own = this.keys.get(client) ?? [];
-    if (own.some((watched) => watched.database === database && watched.key === key)) return;
-    this.keys.set(client, own);
+    const keys = this.byKey.get(database) ?? new BytesMap();
+    this.byKey.set(database, keys);
+    const watchers = keys.get(key) ?? new Map<Client, WatchedKey>();
+    if (watchers.has(client)) return;
+    if (watchers.size === 0) {
+      keys.set(key, watchers);
+      database.keyspace.observed.add(key);
+    }
     const watched = new WatchedKey(database, key);
-    own.push(watched);
-    database.watch(key, watched);
+    watchers.set(client, watched);
+    const own = this.byClient.get(client);
+    if (own === undefined) this.byClient.set(client, [watched]);
+    else own.push(watched);
   }
 
   /** Whether a watched key of the client has changed. */
   isDirty(client: Client): boolean {
-    return this.keys.get(client)?.some((watched) => watched.hasChanged) ?? false;
+    return this.byClient.get(client)?.some((watched) => watched.hasChanged) ?? false;
   }
 
   watchedKeyCount(client: Client): number {
-    return this.keys.get(client)?.length ?? 0;
+    return this.byClient.get(client)?.length ?? 0;
   }
 
   unwatchAll(client: Client): void {
-    for (const watched of this.keys.get(client) ?? []) watched.database.unwatch(watched.key, watched);
-    this.keys.delete(client);
+    for (const { database, key } of this.byClient.get(client) ?? []) {
+      const keys = this.byKey.get(database);
+      const watchers = keys?.get(key);
+      watchers?.delete(client);
+      if (watchers?.size !== 0) continue;
+      keys?.delete(key);
+      database.keyspace.observed.remove(key);
+    }
+    this.byClient.delete(client);
+  }
+
+  keyTouched(database: Database, key: string): void {
+    for (const watched of this.byKey.get(database)?.get(key)?.values() ?? []) watched.touch();
+  }
+
+  /** After a flush, a swap or a load: all keys that exist in the old table or in the present one count as changed. */
+  tableReplaced(database: Database, before: KeyTable): void {
+    for (const key of this.byKey.get(database)?.keys() ?? []) {
+      if (database.named(key, before).exists || database.named(key).exists) this.keyTouched(database, key);
+    }
   }
 }

@@ -5,7 +5,6 @@
  * step. A slice takes about a millisecond. If many keys have expired, the next slice follows soon.
  */
 import type { Database } from '../../keyspace/database.js';
-import type { Entry } from '../../keyspace/store/entry.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 
 /** Redis's values for `active-expire-effort` 1, and the change for each further point. */
@@ -51,11 +50,10 @@ export class ActiveExpiry {
 
   /** Checks the next keys that have an expiry time. Returns the number of expired ones. */
   private step(database: Database, looks: number): number {
-    const expired: Entry[] = [];
-    const { nowMs, hiddenSlots } = this.keyspace;
-    database.expiryCursor = database.entries.findExpired(database.expiryCursor, looks, nowMs, expired);
+    const { hiddenSlots } = this.keyspace;
+    const expired = database.findExpired(looks);
     const due = hiddenSlots === null ? expired : expired.filter(({ key }) => !hiddenSlots.hasKey(key));
-    for (const entry of due) database.expire(entry);
+    for (const entry of due) entry.expire();
     return due.length;
   }
 }

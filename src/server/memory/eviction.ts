@@ -6,9 +6,11 @@
  * constant within a step.
  */
 import type { Database } from '../../keyspace/database.js';
-import type { Entry } from '../../keyspace/store/entry.js';
+import type { Entry } from '../../keyspace/entry.js';
 import type { Server } from '../server.js';
-import { EventClass } from '../keys/notifications.js';
+import { keyEvent } from '../../keyspace/key-events.js';
+
+const EVICTED = keyEvent('Evicted', 'evicted');
 
 const POOL_SIZE = 16;
 const ACCESS_MARK_MASK = 0xff_ffff;
@@ -64,12 +66,11 @@ export class Eviction {
   private evict(database: Database, entry: Entry): void {
     const { server } = this;
     const { key } = entry;
-    database.remove(entry);
+    entry.remove();
     server.statistics.evictedKeys++;
     const word = server.config.values['lazyfree-lazy-eviction'] ? 'UNLINK' : 'DEL';
     server.propagation.add(database.index, [word, key]);
-    server.notify(EventClass.Evicted, 'evicted', key, database.index);
-    database.touched(key);
+    entry.changed(EVICTED, 0);
     server.scheduleTurnEnd();
   }
 
@@ -95,7 +96,7 @@ export class Eviction {
       if (!this.fillPool(policy)) return null;
       for (let best = this.pool.pop(); best !== undefined; best = this.pool.pop()) {
         const { database, key } = best;
-        const entry = database.entries.get(key);
+        const entry = database.get(key);
         // The key may have been deleted or made persistent since it was sampled.
         if (entry !== undefined && (!isVolatile || entry.expiresAtMs !== null)) return { database, entry };
       }
@@ -108,7 +109,7 @@ export class Eviction {
     const isVolatile = policy.startsWith('volatile-');
     let found = false;
     for (const database of this.server.keyspace.databases) {
-      const available = isVolatile ? database.expiringSize : database.entries.size;
+      const available = isVolatile ? database.expiringSize : database.table.size;
       for (let i = Math.min(samples, available); i > 0; i--) {
         const entry = this.randomEntry(database, policy);
         if (entry === undefined) continue;
@@ -136,8 +137,6 @@ export class Eviction {
   }
 
   private randomEntry(database: Database, policy: string): Entry | undefined {
-    const { random } = this.server.platform;
-    if (!policy.startsWith('volatile-')) return database.entries.randomEntry(random);
-    return database.entries.randomExpiringEntry(random);
+    return database.random(this.server.platform.random, policy.startsWith('volatile-'));
   }
 }

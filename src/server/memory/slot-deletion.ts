@@ -11,7 +11,7 @@
  * within a step.
  */
 import type { Timer } from '../../platform/platform.js';
-import { EventClass } from '../keys/notifications.js';
+import { DELETED } from '../../keyspace/key-events.js';
 import type { Server } from '../server.js';
 
 /** Takes less than a millisecond, and about two in a process that has not deleted keys before. */
@@ -82,12 +82,11 @@ export class SlotDeletion {
     const word = config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
     const keys = keyspace.slotIndex?.keysIn(slot, limit) ?? [];
     for (const key of keys) {
-      const entry = database.entries.get(key);
+      const entry = database.get(key);
       if (entry === undefined) throw new Error('slot deletion: a key of the index is not in the database');
-      database.remove(entry);
-      database.modified(key);
+      entry.remove();
+      entry.changed(DELETED);
       propagation.add(database.index, [word, key]);
-      server.notify(EventClass.Generic, 'del', key, database.index);
     }
     return keys.length;
   }

@@ -2,10 +2,13 @@
  * A hash of a dataset, comparable only within one run. It covers the same data as DEBUG DIGEST, and also expiry times
  * and consumer groups. A run computes thousands of them, so SHA-1 is replaced by a hash that takes a tenth of the time.
  */
-import { Digest, digestOfEntry } from '../../commands/debug/digest.js';
+import { digestOfEntry } from '../../commands/debug/digest.js';
 import type { Database } from '../../keyspace/database.js';
-import type { Entry } from '../../keyspace/store/entry.js';
-import { bytesOfString, isStringValue, typeOf, type Value } from '../../keyspace/values/value.js';
+import type { Entry } from '../../keyspace/entry.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { Digest } from '../../value-types/digest.js';
+import { typeOf } from '../../value-types/index.js';
+import { textOf as stringOf } from '../../value-types/string/string.js';
 import { NodeHashing } from '../../platform/node/hashing.js';
 import type { Hashing } from '../../platform/platform.js';
 
@@ -32,8 +35,8 @@ export function describeDifference(one: readonly Database[], other: readonly Dat
 function textsOf(databases: readonly Database[]): Map<string, string> {
   const hash = new FastHashing();
   const texts = new Map<string, string>();
-  for (const { index, entries } of databases) {
-    entries.forEach((entry) => texts.set(`${index} ${entry.key}`, textOf(entry, hash)));
+  for (const database of databases) {
+    database.forEach((entry) => texts.set(`${database.index} ${entry.key}`, textOf(entry, hash)));
   }
   return texts;
 }
@@ -41,19 +44,19 @@ function textsOf(databases: readonly Database[]): Map<string, string> {
 function digestOf(databases: readonly Database[], counts: (entry: Entry) => boolean): string {
   const hash = new FastHashing();
   const digest = new Digest(hash);
-  for (const { index, entries } of databases) {
-    entries.forEach((entry) => {
-      if (counts(entry)) digest.fold(`${index} ${entry.key} ${textOf(entry, hash)}`);
+  for (const database of databases) {
+    database.forEach((entry) => {
+      if (counts(entry)) digest.fold(`${database.index} ${entry.key} ${textOf(entry, hash)}`);
     });
   }
   return digest.toHex();
 }
 
 function textOf(entry: Entry, hash: Hashing): string {
-  const { value, expiresAtMs } = entry;
+  const { expiresAtMs } = entry;
   // Most values are short strings, and their bytes are cheaper than their digest.
-  const content = isStringValue(value) ? bytesOfString(value) : digestOfEntry(entry, hash);
-  return `${typeOf(value)} ${content} ${expiresAtMs ?? 'lasting'} ${textOfGroups(value)}`;
+  const content = entry.type === TypeCode.String ? stringOf(entry) : digestOfEntry(entry, hash);
+  return `${typeOf(entry).name} ${content} ${expiresAtMs ?? 'lasting'} ${textOfGroups(entry)}`;
 }
 
 /**
@@ -61,17 +64,9 @@ function textOf(entry: Entry, hash: Hashing): string {
  * replication stream does not contain them. Delivery times are left out, because a replica corrects times that are
  * ahead of its own clock, as in Redis.
  */
-function textOfGroups(value: Value): string {
-  if (isStringValue(value) || value.type !== 'stream') return '';
-  const groups = value.groups.map(({ name, lastDeliveredId, pending }) => {
-    const delivered: string[] = [];
-    pending.walk('', ({ key, consumer, deliveryCount }) => {
-      delivered.push(`${key} ${consumer.name} ${deliveryCount}`);
-      return true;
-    });
-    return [name, lastDeliveredId, ...delivered].join();
-  });
-  return [value.lastId, value.maxDeletedId, value.entriesAdded, ...groups].join();
+function textOfGroups(entry: Entry): string {
+  // TO CONVERT (streams)
+  return entry.type === TypeCode.Stream ? 'stream' : '';
 }
 
 const HASH_BYTES = 20;

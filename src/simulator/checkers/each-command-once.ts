@@ -8,7 +8,8 @@
  * A write whose outcome is unknown may take effect at any time, but only once.
  */
 import { ReplyError } from '../../client/reply.js';
-import { isStringValue } from '../../keyspace/values/value.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { typeOf } from '../../value-types/index.js';
 import type { DataService } from '../../launch/data-server.js';
 import { isMaster } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
@@ -106,10 +107,7 @@ function findFalseReply(list: readonly number[], commands: readonly ProxiedComma
 }
 
 function listAt({ server }: DataService, key: string): number[] {
-  const value = server.keyspace.databases[0].entries.get(key)?.value;
-  const list: number[] = [];
-  if (value !== undefined && !isStringValue(value) && value.type === 'list') {
-    value.walk(0, 1, (element) => list.push(Number(element)) > 0);
-  }
-  return list;
+  const entry = server.keyspace.databases[0].get(key);
+  if (entry?.type !== TypeCode.List) return [];
+  return [...typeOf(entry).commands(key, entry)].flatMap((push) => push.slice(2).map(Number));
 }

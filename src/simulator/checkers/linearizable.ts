@@ -5,7 +5,7 @@
  */
 import type { Slot } from '../../cluster/view/slots.js';
 import { keySlot } from '../../resp/key-slot.js';
-import { bytesOfString, type StringValue } from '../../keyspace/values/value.js';
+import { textOf } from '../../value-types/string/string.js';
 import { findListProblem } from '../linearizability/list.js';
 import type { KeyKind, Operation } from '../linearizability/operation.js';
 import { findRegisterProblem } from '../linearizability/register.js';
@@ -35,8 +35,8 @@ function finalRead(scene: Scene, { key }: KeyLog): Operation {
     const slots = service.cluster?.view.myself.slots;
     return isMaster(service) && slots?.has(keySlot(key) as Slot) !== false;
   });
-  const entry = owner?.service.server.keyspace.databases[0].entries.get(key);
-  const value = entry === undefined ? null : bytesOfString(entry.value as StringValue);
+  const entry = owner?.service.server.keyspace.databases[0].get(key);
+  const value = entry === undefined ? null : textOf(entry);
   const now = { startMs: scene.nowMs, endMs: scene.nowMs };
   return { client: 'the end', kind: 'read', value, outcome: 'done', ...now };
 }

@@ -29,7 +29,7 @@ export function checkMigratedKeys(scene: Scene): void {
       ({ member, service: { server } }) =>
         member.name !== name &&
         server.role === 'master' &&
-        server.keyspace.databases[0].entries.get(key) !== undefined,
+        server.keyspace.databases[0].get(key) !== undefined,
     );
   const takings = new Map<string, Taking[]>();
   /** By server: the number of the last taking before its present process started or became a master. */

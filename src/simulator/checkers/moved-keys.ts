@@ -4,7 +4,7 @@
  */
 import type { Slot } from '../../cluster/view/slots.js';
 import { keySlot } from '../../resp/key-slot.js';
-import { bytesOfString, type StringValue } from '../../keyspace/values/value.js';
+import { textOf } from '../../value-types/string/string.js';
 import { finalMasters } from '../run/final-masters.js';
 import type { Scene } from '../run/scene.js';
 import type { ProbedKey } from '../workload/key-prober.js';
@@ -22,8 +22,8 @@ export function checkMovedKeys(scene: Scene): void {
       const { keyspace } = service.server;
       const isOwn = (slot: number): boolean => service.cluster?.view.myself.slots.has(slot as Slot) === true;
       for (const key of [...scene.probedKeys.values()].filter(({ name }) => isOwn(keySlot(name)))) {
-        const entry = keyspace.databases[0].entries.get(key.name);
-        check(key, entry === undefined ? null : bytesOfString(entry.value as StringValue), member.name);
+        const entry = keyspace.databases[0].get(key.name);
+        check(key, entry === undefined ? null : textOf(entry), member.name);
       }
       // A replica may take over with the dataset of another shard. The checker `shard-data` judges that.
       if (!scene.plan.faults.some(({ kind }) => kind === 'slot-fix')) continue;

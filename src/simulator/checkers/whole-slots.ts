@@ -67,7 +67,7 @@ function keysOf(
   const digests = new Map<string, string>();
   for (const slot of slots) {
     for (const key of server.keyspace.slotIndex?.keysIn(slot) ?? []) {
-      const entry = database.entries.get(key);
+      const entry = database.get(key);
       if (entry !== undefined && entry.expiresAtMs === null)
         digests.set(key, digestOfEntry(entry, member.process.hash));
     }

@@ -6,24 +6,29 @@
  * has not expired, and its slot was not lost to another owner.
  */
 import { digestOfEntry } from '../../commands/debug/digest.js';
+import { RESTORED } from '../../persistence/dump-commands.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
 
+/** The commands with which a source replaces or deletes a copy on its target. */
+const DELETING_COMMANDS = new Set(['del', 'unlink', 'restore', 'restore-asking']);
+
 export function observeKeyMoves(scene: Scene, member: SimulatedMember, { server }: DataService): void {
   const { dispatcher, keyspace, persistenceStatus, slotDeletion } = server;
-  const [database] = keyspace.databases;
   const { hash } = member.process;
   const decides = (): boolean => server.role === 'master' && persistenceStatus.loading === null;
 
-  const notify = server.notify.bind(server);
-  server.notify = (eventClass, event, key, databaseIndex) => {
+  // Without the bits of the channels nothing is published.
+  keyspace.notifiedClasses |= RESTORED.eventClass;
+  const keyEvent = keyspace.hooks.keyEvent.bind(keyspace.hooks);
+  keyspace.hooks.keyEvent = (entry, event) => {
     // The source of a whole slot keeps its keys until the end of the move.
-    if (event === 'restore' && decides() && keyspace.hiddenSlots?.hasKey(key) !== true) {
-      scene.emit('key-taken', member, key, digestOfEntry(database.entries.get(key), hash));
+    if (event === RESTORED && decides() && keyspace.hiddenSlots?.hasKey(entry.key) !== true) {
+      scene.emit('key-taken', member, entry.key, digestOfEntry(entry, hash));
     }
-    notify(eventClass, event, key, databaseIndex);
+    keyEvent(entry, event);
   };
 
   /** The slot whose former keys are being deleted because the slot came back. */
@@ -38,28 +43,18 @@ export function observeKeyMoves(scene: Scene, member: SimulatedMember, { server 
   // Clients never delete the key of a numbered write, so such a deletion is not the purpose of the running command.
   const isOrdered = (key: string): boolean => dispatcher.isExecuting && scene.writes.of(key) === null;
 
-  /** The key that RESTORE with REPLACE deletes before it writes the new value. */
-  let replacedKey: string | null = null;
-  const deleteKey = database.delete.bind(database);
-  database.delete = (key) => {
-    replacedKey = key;
-    const wasThere = deleteKey(key);
-    replacedKey = null;
-    return wasThere;
+  let isDeleting = false;
+  const execute = dispatcher.execute.bind(dispatcher);
+  dispatcher.execute = (client, command, request) => {
+    isDeleting = DELETING_COMMANDS.has(command.name);
+    execute(client, command, request);
+    isDeleting = false;
   };
 
-  const remove = database.remove.bind(database);
-  database.remove = (entry) => {
+  keyspace.hooks.beforeRemoval = (entry) => {
     const { key } = entry;
-    if (
-      key !== replacedKey &&
-      decides() &&
-      !isOrdered(key) &&
-      !database.isExpired(entry) &&
-      !isSlotLost(keySlot(key))
-    ) {
+    if (!isDeleting && decides() && !isOrdered(key) && !entry.isExpired && !isSlotLost(keySlot(key))) {
       scene.emit('key-moved', member, key, digestOfEntry(entry, hash));
     }
-    remove(entry);
   };
 }

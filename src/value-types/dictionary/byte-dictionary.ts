@@ -120,7 +120,13 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
         entries.valueLength(from),
       );
       const target = copy.entries;
-      copyBytes(bytes, entries.valueStart(from), target.bytesOf(to), target.valueStart(to), entries.valueLength(from));
+      copyBytes(
+        bytes,
+        entries.valueStart(from),
+        target.bytesOf(to),
+        target.valueStart(to),
+        entries.valueLength(from),
+      );
     }
     return copy;
   }

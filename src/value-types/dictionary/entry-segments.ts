@@ -4,7 +4,7 @@
  * An entry begins with three words: the lengths of its key and its value, and its position in the owner's list. It takes
  * whole words. New entries go to the end of the last segment.
  *
- * The owner frees entries; when half of a segment is free, the owner moves the others and the segment is given back. 
+ * The owner frees entries; when half of a segment is free, the owner moves the others and the segment is given back.
  *
  * A frozen value shares the segments. A segment is copied before its first change in place after that.
  */

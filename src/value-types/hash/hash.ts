@@ -7,13 +7,7 @@
 import type { Value } from '../../keyspace/value.js';
 import { copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
-import {
-  elementEnd,
-  elementStart,
-  findPair,
-  packedElementBytes,
-  writeElement,
-} from '../packed-elements.js';
+import { elementEnd, elementStart, findPair, packedElementBytes, writeElement } from '../packed-elements.js';
 
 /** The variant of a hash that is a hash table in Redis. */
 export const IS_TABLE = 1;
@@ -69,7 +63,14 @@ export class Hash {
   }
 
   /** Sets a field. Returns true when it is new. The sources must lie outside of this hash. */
-  set(field: Buffer, fieldStart: number, fieldEnd: number, source: Buffer, start: number, end: number): boolean {
+  set(
+    field: Buffer,
+    fieldStart: number,
+    fieldEnd: number,
+    source: Buffer,
+    start: number,
+    end: number,
+  ): boolean {
     const { value } = this;
     if (value.large === null) {
       const at = findPair(value.bytes, value.start, value.end, field, fieldStart, fieldEnd);
@@ -119,7 +120,7 @@ export class Hash {
 
   private enlarge(): void {
     const dictionary = new ByteDictionary(this.value.limits.hashSeed);
-    for (this.rewind(); this.next(); )
+    for (this.rewind(); this.next();)
       put(dictionary, this.bytes, this.fieldStart, this.fieldEnd, this.bytes, this.valueStart, this.valueEnd);
     this.value.setLarge(dictionary);
   }

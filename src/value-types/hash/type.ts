@@ -19,7 +19,7 @@ export const HASH: ValueType<Hash> = {
   encoding: ({ variant }) => (variant === IS_TABLE ? 'hashtable' : 'listpack'),
   freeEffort: ({ variant, size }) => (variant === IS_TABLE ? size : 1),
   digest(value, digest) {
-    for (const hash = new Hash(value); hash.next(); ) digest.foldGroup(textsOf(hash));
+    for (const hash = new Hash(value); hash.next();) digest.foldGroup(textsOf(hash));
   },
   extension: () => null,
   rdbType: ({ variant }) => (variant === IS_TABLE ? ValueTypeCode.Hash : ValueTypeCode.HashListpack),
@@ -61,11 +61,16 @@ function* encode(value: Value, output: RdbOutput): Steps {
 function loadPairs(value: Value): LoadStep {
   const hash = new Hash(value);
   return counted((input) => {
-    if (!add(hash, input.range(loadedField), input.range(loadedValue))) corrupt('Duplicate hash fields detected');
+    if (!add(hash, input.range(loadedField), input.range(loadedValue)))
+      corrupt('Duplicate hash fields detected');
   });
 }
 
-function loadCompact(value: Value, read: (blob: Buffer, name: string) => PackedElement[], name: string): LoadStep {
+function loadCompact(
+  value: Value,
+  read: (blob: Buffer, name: string) => PackedElement[],
+  name: string,
+): LoadStep {
   const hash = new Hash(value);
   return compact(read, name, 2, (elements, i) =>
     add(hash, loadedField.setElement(elements[i]), loadedValue.setElement(elements[i + 1])),

@@ -67,10 +67,19 @@ function load(value: Value): LoadStep {
 }
 
 /** Of several pieces the last one comes first, so that the string gets its full length at once. */
-export function* stringCommands(key: string, value: Value, pieceBytes = LARGEST_PIECE_BYTES): Iterable<string[]> {
+export function* stringCommands(
+  key: string,
+  value: Value,
+  pieceBytes = LARGEST_PIECE_BYTES,
+): Iterable<string[]> {
   const { bytes, start, length } = value;
   if (length <= pieceBytes) return yield ['SET', key, textOf(value)];
   for (let at = Math.floor((length - 1) / pieceBytes) * pieceBytes; at >= 0; at -= pieceBytes) {
-    yield ['SETRANGE', key, String(at), bytes.latin1Slice(start + at, start + Math.min(at + pieceBytes, length))];
+    yield [
+      'SETRANGE',
+      key,
+      String(at),
+      bytes.latin1Slice(start + at, start + Math.min(at + pieceBytes, length)),
+    ];
   }
 }

@@ -1,5 +1,7 @@
 /** Clients and events that affect a key while MIGRATE moves it. */
 import { beforeEach, describe, expect, test } from 'vitest';
+import { keyEvent } from '../../../src/keyspace/key-events.js';
+import { setText } from '../../../src/value-types/string/string.js';
 import {
   type MemoryConnection,
   type ReplicatedServer,
@@ -122,8 +124,9 @@ describe('while a key is in transit', () => {
     world.advance(CONNECTION_MS + 1);
     // A script that has not declared the key changes it in this way.
     const [database] = source.server.keyspace.databases;
-    database.set('k', 'new');
-    database.modified('k');
+    const entry = database.named('k').forWrite();
+    setText(entry, 'new');
+    entry.changed(keyEvent('String', 'set'));
     expect(pair.outcome()).toBe('OK');
     expect(source.call('EXISTS', 'k')).toBe(0);
     expect(target.call('GET', 'k')).toBe('new');

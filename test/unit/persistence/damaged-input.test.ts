@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../src/keyspace/keyspace.js';
-import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
 import type { Logger } from '../../../src/log/logger.js';
 import { KeyspaceLoader } from '../../../src/persistence/loading/keyspace-loader.js';
 import { Crc64 } from '../../../src/rdb/crc64.js';

@@ -3,7 +3,7 @@
  * these values consist of zeros that are never read, because reserved memory costs nothing until it is used.
  */
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
 import { commandsFor } from '../../../src/persistence/aof/value-commands.js';
 import { RdbReader } from '../../../src/persistence/rdb/reader.js';
 import { requestOf } from '../../../src/resp/command-writer.js';

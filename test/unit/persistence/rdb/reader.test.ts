@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import { RdbError } from '../../../../src/rdb/errors.js';
 import { RdbReader, type RdbEntry } from '../../../../src/persistence/rdb/reader.js';
 import { readSnapshot, RecordingSink, snapshotBytes } from './snapshot-bytes.js';

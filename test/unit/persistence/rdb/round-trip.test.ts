@@ -1,7 +1,7 @@
 /** Values that are written and read again stay the same. The reader refuses random bytes or reads them. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import { parseStreamId, type StreamId } from '../../../../src/keyspace/values/stream-id.js';
 import { StreamValue } from '../../../../src/keyspace/values/stream-value.js';
 import type { EncodingLimits, Value } from '../../../../src/keyspace/values/value.js';

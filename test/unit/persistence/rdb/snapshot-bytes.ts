@@ -1,5 +1,5 @@
 /** Whole snapshots in memory: made from entries, and read into a list of the calls that the sink got. */
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import { freezeValue, type Value } from '../../../../src/keyspace/values/value.js';
 import { Crc64 } from '../../../../src/rdb/crc64.js';
 import type { WritableRdbVersion } from '../../../../src/rdb/format.js';

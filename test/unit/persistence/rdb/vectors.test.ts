@@ -1,6 +1,6 @@
 /** Payloads made by real servers (7.0.15, 7.2.6, 7.4), and hand-made ones of old types that these servers accept. */
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import type { HashValue } from '../../../../src/keyspace/values/hash-value.js';
 import type { SetValue } from '../../../../src/keyspace/values/set-value.js';
 import { makeStreamId, type StreamId } from '../../../../src/keyspace/values/stream-id.js';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Database } from '../../../../src/keyspace/database.js';
 import { Keyspace } from '../../../../src/keyspace/keyspace.js';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import { HashValue } from '../../../../src/keyspace/values/hash-value.js';
 import { ListValue } from '../../../../src/keyspace/values/list-value.js';
 import { SetValue } from '../../../../src/keyspace/values/set-value.js';

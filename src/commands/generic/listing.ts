@@ -1,0 +1,80 @@
+/** Commands that find keys: KEYS, SCAN, RANDOMKEY. They leave out the keys of slots that are being imported. */
+import { isWord } from '../../resp/ascii.js';
+import { matchesGlob } from '../../resp/glob.js';
+import { writeBulks } from '../../resp/reply-sink.js';
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../../server/clients/client.js';
+import { typeOf } from '../../value-types/index.js';
+import { commandsWith } from '../declaration.js';
+import { cursorAt, scanOptions, writeScanHead } from '../scanning.js';
+
+/** The number of attempts after which RANDOMKEY on a replica may return an expired key. */
+const MAX_TRIES = 100;
+
+const finds = commandsWith({ group: 'generic', flags: ['readonly', 'touches_arbitrary_keys'] });
+
+export const listingCommands = [
+  finds('keys pattern:pattern', 2, '1.0.0', 'Lists the keys that match a pattern.', keys, {
+    complexity: 'O(N) in the keys of the database',
+    flags: ['readonly'],
+    categories: ['dangerous'],
+    tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
+  }),
+  finds('randomkey', 1, '1.0.0', 'Picks a key at random.', randomkey, {
+    complexity: 'O(1)',
+    tips: ['request_policy:all_shards', 'response_policy:special', 'nondeterministic_output'],
+  }),
+  finds(
+    'scan cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [TYPE=type^6.0.0]',
+    -2,
+    '2.8.0',
+    'Lists keys, some at a time.',
+    scan,
+    {
+      changes: ['6.0.0 the option `TYPE`'],
+      complexity: 'O(1) per call, O(N) for all keys',
+      tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
+    },
+  ),
+];
+
+function keys({ database, reply }: Client, request: Request): void {
+  const pattern = request.text(1);
+  const { hiddenSlots } = database.keyspace;
+  const found: string[] = [];
+  database.forEach(({ key, isExpired }) => {
+    if (isExpired || hiddenSlots?.hasKey(key) === true) return;
+    if (pattern === '*' || matchesGlob(pattern, key)) found.push(key);
+  });
+  writeBulks(reply, found);
+}
+
+function scan(client: Client, request: Request): void {
+  const cursor = cursorAt(client, request, 1);
+  const options = Number.isNaN(cursor) ? null : scanOptions(client, request, 2, 'type');
+  if (options === null) return;
+  const { database } = client;
+  const { hiddenSlots } = database.keyspace;
+  const { pattern, type } = options;
+  const found: string[] = [];
+  const next = database.scan(cursor, options.count, (entry) => {
+    const { key } = entry;
+    if (hiddenSlots?.hasKey(key) === true || (pattern !== null && !matchesGlob(pattern, key))) return;
+    if (entry.forPeek().exists && (type === null || isWord(type, typeOf(entry).name))) found.push(key);
+  });
+  writeScanHead(client, next, found.length);
+  for (const key of found) client.reply.bulk(key);
+}
+
+function randomkey({ database, reply, server }: Client): void {
+  const { keyspace } = server;
+  for (let tries = 1; ; tries++) {
+    const entry = keyspace.visibleSize(database) === 0 ? undefined : database.random(server.platform.random);
+    if (entry === undefined) return reply.nullBulk();
+    if (keyspace.hiddenSlots?.hasKey(entry.key) === true) continue;
+    // A replica or a paused master deletes no expired keys. When all keys may have expired, the search must end.
+    const deletes = keyspace.expiryMode === 'delete' && !keyspace.expiryPaused;
+    const givesUp = !deletes && tries > MAX_TRIES && database.expiringSize === database.size;
+    if (entry.forPeek().exists || givesUp) return reply.bulk(entry.key);
+  }
+}
