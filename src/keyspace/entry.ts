@@ -16,13 +16,13 @@ import type { Keyspace } from './keyspace.js';
 import type { KeyTable } from './store/key-table.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
-import { LONGEST_INLINE_BYTES, Marks, Word, wordAt } from './store/records.js';
+import { LONGEST_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
 import { HAS_EXTENSION, TypeCode, Value } from './value.js';
 
 /** A value does not move to a smaller record for less than this. */
 const ROOM_TO_KEEP_BYTES = 48;
-const LOW_MARKS = (1 << Marks.AccessShift) - 1;
-const EXTENSION_MARK = HAS_EXTENSION << Marks.VariantShift;
+const LOW_MARKS = (1 << Shift.Access) - 1;
+const EXTENSION_MARK = HAS_EXTENSION << Shift.Variant;
 
 /** For keys that are given as text. The usual scratch buffer may hold an element while the key is created. */
 const keyScratch = allocateBytes(1024);
@@ -113,13 +113,13 @@ export class Entry extends Value {
 
   /** The time of the last access in seconds (LRU), or a counter with its time (LFU); used for eviction. */
   get access(): number {
-    return this.table.records.word(this.address, Word.Marks) >>> Marks.AccessShift;
+    return this.table.records.word(this.address, Word.Marks) >>> Shift.Access;
   }
 
   set access(access: number) {
     const words = this.table.records.wordsOf(this.address);
     const at = wordAt(this.address) + Word.Marks;
-    words[at] = (access << Marks.AccessShift) | (words[at] & LOW_MARKS);
+    words[at] = (access << Shift.Access) | (words[at] & LOW_MARKS);
   }
 
   /** The number of the last snapshot that has saved this entry or does not need it. */
@@ -333,8 +333,8 @@ export class Entry extends Value {
     const at = wordAt(address);
     const marks = words[at + Word.Marks];
     const value = words[at + Word.Value];
-    this.type = (marks >> Marks.TypeShift) & 7;
-    this.variant = (marks >> Marks.VariantShift) & 7;
+    this.type = (marks >> Shift.Type) & 7;
+    this.variant = (marks >> Shift.Variant) & 7;
     this.expires = (marks & Marks.HasExpiry) !== 0;
     if ((marks & Marks.IsLarge) !== 0) this.showOutside(this.table.largeValues.get(value));
     else {
@@ -356,7 +356,7 @@ export class Entry extends Value {
     const words = this.table.records.wordsOf(this.address);
     const at = wordAt(this.address);
     const old = words[at + Word.Marks];
-    const kind = (this.variant << Marks.VariantShift) | (this.type << Marks.TypeShift) | isLarge;
+    const kind = (this.variant << Shift.Variant) | (this.type << Shift.Type) | isLarge;
     const marks = (old & (~LOW_MARKS | Marks.HasExpiry)) | kind;
     words[at + Word.Value] = value;
     words[at + Word.Marks] = marks;
@@ -365,7 +365,7 @@ export class Entry extends Value {
 
   private listExtension(oldMarks: number, marks: number): void {
     const { table, key } = this;
-    if ((oldMarks & EXTENSION_MARK) !== 0) table.extendedKeys((oldMarks >> Marks.TypeShift) & 7).delete(key);
+    if ((oldMarks & EXTENSION_MARK) !== 0) table.extendedKeys((oldMarks >> Shift.Type) & 7).delete(key);
     if ((marks & EXTENSION_MARK) !== 0) table.extendedKeys(this.type).add(key);
   }
 
@@ -393,7 +393,7 @@ export class Entry extends Value {
 
   private createRecord(length: number, expires: boolean): number {
     const { table, keyspace, keyText, keyLength } = this;
-    const marks = (keyspace.accessMark << Marks.AccessShift) | (expires ? Marks.HasExpiry : 0);
+    const marks = (keyspace.accessMark << Shift.Access) | (expires ? Marks.HasExpiry : 0);
     const address =
       keyText === null
         ? table.records.create(this.keyBytes, this.keyStart, keyLength, marks, length)

@@ -27,13 +27,17 @@ export const enum Word {
   NewerInSlot,
 }
 
-/** The parts of {@link Word.Marks}. */
+/** The flags in {@link Word.Marks}. */
 export const enum Marks {
   IsLarge = 1,
   HasExpiry = 2,
-  TypeShift = 2,
-  VariantShift = 5,
-  AccessShift = 8,
+}
+
+/** The positions of its other parts. */
+export const enum Shift {
+  Type = 2,
+  Variant = 5,
+  Access = 8,
 }
 
 /** A longer value has a block of its own (long-bytes.ts). */
