@@ -1,22 +1,23 @@
 /**
- * Compares the commands about the server and its connections with a stock redis-server 7.0: fields of INFO,
- * declarations of commands, access rules, digests and error texts. Differences of Redis 7.2 are listed with
- * their reasons.
+ * Compares the commands about the server and its connections with each oracle: fields of INFO,
+ * declarations of commands, access rules, digests and error texts. differences.ts lists the deliberate differences.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { ErrorReply, type TestReply } from '../support/resp.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, type RawClient } from '../support/running-server.js';
+import { expectSame, isDeliberate } from './differences.js';
 
 let servers: RunningServer[];
 let ours: RawClient;
 let stock: RawClient;
 
-describe('this server and a stock one', () => {
-  needs('redis');
+describe.each(ORACLES)('this server and %s', (oracle) => {
+  needs(oracle);
   beforeAll(async () => {
     servers = await Promise.all(
-      [OUR_SERVER, STOCK_SERVER].map((program) =>
+      [OUR_SERVER, oracleProgram(oracle)].map((program) =>
         RunningServer.start(program, '--enable-debug-command', 'yes', '--latency-tracking', 'yes'),
       ),
     );
@@ -50,23 +51,6 @@ describe('this server and a stock one', () => {
   }
 
   describe('INFO', () => {
-    /** The fields that 7.2 has added since 7.0, and those of this server. */
-    const ADDED = new Set([
-      'vedette_version',
-      'listener0',
-      'total_blocking_keys',
-      'total_blocking_keys_on_nokey',
-      'eventloop_cycles',
-      'eventloop_duration_sum',
-      'eventloop_duration_cmd_sum',
-      'instantaneous_eventloop_cycles_per_sec',
-      'instantaneous_eventloop_duration_usec',
-      'acl_access_denied_auth',
-      'acl_access_denied_cmd',
-      'acl_access_denied_key',
-      'acl_access_denied_channel',
-    ]);
-
     /** Sections whose fields depend on earlier commands, and the section of replication. */
     const OTHERS = new Set(['Commandstats', 'Latencystats', 'Errorstats', 'Replication']);
 
@@ -75,16 +59,16 @@ describe('this server and a stock one', () => {
       const [mine, theirs] = await both('info', 'everything');
       const expected = fieldsOf(theirs);
       const found = fieldsOf(mine);
-      for (const [section, fields] of expected) {
-        if (OTHERS.has(section)) continue;
-        expect([section, found.get(section)?.filter((field) => !ADDED.has(field))]).toEqual([
-          section,
-          fields,
-        ]);
-      }
-      const titles = (sections: Map<string, string[]>): string[] =>
-        [...sections.keys()].filter((title) => title !== 'Replication');
-      expect(titles(found)).toEqual(titles(expected));
+      const names = (sections: Map<string, string[]>): string[] =>
+        [...sections]
+          .filter(([section]) => !isDeliberate(oracle, `INFO ${section}`))
+          .flatMap(([section, fields]) => [section, ...(OTHERS.has(section) ? [] : fields)])
+          .filter((name) => name !== 'Replication' && !isDeliberate(oracle, `INFO ${name}`));
+      const present = new Set(names(found));
+      const wanted = names(expected).filter(
+        (name) => present.has(name) || !isDeliberate(oracle, `INFO has no ${name}`),
+      );
+      expect(names(found)).toEqual(wanted);
     });
 
     test('writes counters of commands and errors in the same form', async () => {
@@ -127,48 +111,6 @@ describe('this server and a stock one', () => {
       'tips',
       'key specifications',
     ];
-    /** The aspects that 7.2 has changed: tips, arities, and the flag of blocking commands in scripts. */
-    const CHANGED: Readonly<Record<string, readonly string[]>> = {
-      'acl|deluser': ['tips'],
-      'acl|save': ['tips'],
-      'acl|setuser': ['tips'],
-      'client|setname': ['tips'],
-      'latency|reset': ['tips'],
-      randomkey: ['tips'],
-      scan: ['tips'],
-      msetnx: ['tips'],
-      'command|getkeys': ['arity'],
-      'command|getkeysandflags': ['arity'],
-      blpop: ['flags'],
-      brpop: ['flags'],
-      blmove: ['flags'],
-      brpoplpush: ['flags'],
-      bzpopmin: ['flags'],
-      bzpopmax: ['flags'],
-      wait: ['flags'],
-      'config|resetstat': ['tips'],
-      'config|rewrite': ['tips'],
-      zrank: ['arity'],
-      zrevrank: ['arity'],
-    };
-    /**
-     * Intended differences. MIGRATE waits for its target while other clients are served, which is impossible
-     * inside a transaction or a script. Stock Redis executes no commands while it loads a small dataset; this
-     * server does, and then describes the cluster.
-     */
-    const OURS: Readonly<Record<string, readonly string[]>> = {
-      migrate: ['flags'],
-      'cluster|info': ['flags'],
-      'cluster|nodes': ['flags'],
-      'cluster|replicas': ['flags'],
-      'cluster|slaves': ['flags'],
-      'cluster|links': ['flags'],
-      'cluster|myid': ['flags'],
-      'cluster|count-failure-reports': ['flags'],
-      'cluster|slots': ['flags'],
-      'cluster|shards': ['flags'],
-      'cluster|keyslot': ['flags'],
-    };
     /**
      * An aspect as text. Lists are sorted, because their order has no meaning, and the notes of key
      * specifications are omitted.
@@ -196,8 +138,7 @@ describe('this server and a stock one', () => {
         if (expected === undefined) continue;
         ASPECTS.forEach((aspect, index) => {
           const [found, wanted] = [comparable(command[index + 1]), comparable(expected[index + 1])];
-          const isMeant = CHANGED[name]?.includes(aspect) === true || OURS[name]?.includes(aspect) === true;
-          if (found !== wanted && !isMeant) {
+          if (found !== wanted && !isDeliberate(oracle, `COMMAND ${name} ${aspect}`)) {
             differences.push(`${name} ${aspect}: ${found} instead of ${wanted}`);
           }
         });
@@ -207,35 +148,6 @@ describe('this server and a stock one', () => {
   });
 
   describe('COMMAND DOCS', () => {
-    /**
-     * The commands that 7.2 documents differently from 7.0: added or simplified arguments, and texts about
-     * deprecation.
-     */
-    const CHANGED = new Set([
-      'bitop',
-      'client|kill',
-      'client|list',
-      'client|pause',
-      'command|getkeys',
-      'command|getkeysandflags',
-      'config|get',
-      'geohash',
-      'geopos',
-      'georadius',
-      'georadiusbymember',
-      'migrate',
-      'module|loadex',
-      'pfmerge',
-      'psetex',
-      'psubscribe',
-      'quit',
-      'setex',
-      'setnx',
-      'xinfo|stream',
-      'zrank',
-      'zrevrank',
-    ]);
-
     const fieldsOfPairs = (pairs: TestReply | undefined): Map<string, TestReply> => {
       const list = (pairs ?? []) as TestReply[];
       return new Map(
@@ -281,7 +193,7 @@ describe('this server and a stock one', () => {
       const differences: unknown[] = [];
       for (const [name, expected] of theirs ?? []) {
         const found = mine?.get(name);
-        if (found === undefined || CHANGED.has(name)) continue;
+        if (found === undefined || isDeliberate(oracle, `COMMAND DOCS ${name}`)) continue;
         if (JSON.stringify(told(found)) !== JSON.stringify(told(expected))) {
           differences.push([name, told(found), told(expected)]);
         }
@@ -311,7 +223,7 @@ describe('this server and a stock one', () => {
       const [mine, theirs] = (await both('acl', 'list')).map((list) =>
         (list as string[]).find((line) => line.startsWith('user u ')),
       );
-      expect(sorted(mine ?? '')).toEqual(sorted(theirs ?? ''));
+      expectSame(oracle, 'acl list', sorted(mine ?? ''), sorted(theirs ?? ''));
     });
 
     test.each([
@@ -334,7 +246,7 @@ describe('this server and a stock one', () => {
       ['%X~a'],
     ])('%s is refused with the same error', async (rules) => {
       const [mine, theirs] = await both('acl', 'setuser', 'other', ...rules.split(' '));
-      expect(mine).toBe(theirs);
+      expectSame(oracle, `acl setuser ${rules}`, mine, theirs);
     });
 
     test('have the same commands in every category', async () => {
@@ -345,6 +257,7 @@ describe('this server and a stock one', () => {
         const shared = (names: unknown): string[] =>
           (names as string[])
             .filter((name) => all?.has(name) === true && theirAll?.has(name) === true)
+            .filter((name) => !isDeliberate(oracle, `COMMAND ${name} categories`))
             .sort();
         expect([category, shared(mine)]).toEqual([category, shared(theirs)]);
       }
@@ -385,7 +298,7 @@ describe('this server and a stock one', () => {
       expect(mine).toEqual(theirs);
     }
     const [mine, theirs] = await both('debug', 'digest');
-    expect(mine).toBe(theirs);
+    expectSame(oracle, 'debug digest', mine, theirs);
     await both('select', '0');
   });
 
@@ -467,6 +380,6 @@ describe('this server and a stock one', () => {
     ['nosuch a b c'],
   ])('reply equally to %s', async (command) => {
     const [mine, theirs] = await both(...command.split(' '));
-    expect(mine).toEqual(theirs);
+    expectSame(oracle, command, mine, theirs);
   });
 });

@@ -1,15 +1,17 @@
 /**
- * Compares the commands and redirections of two clusters of three masters, one of Vedette and one of redis-server
- * 7.0. Both get the same commands. In the replies, ids and ports are replaced by the numbers of the nodes.
+ * Compares the commands and redirections of two clusters of three masters, one of Vedette and one of an
+ * oracle. Both get the same commands. In the replies, ids and ports are replaced by the numbers of the nodes.
  *
  * test/unit/cluster tests what 7.2 has changed: MYSHARDID, and the errors of MEET about ports and of COPY to another
  * database.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { ErrorReply, type TestReply } from '../support/resp.js';
 import { RunningCluster } from '../support/running-cluster.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { expectSame, isDeliberate } from './differences.js';
 
 type Argument = string | number;
 
@@ -27,7 +29,7 @@ class Side {
     let shown = text;
     for (const [index, id] of ids.entries()) {
       for (const name of [id, String(busPorts[index]), String(servers[index]!.port)])
-        shown = shown.replaceAll(name, `#${index}`);
+        shown = shown.replace(new RegExp(`\\b${name}\\b`, 'g'), `#${index}`);
     }
     return shown;
   }
@@ -46,13 +48,13 @@ class Side {
   }
 }
 
-describe('a Vedette cluster and a Redis cluster', () => {
-  needs('redis');
+describe.each(ORACLES)('a Vedette cluster and a cluster of %s', (oracle) => {
+  needs(oracle);
   let ours: Side;
   let stock: Side;
 
   beforeAll(async () => {
-    [ours, stock] = await Promise.all([Side.start(OUR_SERVER), Side.start(STOCK_SERVER)]);
+    [ours, stock] = await Promise.all([Side.start(OUR_SERVER), Side.start(oracleProgram(oracle))]);
   });
 
   afterAll(async () => {
@@ -64,17 +66,19 @@ describe('a Vedette cluster and a Redis cluster', () => {
   }
 
   /** Sends the commands to both clusters in order and compares each reply. */
-  async function expectSame(...steps: (readonly [node: number, ...args: Argument[]])[]): Promise<void> {
+  async function expectSameReplies(
+    ...steps: (readonly [node: number, ...args: Argument[]])[]
+  ): Promise<void> {
     for (const step of steps) {
       const [mine, theirs] = await both(...step);
-      expect({ step, reply: mine }).toEqual({ step, reply: theirs });
+      expectSame(oracle, `in a cluster: ${step.slice(1).join(' ')}`, mine, theirs);
     }
   }
 
   const line = (text: string): readonly [number, ...Argument[]] => [0, ...text.split(' ')];
 
   test('give the same errors for invalid requests', () =>
-    expectSame(
+    expectSameReplies(
       ...[
         ['CLUSTER', 'CLUSTER FOO', 'CLUSTER KEYSLOT', 'CLUSTER KEYSLOT foo', 'CLUSTER KEYSLOT {a}{b}'],
         ['CLUSTER ADDSLOTS', 'CLUSTER ADDSLOTS x', 'CLUSTER ADDSLOTS 16384', 'CLUSTER ADDSLOTS 1'],
@@ -121,7 +125,7 @@ describe('a Vedette cluster and a Redis cluster', () => {
     ));
 
   test('redirect clients to the same nodes', () =>
-    expectSame(
+    expectSameReplies(
       ...['SET foo 1', 'GET foo', 'GET {3}a', 'MGET {3}a foo', 'MSET foo 1 {3}a 2', 'DEL foo {3}a'].map(line),
       ...['OBJECT FREQ foo', 'XREAD STREAMS foo 0', 'ZUNIONSTORE foo 1 {3}a'].map(line),
       ...['SPUBLISH foo x', 'SPUBLISH {3}a x', 'SSUBSCRIBE foo', 'SUNSUBSCRIBE foo', 'PUBLISH foo x'].map(
@@ -131,7 +135,7 @@ describe('a Vedette cluster and a Redis cluster', () => {
     ));
 
   test('treat transactions in the same way', () =>
-    expectSame(
+    expectSameReplies(
       ...['MULTI', 'SET {3}a 1', 'SET foo 2', 'EXEC', 'EXEC'].map(line),
       ...['MULTI', 'SET {3}a 1', 'SET {7}a 1', 'EXEC', 'EXISTS {3}a'].map(line),
       ...['MULTI', 'PING', 'EXEC', 'MULTI', 'SPUBLISH {3}a x', 'SET {3}a 1', 'EXEC', 'DEL {3}a'].map(line),
@@ -140,20 +144,21 @@ describe('a Vedette cluster and a Redis cluster', () => {
   test('describe the cluster in the same format', async () => {
     for (const args of [['SLOTS'], ['SHARDS'], ['LINKS'], ['NODES']]) {
       const [mine, theirs] = await both(1, 'CLUSTER', ...args);
-      expect({ args, shape: shapeOf(mine) }).toEqual({ args, shape: shapeOf(theirs) });
+      expectSame(oracle, `in a cluster: CLUSTER ${args.join(' ')}`, shapeOf(mine), shapeOf(theirs));
     }
     const fields = (info: unknown): string[] =>
       [...String(info).matchAll(/^(\w[\w-]*):/gm)]
         .map((match) => match[1]!)
         // The types of messages that were sent depend on chance.
-        .filter((name) => !/^cluster_stats_messages_.+_/.test(name));
+        .filter((name) => !/^cluster_stats_messages_.+_/.test(name))
+        .filter((name) => !isDeliberate(oracle, `CLUSTER INFO ${name}`));
     const [mine, theirs] = await both(0, 'CLUSTER', 'INFO');
     expect(fields(mine)).toEqual(fields(theirs));
   });
 
   test('give the same replies during the migration of a slot', async () => {
     const slot = 12182;
-    await expectSame(
+    await expectSameReplies(
       [2, 'MSET', '{foo}1', 'a', '{foo}2', 'b'],
       [0, 'CLUSTER', 'SETSLOT', slot, 'IMPORTING', '#2'],
       [2, 'CLUSTER', 'SETSLOT', slot, 'MIGRATING', '#0'],
@@ -192,7 +197,7 @@ describe('a Vedette cluster and a Redis cluster', () => {
   test('declare the same properties of their commands', async () => {
     for (const name of ['CLUSTER', 'ASKING', 'READONLY', 'READWRITE']) {
       const [mine, theirs] = await both(0, 'COMMAND', 'INFO', name);
-      const declarations = (reply: unknown): unknown[] => {
+      const declarations = (reply: unknown): unknown[][] => {
         const [[fullName, arity, flags, first, last, step, categories, tips, keys, subcommands]] =
           reply as unknown[][][];
         // Vedette answers queries about the cluster while it loads a dataset. Redis 7.2 answers only SLOTS and SHARDS.
@@ -200,13 +205,14 @@ describe('a Vedette cluster and a Redis cluster', () => {
         const own = [fullName, arity, sorted(kept), first, last, step, sorted(categories), tips, keys];
         return [own, ...(subcommands ?? []).flatMap((sub) => declarations([sub]))];
       };
-      const known = declarations(theirs);
-      const names = new Set(known.map((declaration) => String((declaration as unknown[])[0])));
-      const byName = (a: unknown, b: unknown): number => (String(a) < String(b) ? -1 : 1);
-      const found = declarations(mine).filter((declaration) =>
-        names.has(String((declaration as unknown[])[0])),
+      const [found, known] = [mine, theirs].map(
+        (reply) => new Map(declarations(reply).map((own) => [String(own[0]), own])),
       );
-      expect(found.sort(byName)).toEqual(known.sort(byName));
+      for (const [fullName, declared] of known) {
+        const own = found.get(fullName);
+        if (own === undefined) expect(isDeliberate(oracle, `no command ${fullName}`), fullName).toBe(true);
+        else if (!isDeliberate(oracle, `COMMAND ${fullName} arity`)) expect(own).toEqual(declared);
+      }
     }
   });
 
@@ -229,33 +235,24 @@ describe('a Vedette cluster and a Redis cluster', () => {
   });
 });
 
-describe('Vedette and Redis outside cluster mode', () => {
-  needs('redis');
+describe.each(ORACLES)('Vedette and %s outside cluster mode', (oracle) => {
+  needs(oracle);
   test('give the same errors for cluster commands', async () => {
     const servers = await Promise.all(
-      [OUR_SERVER, STOCK_SERVER].map((program) => RunningServer.start(program)),
+      [OUR_SERVER, oracleProgram(oracle)].map((program) => RunningServer.start(program)),
     );
-    const [mine, theirs] = await Promise.all(
-      servers.map(async (server) => {
-        const client = await server.connect();
-        const replies: TestReply[] = [];
-        for (const request of [
-          'CLUSTER INFO',
-          'CLUSTER HELP',
-          'CLUSTER FOO',
-          'CLUSTER',
-          'CLUSTER KEYSLOT',
-          'ASKING',
-        ])
-          replies.push(await client.call(...request.split(' ')));
-        for (const request of ['READONLY', 'READWRITE', 'READONLY x', 'SSUBSCRIBE a b', 'SPUBLISH a x'])
-          replies.push(await client.call(...request.split(' ')));
-        client.close();
-        return replies;
-      }),
-    );
-    await Promise.all(servers.map((server) => server.stop()));
-    expect(mine).toEqual(theirs);
+    try {
+      const clients = await Promise.all(servers.map((server) => server.connect()));
+      for (const request of [
+        ...['CLUSTER INFO', 'CLUSTER HELP', 'CLUSTER FOO', 'CLUSTER', 'CLUSTER KEYSLOT', 'ASKING'],
+        ...['READONLY', 'READWRITE', 'READONLY x', 'SPUBLISH a x', 'SSUBSCRIBE a b'],
+      ]) {
+        const [mine, theirs] = await Promise.all(clients.map((client) => client.call(...request.split(' '))));
+        expectSame(oracle, `outside a cluster: ${request}`, mine, theirs);
+      }
+    } finally {
+      await Promise.all(servers.map((server) => server.stop()));
+    }
   });
 });
 

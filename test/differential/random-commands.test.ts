@@ -1,33 +1,34 @@
 /**
- * Sends random sequences of data commands to this server and to a stock redis-server 7.0. The replies and the
- * digests of the resulting datasets must be equal. Replies with intended differences are compared by rules,
- * which give the reasons. A failing sequence is shrunk to a short one.
+ * Sends random sequences of data commands to this server and to each oracle. The replies and the resulting datasets
+ * must be equal, apart from random/rules.ts and differences.ts. A failing sequence is shrunk to a short one.
  */
 import fc, { type Arbitrary } from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ORACLES } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import type { RandomCommand } from './random/arguments.js';
 import { ComparedServers } from './random/compared-servers.js';
 import { GROUPS } from './random/groups.js';
 import { blocking, lists } from './random/lists.js';
+import { sequencesFor } from './random/sequences.js';
 import { sortedSets } from './random/sorted-sets.js';
 import { BEFORE_CLAIMS, claims } from './random/streams.js';
 
 /** The environment can ask for more runs: `DIFFERENTIAL_RUNS=5000`. */
-const RUNS = Number(process.env.DIFFERENTIAL_RUNS ?? 200);
-const DEFAULT_RUNS = 200;
-const LEAST_COMMANDS = 200_000;
+const RUNS = { redis: 200, redis8: 100, valkey9: 100 };
+const LEAST_COMMANDS_PER_RUN = 700;
 const TIME_LIMIT_MS = 240_000;
 
-describe(
-  'random commands to this server and a stock one get equal replies',
+describe.each(ORACLES)(
+  'random commands to this server and to %s get equal replies',
   { timeout: TIME_LIMIT_MS },
-  () => {
-    needs('redis');
+  (oracle) => {
+    needs(oracle);
+    const runs = Number(process.env.DIFFERENTIAL_RUNS ?? RUNS[oracle]);
     let servers: ComparedServers;
 
     beforeAll(async () => {
-      servers = await ComparedServers.start();
+      servers = await ComparedServers.start(oracle);
     });
 
     afterAll(async () => {
@@ -41,12 +42,12 @@ describe(
     ): Promise<void> {
       return fc.assert(
         fc.asyncProperty(sequences, (commands) => servers.compare(protocol, [...before, ...commands])),
-        { numRuns: RUNS },
+        { numRuns: runs },
       );
     }
 
     function sequencesOf(command: Arbitrary<RandomCommand>): Arbitrary<RandomCommand[]> {
-      return fc.array(command, { minLength: 1, maxLength: 120, size: 'max' });
+      return sequencesFor(oracle, command);
     }
 
     for (const [name, command] of Object.entries(GROUPS)) {
@@ -67,8 +68,7 @@ describe(
     });
 
     test('for at least the expected number of commands', () => {
-      const least = RUNS < DEFAULT_RUNS ? 1 : LEAST_COMMANDS;
-      expect(servers.comparedCommands).toBeGreaterThan(least);
+      expect(servers.comparedCommands).toBeGreaterThan(runs * LEAST_COMMANDS_PER_RUN);
     });
   },
 );

@@ -1,22 +1,26 @@
 /**
- * Runs the same scripts on Vedette and on a stock redis-server 7.0: generated expressions with conversions, operators and
+ * Runs the same scripts on Vedette and on each oracle: generated expressions with conversions, operators and
  * errors, and a list of scripts whose exact replies client libraries rely on. The generator leaves out features that
  * Redis 7.2 has changed.
  */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, test } from 'vitest';
 import { SEED } from '../support/fixed-seeds.js';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { ErrorReply } from '../support/resp.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { expectSame } from './differences.js';
 
 const GENERATED = 400;
 
 let servers: RunningServer[];
 
-describe('Vedette and a stock server', () => {
-  needs('redis');
+describe.each(ORACLES)('Vedette and %s', (oracle) => {
+  needs(oracle);
   beforeAll(async () => {
-    servers = await Promise.all([OUR_SERVER, STOCK_SERVER].map((program) => RunningServer.start(program)));
+    servers = await Promise.all(
+      [OUR_SERVER, oracleProgram(oracle)].map((program) => RunningServer.start(program)),
+    );
   });
 
   afterAll(async () => {
@@ -41,7 +45,7 @@ describe('Vedette and a stock server', () => {
     for (let i = 0; i < GENERATED; i++) {
       const source = `local a, b, t, s = 7, -2.5, {1, 2, {x = 'y'}, n = 4}, 'abc' return ${generator.expression(3)}`;
       const [ours, stock] = await both(source);
-      expect(withoutNames(ours), source).toEqual(withoutNames(stock));
+      expectSame(oracle, `EVAL ${source}`, withoutNames(ours), withoutNames(stock));
     }
   });
 
@@ -88,7 +92,7 @@ describe('Vedette and a stock server', () => {
     'return',
   ])('both servers give the same reply: %s', async (source) => {
     const [ours, stock] = await both(source);
-    expect(ours).toEqual(stock);
+    expectSame(oracle, `EVAL ${source}`, ours, stock);
   });
 
   test.each([
@@ -109,7 +113,7 @@ describe('Vedette and a stock server', () => {
     '#!python\nreturn 1',
   ])('both servers refuse the source with the same error: %s', async (source) => {
     const [ours, stock] = await both(source);
-    expect(ours).toEqual(stock);
+    expectSame(oracle, `EVAL ${source}`, ours, stock);
   });
 });
 

@@ -1,20 +1,22 @@
 /**
- * A Vedette sentinel and a stock redis-sentinel 7.0 that watch the same servers: commands, fields, error texts. The
- * expected differences, from Redis 7.2 or on purpose, are listed with their reasons.
+ * A Vedette sentinel and the sentinel of an oracle that watch the same servers: commands, fields, error texts.
+ * differences.ts lists the deliberate differences.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { ORACLES, oracleEngine } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
+import { expectSame, isDeliberate } from './differences.js';
 
 let topology: SentinelTopology;
 
-describe('a Vedette sentinel and a stock sentinel', () => {
-  needs('redis');
+describe.each(ORACLES)('a Vedette sentinel and a sentinel of %s', (oracle) => {
+  needs(oracle);
   beforeAll(async () => {
     topology = await startSentinelTopology(createNodePlatform(), {
-      sentinels: ['vedette', 'stock'],
+      sentinels: ['vedette', oracleEngine(oracle)],
       quorum: 2,
     });
   });
@@ -155,37 +157,22 @@ describe('a Vedette sentinel and a stock sentinel', () => {
         'SENTINEL CONFIG SET resolve-hostnames maybe':
           "-ERR Invalid value 'maybe' to SENTINEL CONFIG SET 'resolve-hostnames'",
       };
-      expect(ours).toEqual(changed[line] ?? stock);
+      expectSame(oracle, `to a sentinel: ${line}`, ours, changed[line] ?? stock);
     },
   );
 
   test('both have the same commands', async () => {
     const [ours, stock] = await both('COMMAND', 'LIST');
-    // CLIENT SETINFO is new in Redis 7.2. The others are extensions of Vedette.
-    const added = [
-      'client|setinfo',
-      'sentinel|history',
-      'sentinel|ranking',
-      'sentinel|standing',
-      'sentinel|stand-down',
-    ];
-    // Vedette's sentinels do not have these commands, because a sentinel has no keys.
-    const left = ['client|caching', 'client|tracking'];
-    const sorted = (reply: Reply, without: readonly string[]): string[] =>
-      Array.isArray(reply)
-        ? reply
-            .map(String)
-            .filter((name) => !without.includes(name))
-            .sort()
-        : [];
-    expect(sorted(ours, added)).toEqual(sorted(stock, left));
+    const sorted = (reply: Reply): string[] =>
+      (reply as string[]).filter((name) => !isDeliberate(oracle, `a sentinel's command ${name}`)).sort();
+    expect(sorted(ours)).toEqual(sorted(stock));
   });
 
   test('both declare SENTINEL and the shared commands the same', async () => {
     for (const name of ['sentinel', 'publish', 'role', 'ping', 'subscribe']) {
       const [ours, stock] = (await both('COMMAND', 'INFO', name)).map((reply) => first(reply));
       const declaration = (reply: Reply): Reply[] => (Array.isArray(reply) ? reply.slice(0, 7) : []);
-      expect(declaration(ours), name).toEqual(declaration(stock));
+      expectSame(oracle, `COMMAND ${name} flags`, declaration(ours), declaration(stock));
     }
   });
 
@@ -193,7 +180,8 @@ describe('a Vedette sentinel and a stock sentinel', () => {
     const fields = (reply: Reply): string[] =>
       String(reply)
         .split('\r\n')
-        .map((line) => line.split(':')[0] ?? '');
+        .map((line) => line.split(':')[0] ?? '')
+        .filter((name) => !isDeliberate(oracle, `INFO ${name}`));
     const [ours, stock] = await both('INFO', 'sentinel');
     expect(fields(ours)).toEqual(fields(stock));
     for (const section of ['', 'all', 'everything', 'default']) {
@@ -207,8 +195,9 @@ describe('a Vedette sentinel and a stock sentinel', () => {
     const [ours, stock] = await both('SENTINEL', 'DEBUG');
     expect(ours).toEqual(stock);
     const [one, other] = await both('SENTINEL', 'CONFIG', 'GET', '*');
-    // Redis 7.2 added the log level.
-    expect(names(one).filter((name) => name !== 'loglevel')).toEqual(names(other));
+    expect(names(one).filter((name) => !isDeliberate(oracle, `SENTINEL CONFIG ${name}`))).toEqual(
+      names(other),
+    );
   });
 
   test('both write the same lines into their files', async () => {

@@ -1,16 +1,18 @@
 /**
  * Sends the same commands to this server (in this process, in virtual time) and to a stock one. Expects equal
- * replies and equal digests of the resulting datasets.
+ * replies and equal datasets.
  */
 import { expect } from 'vitest';
 import { VirtualWorld } from '../../../src/platform/virtual/index.js';
-import { parseReply } from '../../support/resp.js';
-import { RunningServer, STOCK_SERVER, type RawClient } from '../../support/running-server.js';
+import { Scripting } from '../../../src/scripting/scripting.js';
+import { DATASET_REQUEST, datasetOf } from '../../support/dataset.js';
+import { oracleProgram, type Oracle } from '../../support/oracles.js';
+import { parseReply, type TestReply } from '../../support/resp.js';
+import { RunningServer, type RawClient } from '../../support/running-server.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
+import { isDeliberate } from '../differences.js';
 import type { RandomCommand } from './arguments.js';
-import { exactly, ruleFor, type Rule } from './rules.js';
-
-const ENDING: readonly RandomCommand[] = [['reset'], ['debug', 'digest']];
+import { ruleFor } from './rules.js';
 
 export class ComparedServers {
   /** The number of commands whose replies were compared. */
@@ -19,17 +21,19 @@ export class ComparedServers {
   private readonly ours: TestClient;
 
   private constructor(
+    private readonly oracle: Oracle,
     private readonly stockServer: RunningServer,
     private readonly stock: RawClient,
   ) {
     const world = new VirtualWorld({ seed: 1, startMs: Date.now() });
     this.ourServer = new TestServer({ 'enable-debug-command': 'yes' }, { world });
+    new Scripting(this.ourServer.server);
     this.ours = this.ourServer.connect();
   }
 
-  static async start(): Promise<ComparedServers> {
-    const stockServer = await RunningServer.start(STOCK_SERVER, '--enable-debug-command', 'yes');
-    return new ComparedServers(stockServer, await stockServer.connect());
+  static async start(oracle: Oracle): Promise<ComparedServers> {
+    const stockServer = await RunningServer.start(oracleProgram(oracle), '--enable-debug-command', 'yes');
+    return new ComparedServers(oracle, stockServer, await stockServer.connect());
   }
 
   async stop(): Promise<void> {
@@ -40,29 +44,38 @@ export class ComparedServers {
   /** Executes commands on empty datasets and compares the replies. */
   async compare(protocol: 2 | 3, commands: readonly RandomCommand[]): Promise<void> {
     const preparation = [['reset'], ['hello', String(protocol)], ['flushall']];
-    const all = [...preparation, ...commands, ...ENDING];
+    const all = [...preparation, ...commands, ['reset']];
+    const ending = this.oracle === 'redis' ? ['debug', 'digest'] : DATASET_REQUEST;
     // The virtual clock follows the real one, because shrinking takes real time and expire times must stay
     // equal.
     this.ourServer.advance(Math.max(0, Date.now() - this.ourServer.nowMs));
-    const theirs = await this.stock.pipeline(all);
+    const theirs = await this.stock.pipeline([...all, ending]);
     const queued: RandomCommand[] = [];
     all.forEach((command, index) => {
       const mine = this.ours.callRaw(...command);
       const isExec = command[0].toLowerCase() === 'exec';
       if (index >= preparation.length && !mine.equals(theirs[index])) {
-        const rule = isExec ? inOrder(queued.map(ruleFor)) : ruleFor(command);
-        const [found, wanted] = [mine, theirs[index]].map((bytes) => rule(parseReply(bytes)?.value ?? null));
-        expect({ index, command, reply: found }).toEqual({ index, command, reply: wanted });
+        const [found, wanted] = [mine, theirs[index]].map(valueOf);
+        if (isExec && Array.isArray(found) && Array.isArray(wanted) && found.length === wanted.length) {
+          queued.forEach((each, at) => this.expectSameReply(index, each, found[at], wanted[at]));
+        } else this.expectSameReply(index, command, found, wanted);
       }
       if (mine.latin1Slice() === '+QUEUED\r\n') queued.push(command);
       else if (isExec || /^(discard|reset)$/i.test(command[0])) queued.length = 0;
     });
+    const [found, wanted] = [this.ours.callRaw(...ending), theirs[all.length]].map(valueOf);
+    if (this.oracle === 'redis') expect(found).toBe(wanted);
+    else expect(datasetOf(found, 'presence')).toEqual(datasetOf(wanted, 'presence'));
     this.comparedCommands += commands.length;
+  }
+
+  private expectSameReply(index: number, command: RandomCommand, ours: TestReply, theirs: TestReply): void {
+    if (isDeliberate(this.oracle, command.join(' '), theirs)) return;
+    const rule = ruleFor(command);
+    expect({ index, command, reply: rule(ours) }).toEqual({ index, command, reply: rule(theirs) });
   }
 }
 
-/** A rule for the reply of EXEC: each element is compared by the rule of its command. */
-function inOrder(rules: readonly Rule[]): Rule {
-  return (reply) =>
-    Array.isArray(reply) ? reply.map((item, index) => (rules[index] ?? exactly)(item)) : reply;
+function valueOf(bytes: Buffer): TestReply {
+  return parseReply(bytes)?.value ?? null;
 }

@@ -1,15 +1,14 @@
 /**
- * The intended differences between this server and a stock redis-server 7.0, with their reasons. For some
- * commands, both replies are converted into values that must be equal. All other replies must be equal to the
- * byte.
+ * For some commands, the replies of this server and of an oracle are converted into values that must be equal, for the
+ * reasons given here. All other replies must be equal to the byte, unless ../differences.ts lists them.
  */
 import { DoubleReply, ErrorReply, type TestReply } from '../../support/resp.js';
 import type { RandomCommand } from './arguments.js';
 
 /** Converts a reply into the value that is compared. */
-export type Rule = (reply: TestReply) => unknown;
+type Rule = (reply: TestReply) => unknown;
 
-export const exactly: Rule = (reply) => reply;
+const exactly: Rule = (reply) => reply;
 
 /**
  * The order of members differs between a hash table and the listpack of 7.2, and between this hash table and
@@ -72,12 +71,13 @@ const withoutIdleTimes: Rule = (reply) =>
 
 /**
  * Fields that differ: this server has no radix tree, and 7.2 also creates a consumer when it finds no entries
- * to read.
+ * to read. Only Redis 8 has the fields about producers.
  */
 const FIELDS_OF_THEIR_OWN: ReadonlySet<unknown> = new Set([
   'radix-tree-keys',
   'radix-tree-nodes',
   'consumers',
+  ...['idmp-duration', 'idmp-maxsize', 'pids-tracked', 'iids-tracked', 'iids-added', 'iids-duplicates'],
 ]);
 
 const streamInfo: Rule = (reply) => {

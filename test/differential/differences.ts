@@ -1,0 +1,361 @@
+/**
+ * The deliberate differences between this server and the oracles, each with its reason. A test names what it compares:
+ * a request such as `client kill id x`, or a part of a reply such as `INFO Server run_id`. Whatever is not listed here
+ * must be equal.
+ *
+ * This server follows Redis 7.2, and has the commands and options that Redis 8.8 and Valkey 9.1 have added. Where those
+ * two differ, it follows Redis.
+ */
+import { expect } from 'vitest';
+import { CURRENT_ORACLES, ORACLES, type Oracle } from '../support/oracles.js';
+
+interface Difference {
+  readonly oracles: readonly Oracle[];
+  readonly reason: string;
+  /** A text must equal the subject, in any case. */
+  readonly subjects: readonly (string | RegExp)[];
+  /** The difference holds only if the oracle's reply, as JSON, matches this. */
+  readonly theirs?: RegExp;
+  /** The servers would have different data or state afterwards, so random sequences leave the request out. */
+  readonly changesState?: true;
+  /** The parts of both replies, as JSON, that may differ. The rest is still compared. */
+  readonly onlyIn?: RegExp;
+}
+
+const DATA_COMMANDS: readonly Difference[] = [
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They check the arguments before they look for the key. Redis 7.2 replies 0 for a missing key.',
+    subjects: [/^bit(count|pos) /i],
+    theirs: /ERR (syntax error|value is not an integer)/,
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason:
+      'Their SET with a past time deletes the key at once. In Redis 7.2 it counts until it is found expired.',
+    subjects: ['dbsize'],
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason:
+      'Their LSET cuts an index to 32 bits, and so changes an element for an index that is out of range.',
+    subjects: [/^lset \S* -?\d{10}/i],
+    changesState: true,
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'Only they know the id `+` of XREAD.',
+    subjects: [/^xread .*\+/i],
+  },
+  {
+    oracles: ['redis8'],
+    reason:
+      'It lowers ENTRIESREAD to the number of added entries. Redis 7.2 and Valkey keep the given number.',
+    subjects: [/^xgroup .* entriesread [1-9]/i],
+    changesState: true,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has another text than Redis for a missing member.',
+    subjects: [/^geo(radiusbymember|search)/i],
+    theirs: /ERR member .* does not exist/,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It checks the time before it looks for the key, Redis afterwards.',
+    subjects: [/^getex /i],
+    theirs: /ERR (invalid expire time|value is not an integer)/,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It refuses an unknown type, for which Redis returns no keys.',
+    subjects: [/^scan .*type x/i],
+    changesState: true,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It refuses hexadecimal scores, which Redis accepts.',
+    subjects: [/^b?z.*0x10/i],
+    changesState: true,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It embeds longer strings than Redis does.',
+    subjects: [/^object encoding /i],
+    theirs: /embstr/,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It aborts a transaction that contains MULTI or WATCH. Redis refuses only that command.',
+    subjects: [/^(multi|watch).* \(in a transaction\)$/i],
+    changesState: true,
+  },
+];
+
+/** The subjects that begin alike: `named('INFO', 'a b')` gives `INFO a` and `INFO b`. */
+function named(start: string, names: string, end = ''): string[] {
+  return names
+    .trim()
+    .split(/\s+/)
+    .map((name) => `${start} ${name} ${end}`.trimEnd());
+}
+
+const INFO_FIELDS: readonly Difference[] = [
+  { oracles: ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They have added sections and fields, mostly about their threads, buffers and modules.',
+    subjects: [/^INFO has no /],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has renamed the one and removed the other.',
+    subjects: named('INFO', 'redis_mode atomicvar_api'),
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Redis 7.2 has added them.',
+    subjects: [
+      /^INFO (instantaneous_)?eventloop_/,
+      /^INFO acl_access_denied_/,
+      ...named('INFO', 'listener0 total_blocking_keys total_blocking_keys_on_nokey'),
+    ],
+  },
+];
+
+const DECLARATIONS: readonly Difference[] = [
+  {
+    oracles: ORACLES,
+    reason:
+      'MIGRATE waits for its target while other clients are served, which a transaction or a script cannot do.',
+    subjects: ['COMMAND migrate flags'],
+  },
+  {
+    oracles: ORACLES,
+    reason:
+      'This server executes commands while it loads even a small dataset, and then describes the cluster.',
+    subjects: [
+      /^COMMAND cluster\|(info|nodes|replicas|slaves|links|myid|myshardid|count-failure-reports|slots|shards|keyslot) flags$/,
+    ],
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Redis 7.2 has changed tips, arities, and the flag of blocking commands in scripts.',
+    subjects: [
+      ...named(
+        'COMMAND',
+        `acl|deluser acl|save acl|setuser client|setname config|resetstat config|rewrite latency|reset
+        randomkey scan msetnx`,
+        'tips',
+      ),
+      ...named('COMMAND', 'command|getkeys command|getkeysandflags zrank zrevrank', 'arity'),
+      ...named('COMMAND', 'blpop brpop blmove brpoplpush bzpopmin bzpopmax wait', 'flags'),
+    ],
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Later releases document added or simplified arguments, or a deprecation.',
+    subjects: named(
+      'COMMAND DOCS',
+      `bitop client|kill client|list client|pause command|getkeys command|getkeysandflags config|get
+      geohash geopos georadius georadiusbymember migrate module|loadex pfmerge psetex psubscribe quit setex setnx
+      xinfo|stream zrank zrevrank`,
+    ),
+  },
+  {
+    oracles: ORACLES,
+    reason: 'This server documents the options of both Redis 8.8 and Valkey 9.1.',
+    subjects: named(
+      'COMMAND DOCS',
+      `bgsave bitcount bitop client|kill client|list cluster|replicate cluster|setslot geosearch
+      geosearchstore hscan set shutdown xadd xreadgroup xtrim zinter zinterstore zscan zunion zunionstore`,
+    ),
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They have added entries to the history, or corrected the arguments.',
+    subjects: named(
+      'COMMAND DOCS',
+      'acl|log georadius_ro georadiusbymember georadiusbymember_ro xinfo|consumers xinfo|stream',
+    ),
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason:
+      'They declare WAIT and WAITAOF as blocking, and that SINTERSTORE overwrites its key. Redis 7.2 does not.',
+    subjects: [/^COMMAND wait(aof)? (flags|categories)$/, 'COMMAND sinterstore key specifications'],
+  },
+  {
+    oracles: ['redis8'],
+    reason: 'It refuses subscriptions above maxmemory. Redis 7.2 and Valkey accept them.',
+    subjects: [/^COMMAND [ps]?subscribe flags$/],
+  },
+  {
+    oracles: ['valkey9'],
+    reason:
+      'It has other flags than Redis: for a busy script, for loading, for transactions and for its command log.',
+    subjects: [/^COMMAND (multi|exec|watch|select|client\|.*|memory\|.*|script\|(exists|flush)) flags$/],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It takes the name of an engine, and checks the ranges of slots later.',
+    subjects: [/^COMMAND (DOCS )?(script\|debug|cluster\|migrateslots)( arity)?$/],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Only it has REPLICATE NO ONE.',
+    subjects: ['COMMAND cluster|replicate arity'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has withdrawn the deprecations of Redis, and documents further fields of replies.',
+    subjects: named(
+      'COMMAND DOCS',
+      `acl|getuser acl|setuser brpoplpush cluster|count-failure-reports cluster|shards cluster|slots
+      georadius getset hello hmset psetex quit rpoplpush setex setnx substr zrangebylex zrangebyscore zrevrange
+      zrevrangebylex zrevrangebyscore`,
+    ),
+  },
+];
+
+const OTHER_COMMANDS: readonly Difference[] = [
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They digest a score with the fewest digits. This server takes 17, as Redis 7.0 does.',
+    subjects: ['debug digest'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It shows `alldbs` in every selector. This server leaves it out, because Redis refuses it.',
+    subjects: ['acl list'],
+    onlyIn: /"alldbs",/g,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It checks these arguments in another way than Redis.',
+    subjects: ['client pause 10 write foo', 'client list id foo', 'client kill id x'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Its errors do not name Redis, nor the SHA-1 of a script.',
+    subjects: ['acl load', 'acl save', /^EVAL /],
+    onlyIn: /Redis |redis lib |(Lua redis lib c|C)(?=ommand arguments)|[0-9a-f]{40}, /g,
+  },
+  { oracles: ['valkey9'], reason: 'It can have further engines.', subjects: [/^EVAL #!python/] },
+];
+
+const CLUSTER: readonly Difference[] = [
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'This server has its own protocol to move whole slots.',
+    subjects: named('no command', 'cluster|migration cluster|syncslots cluster|slot-stats cluster|flushslot'),
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They have added counters, most of them for their own ways to move slots and to send messages.',
+    subjects: [/^CLUSTER INFO cluster_(slot_migration_|(voting_)?nodes_p?fail|stats_.*bytes_)/],
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'Their errors tell that they accept a pattern with the hash tag of the key.',
+    subjects: [/^in a cluster: SORT .* (BY|GET) /],
+    onlyIn: / when keys formed by the pattern may be in different slots/g,
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'The order of keys is that of a hash table.',
+    subjects: ['in a cluster: CLUSTER GETKEYSINSLOT 12182 10'],
+    onlyIn: /(?<=\{foo\})[12]/g,
+  },
+  {
+    oracles: ['redis8'],
+    reason: 'It does not redirect SUNSUBSCRIBE. Redis 7.2 and Valkey do.',
+    subjects: ['in a cluster: SUNSUBSCRIBE foo'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has other texts than Redis for these errors.',
+    subjects: [/^in a cluster: (CLUSTER MEET 127.0.0.1 (0|60000)|CLUSTER FAILOVER a b|SELECT 1|MOVE .*)$/],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It adds the id of each shard.',
+    subjects: ['in a cluster: CLUSTER SHARDS'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It accepts them for clients that can follow a redirection to the master.',
+    subjects: named('outside a cluster:', 'READONLY READWRITE'),
+  },
+];
+
+const SENTINEL: readonly Difference[] = [
+  {
+    oracles: ORACLES,
+    reason: 'They are extensions of Vedette.',
+    subjects: named(
+      "a sentinel's command",
+      'sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
+    ),
+  },
+  {
+    oracles: ORACLES,
+    reason: "Vedette's sentinels do not have them, because a sentinel has no keys.",
+    subjects: named("a sentinel's command", 'client|caching client|tracking client|no-touch'),
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Redis 7.2 has added it.',
+    subjects: ["a sentinel's command client|setinfo", 'SENTINEL CONFIG loglevel'],
+  },
+  {
+    oracles: ['redis8'],
+    reason: 'It ends the error earlier if the command has no arguments.',
+    subjects: named('to a sentinel:', 'SAVE MULTI'),
+    onlyIn: /, with args beginning with: /g,
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They count the times of TILT.',
+    subjects: ['INFO sentinel_total_tilt'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Only it has them.',
+    subjects: [/^a sentinel's command sentinel\|.*primar/],
+  },
+];
+
+const DIFFERENCES = [DATA_COMMANDS, INFO_FIELDS, DECLARATIONS, OTHER_COMMANDS, CLUSTER, SENTINEL].flat();
+
+function differencesOf(oracle: Oracle, subject: string): Difference[] {
+  const names = (each: string | RegExp): boolean =>
+    typeof each === 'string' ? each.toLowerCase() === subject.toLowerCase() : each.test(subject);
+  return DIFFERENCES.filter(({ oracles, subjects }) => oracles.includes(oracle) && subjects.some(names));
+}
+
+function jsonOf(reply: unknown): string {
+  return JSON.stringify(reply ?? null, (_key, value: unknown) =>
+    typeof value === 'bigint' ? String(value) : value,
+  );
+}
+
+/** Whether the oracle may differ from this server in the whole subject. */
+export function isDeliberate(oracle: Oracle, subject: string, theirReply?: unknown): boolean {
+  return differencesOf(oracle, subject).some(
+    ({ theirs, onlyIn }) => onlyIn === undefined && (theirs?.test(jsonOf(theirReply)) ?? true),
+  );
+}
+
+export function changesState(oracle: Oracle, request: string): boolean {
+  return differencesOf(oracle, request).some((difference) => difference.changesState === true);
+}
+
+/** Expects equal values, apart from the deliberate differences. The test goes on after a failure. */
+export function expectSame(oracle: Oracle, subject: string, ours: unknown, theirs: unknown): void {
+  if (isDeliberate(oracle, subject, theirs)) return;
+  const parts = differencesOf(oracle, subject).flatMap(({ onlyIn }) => onlyIn ?? []);
+  const compared = (reply: unknown): unknown =>
+    parts.length === 0 ? reply : parts.reduce((text, part) => text.replace(part, ''), jsonOf(reply));
+  expect.soft({ subject, value: compared(ours) }).toEqual({ subject, value: compared(theirs) });
+}

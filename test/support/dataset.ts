@@ -1,0 +1,63 @@
+/**
+ * Describes a server's dataset in a form that is equal on all oracles. DEBUG DIGEST is not: Redis 7.0 and this server
+ * digest a score with 17 digits, later servers with the fewest, and each server treats the expiry of fields in its own way.
+ */
+import type { TestReply } from './resp.js';
+
+const SCRIPT = `#!lua flags=no-writes
+local function hash(key)
+  local fields = {}
+  for _, field in ipairs(redis.call('hkeys', key)) do
+    local expiry = redis.pcall('hpexpiretime', key, 'fields', 1, field)[1] or -1
+    fields[#fields + 1] = {field, redis.call('hget', key, field), expiry}
+  end
+  return fields
+end
+local function zset(key)
+  local items = redis.call('zrange', key, 0, -1, 'withscores')
+  for i = 2, #items, 2 do items[i] = string.format('%.17g', tonumber(items[i]) + 0) end
+  return items
+end
+local contents = {
+  string = function(key) return redis.call('get', key) end,
+  list = function(key) return redis.call('lrange', key, 0, -1) end,
+  set = function(key) return redis.call('smembers', key) end,
+  stream = function(key) return redis.call('xrange', key, '-', '+') end,
+  hash = hash,
+  zset = zset,
+}
+local keys, database = {}, 0
+while redis.pcall('select', database).ok do
+  for _, key in ipairs(redis.call('keys', '*')) do
+    local kind = redis.call('type', key).ok
+    keys[#keys + 1] = {database, key, kind, redis.call('pexpiretime', key), contents[kind](key)}
+  end
+  database = database + 1
+end
+return keys`;
+
+/** The request whose reply {@link datasetOf} reads. */
+export const DATASET_REQUEST = ['eval', SCRIPT, '0'] as const;
+
+type Field = [name: string, value: string, expiresAtMs: number];
+type Key = [database: number, name: string, type: string, expiresAtMs: number, contents: TestReply];
+
+/**
+ * One line for each key, sorted.
+ * @param times `presence` for servers that got relative times at different moments
+ */
+export function datasetOf(reply: unknown, times: 'exact' | 'presence' = 'exact'): string[] {
+  if (!Array.isArray(reply)) throw new Error(`the dataset could not be read: ${JSON.stringify(reply)}`);
+  const expiry = (atMs: number): string => String(times === 'exact' ? atMs : atMs > 0);
+  const lines = (reply as Key[]).map(([database, name, type, expiresAtMs, contents]) => {
+    let shown: unknown = contents;
+    if (type === 'set') shown = (contents as string[]).toSorted();
+    if (type === 'hash') {
+      shown = (contents as Field[])
+        .map(([field, value, atMs]) => JSON.stringify([field, value, expiry(atMs)]))
+        .sort();
+    }
+    return JSON.stringify([database, name, type, expiry(expiresAtMs), shown]);
+  });
+  return lines.sort();
+}
