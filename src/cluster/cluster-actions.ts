@@ -5,6 +5,7 @@
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/history.js';
 import type { GroupConfirmation } from './group-confirmation.js';
+import type { MoveRecords } from './move-records.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
@@ -67,6 +68,7 @@ export interface ClusterActions {
   /** CLUSTER SETSLOT NODE. It can raise this node's epoch, or make the node a replica. */
   setSlotOwner(slot: Slot, owner: KnownNode): void;
 
+  readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
   /** Moves whole slots with their keys. */

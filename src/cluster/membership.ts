@@ -222,6 +222,7 @@ export class Membership {
   handleExtensions(sender: KnownNode, extensions: Extensions): void {
     const { view, store } = this.parts.context;
     const { hostname, humanName, forgotten } = extensions;
+    sender.forClients = extensions.forClients ?? null;
     if (sender.hostname !== hostname || sender.humanName !== humanName) {
       sender.hostname = hostname;
       sender.humanName = humanName;

@@ -5,10 +5,11 @@
  * A record is a line of words, of which the first one is its kind. Each state ignores the kinds that it does not know.
  */
 import type { Persistence } from '../persistence/persistence.js';
-import { OPEN_IMPORTS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
+import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
 import { SLOT_RECORD_PREFIX } from '../replication/commands/sync-commands.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../server/server.js';
+import { snapshotRecords } from './stock-moves.js';
 
 /** A state that records describe. */
 export interface RecordedState {
@@ -33,12 +34,7 @@ export class MoveRecords {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
-    replication.onSlotRecord = (record, isLive) => {
-      this.takeLoaded();
-      this.apply(record, isLive);
-      // The log of a replica needs the record, too.
-      if (isLive) this.write(record);
-    };
+    replication.onSlotRecord = (record, isLive) => this.receive(record, isLive);
     replication.datasetListeners.push((event) => {
       if (event === 'synchronised') this.takeLoaded();
       else this.discard();
@@ -54,6 +50,14 @@ export class MoveRecords {
   /** A replica is taking over and must reach the end of the stream, so the stream must not grow. */
   get isStreamFrozen(): boolean {
     return this.server.pause.purposes.includes('failover');
+  }
+
+  /** Applies a record from the master's stream (`isLive`) or from the log. */
+  receive(record: string, isLive: boolean): void {
+    this.takeLoaded();
+    this.apply(record, isLive);
+    // The log of a replica needs the record, too.
+    if (isLive) this.write(record);
   }
 
   /** Adds a record to the present execution unit. */
@@ -77,8 +81,9 @@ export class MoveRecords {
     if (!this.awaitsSnapshot) return;
     this.awaitsSnapshot = false;
     const lines = (keyspace.loadedFields.get(OPEN_IMPORTS_FIELD) ?? '').split('\n');
-    keyspace.loadedFields.delete(OPEN_IMPORTS_FIELD);
-    for (const record of lines) this.apply(record, false);
+    const records = [...lines, ...snapshotRecords(keyspace.loadedFields)];
+    this.forgetLoaded();
+    for (const record of records) this.apply(record, false);
   }
 
   /** Forgets all states, because they belong to another dataset or another shard. */
@@ -88,8 +93,12 @@ export class MoveRecords {
 
   private discard(): void {
     this.clear();
-    this.server.keyspace.loadedFields.delete(OPEN_IMPORTS_FIELD);
+    this.forgetLoaded();
     this.awaitsSnapshot = true;
+  }
+
+  private forgetLoaded(): void {
+    for (const name of MOVE_FIELDS) this.server.keyspace.loadedFields.delete(name);
   }
 
   private apply(record: string, isLive: boolean): void {

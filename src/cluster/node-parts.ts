@@ -207,6 +207,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   manualFailover.isBlocked = () => slotMigrations.hasGranted;
   const actions = new OperatorActions({
     history: events.history,
+    records,
     server,
     context,
     bus,

@@ -16,6 +16,7 @@ import type { GroupConfirmation } from './group-confirmation.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
 import type { Messenger } from './messenger.js';
+import type { MoveRecords } from './move-records.js';
 import type { NodeContext } from './node-context.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { OwnRole } from './own-role.js';
@@ -48,6 +49,7 @@ export interface OperatorActionsParts {
   readonly group: DurableGroup;
   readonly lineage: Lineage;
   readonly slotMigrations: SlotMigrations;
+  readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
   readonly scheduler: WorkScheduler;
@@ -70,6 +72,10 @@ export class OperatorActions implements ClusterActions {
 
   get slotMigrations(): SlotMigrations {
     return this.parts.slotMigrations;
+  }
+
+  get records(): MoveRecords {
+    return this.parts.records;
   }
 
   get openSlots(): OpenSlots {

@@ -177,7 +177,8 @@ function select(client: Client, request: Request): void {
   const { server, reply } = client;
   const index = integerArgument(client, request.text(1));
   if (Number.isNaN(index)) return;
-  if (server.mode === 'cluster' && index !== 0) {
+  client.isSelectRefused = server.mode === 'cluster' && index !== 0;
+  if (client.isSelectRefused) {
     reply.error('ERR SELECT is not allowed in cluster mode');
     return;
   }

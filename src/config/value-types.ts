@@ -49,6 +49,8 @@ export function yesNo(defaultValue: boolean, traits: Traits = {}): Directive<boo
 }
 
 interface NumberOptions extends Traits, Range {
+  /** Why the range is so narrow; added to the error. */
+  readonly rangeReason?: string;
   readonly default: number;
   /** Values within min..max but outside of this range are moved to its nearest end. */
   readonly clamp?: Range;
@@ -61,12 +63,13 @@ function numeric(
   format: (value: number) => string,
   formatInFile: (value: number) => string = format,
 ): Directive<number> {
-  const { default: defaultValue, min, max, clamp, ...traits } = options;
+  const { default: defaultValue, min, max, clamp, rangeReason, ...traits } = options;
   const parse = (words: readonly string[]): Parsed<number> => {
     const value = read(words[0] ?? '');
     if (Number.isNaN(value)) return refused(refusal);
     if (value < min || value > max) {
-      return refused(`argument must be between ${format(min)} and ${format(max)} inclusive`);
+      const range = `argument must be between ${format(min)} and ${format(max)} inclusive`;
+      return refused(rangeReason === undefined ? range : `${range}: ${rangeReason}`);
     }
     return accepted(clamp === undefined ? value : Math.min(Math.max(value, clamp.min), clamp.max));
   };

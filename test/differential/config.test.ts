@@ -117,6 +117,8 @@ describe('CONFIG, compared with a stock server', () => {
     ['session-max-reply-bytes', 'our own'],
     ['session-max-memory', 'our own'],
     ['session-timeout', 'our own'],
+    ['cluster-databases', 'of Valkey'],
+    ['rdb-version-check', 'of Valkey'],
     ['cluster-down-when-refused', 'our own'],
     ['cluster-election-delay', 'our own'],
     ['cluster-forget-timeout', 'our own'],

@@ -248,7 +248,18 @@ const CLUSTER: readonly Difference[] = [
   {
     oracles: CURRENT_ORACLES,
     reason: 'This server has its own protocol to move whole slots.',
-    subjects: named('no command', 'cluster|migration cluster|syncslots cluster|slot-stats cluster|flushslot'),
+    subjects: named('no command', 'cluster|migration cluster|slot-stats'),
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason:
+      'Each of the two has its own CLUSTER SYNCSLOTS. This server takes both, and only from its master.',
+    subjects: [/^COMMAND (DOCS )?cluster\|syncslots/],
+  },
+  {
+    oracles: ['redis', 'redis8'],
+    reason: 'This server also takes the TIMEOUT of Valkey.',
+    subjects: ['COMMAND DOCS cluster|setslot'],
   },
   {
     oracles: CURRENT_ORACLES,

@@ -50,6 +50,7 @@ class RecordedActions implements ClusterActions {
     targetOfMaster: () => null,
     targetCopies: { deletedKeysIn: () => [] },
   } as unknown as ClusterActions['openSlots'];
+  readonly records = {} as ClusterActions['records'];
   readonly confirmation = { isNeeded: false } as ClusterActions['confirmation'];
 
   whenSaved(run: () => void): void {

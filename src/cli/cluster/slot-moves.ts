@@ -1,6 +1,7 @@
 /** Moves slots in the way that suits their nodes: as a whole, or key by key. */
 import type { Cluster } from './cluster.js';
 import type { MoveProgress } from './move-progress.js';
+import { refuseOtherDatabases } from './other-databases.js';
 import type { ClusterSession } from './session.js';
 import { SlotMover } from './slot-mover.js';
 import { moveWholeSlots, type NodeMove } from './whole-slot-mover.js';
@@ -15,6 +16,7 @@ export async function moveSlots(
 ): Promise<void> {
   const { options, credentials, report, platform } = session;
   const left = await moveWholeSlots(session, moves, progress);
+  await refuseOtherDatabases(left);
   const settings = { ...options, assignsUnservedSlot: false, credentials };
   await new SlotMover(cluster.masters, settings, report, platform.clock).move(left, progress);
 }

@@ -7,6 +7,8 @@ type ComparedNode = Pick<ClusterNode, 'address' | 'ask'>;
 
 /** The reply of DEBUG DIGEST-VALUE for a missing key. */
 const DIGEST_OF_NOTHING = '0'.repeat(40);
+/** The version and the checksum at the end of a payload. They differ between servers for the same value. */
+const FOOTER_BYTES = 10;
 
 /** @returns the keys with different values at the two nodes. @throws NodeReplyError when a node returns an error */
 export async function findDifferentValues(
@@ -14,21 +16,23 @@ export async function findDifferentValues(
   target: ComparedNode,
   keys: readonly string[],
 ): Promise<string[]> {
-  const [here, there] = await Promise.all([fingerprints(source, keys), fingerprints(target, keys)]);
+  const nodes = [source, target];
+  const digests = await Promise.all(nodes.map((node) => digestsOf(node, keys)));
+  // DEBUG is disabled by default. Equal serialisations also mean equal values.
+  const [here, there] = digests.every((list) => list !== null)
+    ? digests
+    : await Promise.all(nodes.map((node) => Promise.all(keys.map((key) => serialisation(node, key)))));
   return keys.filter((_, index) => {
     const [one, other] = [here[index], there[index]];
     return one !== null && other !== null && one !== other;
   });
 }
 
-/** Returns a digest or serialisation for each key, equal for equal values; null for a missing key. */
-async function fingerprints(node: ComparedNode, keys: readonly string[]): Promise<(string | null)[]> {
+/** Returns a digest for each key, null for a missing key. The whole list is null if the node refuses DEBUG. */
+async function digestsOf(node: ComparedNode, keys: readonly string[]): Promise<(string | null)[] | null> {
   const digests = await node.ask('DEBUG', 'DIGEST-VALUE', keys);
-  if (Array.isArray(digests)) {
-    return digests.map((digest) => (digest === DIGEST_OF_NOTHING ? null : String(digest)));
-  }
-  // DEBUG is disabled by default. Equal serialisations also mean equal values.
-  return Promise.all(keys.map((key) => serialisation(node, key)));
+  if (!Array.isArray(digests)) return null;
+  return digests.map((digest) => (digest === DIGEST_OF_NOTHING ? null : String(digest)));
 }
 
 async function serialisation(node: ComparedNode, key: string): Promise<string | null> {
@@ -38,7 +42,7 @@ async function serialisation(node: ComparedNode, key: string): Promise<string | 
 }
 
 function dumpOf(node: ComparedNode, dump: Reply): string | null {
-  if (!(dump instanceof ReplyError)) return typeof dump === 'string' ? dump : null;
+  if (!(dump instanceof ReplyError)) return typeof dump === 'string' ? dump.slice(0, -FOOTER_BYTES) : null;
   // A node that is migrating the slot replies with ASK for a key that it does not have.
   if (dump.code === 'ASK') return null;
   throw new NodeReplyError(node.address, dump.message);

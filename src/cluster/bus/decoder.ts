@@ -24,9 +24,13 @@ import {
   PROTOCOL_VERSION,
   PUBLISH_HEAD_BYTES,
   UPDATE_BYTES,
+  RedisExtensionType,
+  VALKEY_NODE_FLAGS,
+  ValkeyExtensionType,
 } from './layout.js';
 import {
   MESSAGE_TYPES,
+  type ClientAddress,
   type Extensions,
   type ForgottenNode,
   type GossipEntry,
@@ -217,6 +221,8 @@ function readExtensions(bytes: Buffer, startAt: number, unknown: number[]): Exte
   let humanName = '';
   let shardId: string | null = null;
   const forgotten: ForgottenNode[] = [];
+  const isValkey = (bytes.readUInt16BE(HeaderAt.flags) & VALKEY_NODE_FLAGS) !== 0;
+  const forClients: ClientAddress = {};
   for (let at = startAt; at < bytes.length;) {
     const length = bytes.readUInt32BE(at);
     const dataAt = at + EXTENSION_HEADER_BYTES;
@@ -237,12 +243,39 @@ function readExtensions(bytes: Buffer, startAt: number, unknown: number[]): Exte
       case ExtensionType.shardId:
         shardId = dataBytes < ID_BYTES ? null : readId(bytes, dataAt);
         break;
-      default:
-        unknown.push(type);
+      default: {
+        const isKnown = isValkey
+          ? readValkeyExtension(type, bytes.subarray(dataAt, dataAt + dataBytes), forClients)
+          : type === RedisExtensionType.internalSecret;
+        if (!isKnown) unknown.push(type);
+      }
     }
     at += length;
   }
-  return { hostname, humanName, shardId, forgotten };
+  const extensions = { hostname, humanName, shardId, forgotten };
+  return isValkey ? { ...extensions, forClients } : extensions;
+}
+
+/** Returns false for an unknown type. An empty or invalid part of the address is left out. */
+function readValkeyExtension(type: number, data: Buffer, address: ClientAddress): boolean {
+  const host = readForm(data, 0, Math.min(data.length, HOST_BYTES), HOST_FORM);
+  const port = data.length < 2 ? 0 : data.readUInt16BE(0);
+  switch (type) {
+    case ValkeyExtensionType.clientIpv4:
+      if (host !== '') address.ipv4 = host;
+      return true;
+    case ValkeyExtensionType.clientIpv6:
+      if (host !== '') address.ipv6 = host;
+      return true;
+    case ValkeyExtensionType.clientPort:
+      if (port !== 0) address.port = port;
+      return true;
+    case ValkeyExtensionType.clientTlsPort:
+      if (port !== 0) address.tlsPort = port;
+      return true;
+    default:
+      return type === ValkeyExtensionType.zone;
+  }
 }
 
 function readEpoch(bytes: Buffer, at: number): Epoch | null {

@@ -50,6 +50,17 @@ export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 export const OwnFlag = { preferredZone: 1, cannotWrite: 2 } as const;
 
 export const ExtensionType = { hostname: 0, humanName: 1, forgottenNode: 2, shardId: 3 } as const;
+/** The later types differ between the two. Redis has only one: the secret of the connections for its moves of slots. */
+export const RedisExtensionType = { internalSecret: 4 } as const;
+export const ValkeyExtensionType = {
+  clientIpv4: 4,
+  clientIpv6: 5,
+  clientPort: 6,
+  clientTlsPort: 7,
+  zone: 8,
+} as const;
+/** Every node of Valkey 8 and later sets some of these flags in its headers. Redis sets none. */
+export const VALKEY_NODE_FLAGS = 0x1c00;
 
 /** Sizes of the fixed parts of PUBLISH (two lengths), UPDATE and MODULE. */
 export const PUBLISH_HEAD_BYTES = 8;

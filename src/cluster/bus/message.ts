@@ -89,12 +89,22 @@ export interface ForgottenNode {
   readonly forSeconds: number;
 }
 
+/** The parts of a node's address for clients that differ from its address for other nodes. */
+export interface ClientAddress {
+  ipv4?: string;
+  ipv6?: string;
+  port?: number;
+  tlsPort?: number;
+}
+
 /** The part after the gossip. A name that is left out is an empty name, not an unchanged one. */
 export interface Extensions {
   readonly hostname: string;
   readonly humanName: string;
   readonly shardId: string | null;
   readonly forgotten: readonly ForgottenNode[];
+  /** Only Valkey sends this. */
+  readonly forClients?: ClientAddress;
 }
 
 export type GossipMessage = {

@@ -33,6 +33,7 @@ export function clusterHelp(client: Client): void {
     ],
     ['FORGET <node-id>', 'Remove a node from what this one knows.'],
     ['FLUSHSLOTS', 'Take all slots from this node.'],
+    ['FLUSHSLOT <slot> [ASYNC|SYNC]', 'Delete all keys of a slot.'],
     ['LINKS', 'Show the connections of the bus.'],
     ['MEET <ip> <port> [<bus-port>]', 'Begin a handshake with a node.'],
     [

@@ -1,4 +1,4 @@
-/** CLUSTER with its subcommands, ASKING, READONLY and READWRITE. */
+/** CLUSTER with its subcommands, TRIMSLOTS, ASKING, READONLY and READWRITE. */
 import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
 import { clientModeCommands } from './client-modes.js';
 import { epochSubcommands } from './epochs.js';
@@ -6,6 +6,7 @@ import { clusterHelp } from './help.js';
 import { inspectionSubcommands } from './inspection.js';
 import { membershipSubcommands } from './membership.js';
 import { slotAssignmentSubcommands } from './slot-assignment.js';
+import { flushSlotSubcommand, trimSlotsCommand } from './slot-emptying.js';
 import { slotKeySubcommands } from './slot-keys.js';
 import { slotMigrationSubcommands } from './slot-migration.js';
 import { slotMoveSubcommands } from './slot-moves.js';
@@ -26,6 +27,7 @@ const SUBCOMMANDS: readonly ClusterSubcommand[] = [
   ...inspectionSubcommands,
   ...topologySubcommands,
   ...slotKeySubcommands,
+  flushSlotSubcommand,
   ...slotAssignmentSubcommands,
   ...slotMoveSubcommands,
   ...slotMigrationSubcommands,
@@ -47,6 +49,14 @@ const SUBCOMMANDS: readonly ClusterSubcommand[] = [
  * @param context null outside cluster mode, where each command replies with an error
  */
 export function clusterCommands(context: SubcommandContext | null): CommandSpec[] {
+  const specOf = ({ declaration, run }: ClusterSubcommand): CommandSpec => ({
+    ...declaration,
+    handler:
+      context === null
+        ? refuse
+        : (client, request) =>
+            replyingWhenSaved(client, context, () => run(client, request.texts(), context)),
+  });
   return [
     {
       name: 'cluster',
@@ -56,15 +66,9 @@ export function clusterCommands(context: SubcommandContext | null): CommandSpec[
       complexity: 'Depends on the subcommand',
       arity: -2,
       flags: [],
-      subcommands: SUBCOMMANDS.map(({ declaration, run }) => ({
-        ...declaration,
-        handler:
-          context === null
-            ? refuse
-            : (client, request) =>
-                replyingWhenSaved(client, context, () => run(client, request.texts(), context)),
-      })),
+      subcommands: SUBCOMMANDS.map(specOf),
     },
+    specOf(trimSlotsCommand),
     ...clientModeCommands.map((command) => (context === null ? { ...command, handler: refuse } : command)),
   ];
 }

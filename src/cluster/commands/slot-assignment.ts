@@ -48,7 +48,7 @@ export const slotAssignmentSubcommands: readonly ClusterSubcommand[] = [
       flags: CHANGE_FLAGS,
       complexity: PER_SLOT,
     },
-    (client, args, context) => change(client, context, 'add', slotsOfRanges(client, args)),
+    (client, args, context) => change(client, context, 'add', rangeList(client, args)),
   ),
   subcommand(
     {
@@ -60,7 +60,7 @@ export const slotAssignmentSubcommands: readonly ClusterSubcommand[] = [
       flags: CHANGE_FLAGS,
       complexity: PER_SLOT,
     },
-    (client, args, context) => change(client, context, 'delete', slotsOfRanges(client, args)),
+    (client, args, context) => change(client, context, 'delete', rangeList(client, args)),
   ),
   subcommand(
     { name: 'flushslots', arity: 2, summary: 'Takes all slots from this node.', flags: CHANGE_FLAGS },
@@ -87,16 +87,21 @@ function slotList(client: Client, args: readonly string[]): Slot[] | null {
 }
 
 /** Slots given as ranges; null after an error. */
-function slotsOfRanges(client: Client, args: readonly string[]): Slot[] | null {
+function rangeList(client: Client, args: readonly string[]): Slot[] | null {
   if (args.length % 2 === 1) {
     client.reply.error(wrongArgumentCount(`cluster|${client.command?.name ?? ''}`));
     return null;
   }
+  return slotsOfRanges(client, args.slice(2));
+}
+
+/** @param bounds the first and the last slot of each range @returns null after an error */
+export function slotsOfRanges(client: Client, bounds: readonly string[]): Slot[] | null {
   const slots: Slot[] = [];
-  for (let i = 2; i < args.length; i += 2) {
-    const first = slotArgument(client, args[i]);
+  for (let i = 0; i < bounds.length; i += 2) {
+    const first = slotArgument(client, bounds[i]);
     if (first === null) return null;
-    const last = slotArgument(client, args[i + 1]);
+    const last = slotArgument(client, bounds[i + 1]);
     if (last === null) return null;
     if (first > last) {
       client.reply.error(`ERR start slot number ${first} is greater than end slot number ${last}`);

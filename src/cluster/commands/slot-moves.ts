@@ -1,6 +1,11 @@
-/** CLUSTER SETSLOT: the steps of a slot's migration from one node to another. */
+/**
+ * CLUSTER SETSLOT: the steps of a slot's migration from one node to another. CLUSTER SYNCSLOTS: the steps of a move of whole
+ * slots between masters of Redis or of Valkey, as their replicas get them.
+ */
+import { timeoutMsArgument } from '../../commands/arguments.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
+import { setSlotRecords, syncSlotsRecords } from '../stock-moves.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import {
@@ -16,6 +21,7 @@ import {
 
 const NOT_A_MASTER = 'ERR Target node is not a master';
 const FAILING_OVER = 'TRYAGAIN A replica is taking over from this node';
+const OTHER_PROTOCOL = 'ERR This node moves whole slots only with Vedette. Move the slots key by key.';
 const INVALID = 'ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP';
 
 export const slotMoveSubcommands: readonly ClusterSubcommand[] = [
@@ -23,25 +29,59 @@ export const slotMoveSubcommands: readonly ClusterSubcommand[] = [
     {
       name: 'setslot',
       syntax:
-        'slot:integer subcommand<IMPORTING=importing/node-id|MIGRATING=migrating/node-id|NODE=node/node-id|STABLE>',
+        'slot:integer subcommand<IMPORTING=importing/node-id|MIGRATING=migrating/node-id|NODE=node/node-id|STABLE> [TIMEOUT=timeout:integer]',
       arity: -4,
       summary: 'Sets the state or the owner of a slot.',
       flags: CHANGE_FLAGS,
     },
     setSlot,
   ),
+  subcommand(
+    {
+      name: 'syncslots',
+      syntax: 'step [argument...]',
+      arity: -3,
+      since: '8.4.0',
+      summary: 'Tells a replica how a move of whole slots goes at its master.',
+      flags: CHANGE_FLAGS,
+    },
+    (client, args, context) => {
+      if (client.isTrusted) takeRecords(client, context, syncSlotsRecords(args.slice(2)));
+      else client.reply.error(OTHER_PROTOCOL);
+    },
+  ),
 ];
 
-function setSlot(client: Client, args: readonly string[], context: SubcommandContext): void {
+function takeRecords(client: Client, { actions }: SubcommandContext, records: readonly string[]): void {
+  for (const record of records) actions.records.receive(record, client.kind === 'master');
+  client.reply.ok();
+}
+
+/** Valkey waits so long for its replicas. The arguments without the option; null after an error. */
+function withoutTimeout(client: Client, args: readonly string[]): readonly string[] | null {
+  const at = args.length - 2;
+  if (at < 4 || !isWord(args[at], 'timeout')) return args;
+  return Number.isNaN(timeoutMsArgument(client, args[at + 1])) ? null : args.slice(0, at);
+}
+
+function setSlot(client: Client, given: readonly string[], context: SubcommandContext): void {
   const { actions } = context;
   const { reply } = client;
-  if (!actions.view.myself.isMaster) {
+  const { myself } = actions.view;
+  const isFromMaster = client.kind === 'master';
+  if (!myself.isMaster && !isFromMaster) {
     reply.error('ERR Please use SETSLOT only with masters.');
     return;
   }
+  const args = withoutTimeout(client, given);
+  if (args === null) return;
   const slot = slotArgument(client, args[2]);
   if (slot === null) return;
   const action = args[3];
+  if (isFromMaster) {
+    takeRecords(client, context, setSlotRecords(myself.master?.id ?? '', slot, action, args[4] ?? ''));
+    return;
+  }
   if (!mayChange(client, context, slot, action)) return;
   const hasNode = args.length === 5;
   if (isWord(action, 'migrating') && hasNode) setMigrating(client, context, slot, args[4]);

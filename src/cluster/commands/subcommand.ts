@@ -46,7 +46,7 @@ type Declaration = Pick<CommandSpec, 'name' | 'arity' | 'summary' | 'flags'> &
   Partial<
     Pick<
       CommandSpec,
-      'syntax' | 'since' | 'changes' | 'complexity' | 'tips' | 'deprecatedSince' | 'replacedBy'
+      'syntax' | 'categories' | 'since' | 'changes' | 'complexity' | 'tips' | 'deprecatedSince' | 'replacedBy'
     >
   >;
 

@@ -3,13 +3,10 @@
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */
-import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../../server/clients/client.js';
-import type { EndpointType } from '../endpoint.js';
-import { NO_HOSTNAME } from '../endpoint.js';
+import { endpointHost, endpointIp, endpointPort, type EndpointType } from '../endpoint.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
-import { clientPort } from '../view/ports.js';
 import type { SlotRange } from '../view/slots.js';
 import { healthText, isServingReplica, replicationOffsetOf } from './node-health.js';
 import {
@@ -47,7 +44,7 @@ export const topologySubcommands: readonly ClusterSubcommand[] = [
       complexity: PER_NODE,
       tips: NONDETERMINISTIC,
     },
-    ({ reply }, _args, context) => writeShards(reply, context),
+    (client, _args, context) => writeShards(client, context),
   ),
 ];
 
@@ -55,7 +52,8 @@ function preferredEndpoint({ server }: SubcommandContext): EndpointType {
   return server.config.values['cluster-preferred-endpoint-type'];
 }
 
-function writeSlots({ reply, isTls }: Client, context: SubcommandContext): void {
+function writeSlots(client: Client, context: SubcommandContext): void {
+  const { reply, isTls } = client;
   const { view } = context.actions;
   const ranges = ownedRanges(view);
   reply.arrayHeader(ranges.length);
@@ -65,7 +63,7 @@ function writeSlots({ reply, isTls }: Client, context: SubcommandContext): void 
     reply.integer(first);
     reply.integer(last);
     for (const node of [owner, ...replicas]) {
-      writeSlotsNode(reply, node, clientPort(node, view, isTls), preferredEndpoint(context));
+      writeSlotsNode(client, node, endpointPort(node, view, isTls), preferredEndpoint(context));
     }
   }
 }
@@ -81,14 +79,15 @@ function ownedRanges(view: ClusterView): OwnedRange[] {
     .sort((a, b) => a.first - b.first);
 }
 
-function writeSlotsNode(reply: ReplySink, node: KnownNode, port: number, preferred: EndpointType): void {
+function writeSlotsNode(client: Client, node: KnownNode, port: number, preferred: EndpointType): void {
+  const { reply } = client;
   reply.arrayHeader(4);
   if (preferred === 'unknown-endpoint') reply.nullBulk();
-  else reply.bulk(endpointOf(node, preferred));
+  else reply.bulk(endpointHost(node, preferred, client));
   reply.integer(port);
   reply.bulk(node.id);
   const metadata: [string, string][] = [];
-  if (preferred !== 'ip') metadata.push(['ip', node.host]);
+  if (preferred !== 'ip') metadata.push(['ip', endpointIp(node, client)]);
   if (preferred !== 'hostname' && node.hostname !== '') metadata.push(['hostname', node.hostname]);
   reply.mapHeader(metadata.length);
   for (const [name, text] of metadata) {
@@ -97,12 +96,8 @@ function writeSlotsNode(reply: ReplySink, node: KnownNode, port: number, preferr
   }
 }
 
-function endpointOf(node: KnownNode, preferred: 'ip' | 'hostname'): string {
-  if (preferred === 'ip') return node.host;
-  return node.hostname === '' ? NO_HOSTNAME : node.hostname;
-}
-
-function writeShards(reply: ReplySink, context: SubcommandContext): void {
+function writeShards(client: Client, context: SubcommandContext): void {
+  const { reply } = client;
   const shards = shardsOf(context.actions.view);
   reply.arrayHeader(shards.length);
   for (const nodes of shards) {
@@ -117,7 +112,7 @@ function writeShards(reply: ReplySink, context: SubcommandContext): void {
     }
     reply.bulk('nodes');
     reply.arrayHeader(nodes.length);
-    for (const node of nodes) writeShardsNode(reply, node, context);
+    for (const node of nodes) writeShardsNode(client, node, context);
   }
 }
 
@@ -133,15 +128,16 @@ function shardsOf(view: ClusterView): KnownNode[][] {
   return [...shards.values()];
 }
 
-function writeShardsNode(reply: ReplySink, node: KnownNode, context: SubcommandContext): void {
+function writeShardsNode(client: Client, node: KnownNode, context: SubcommandContext): void {
+  const { reply } = client;
   const preferred = preferredEndpoint(context);
   const fields: [string, string | number | null][] = [['id', node.id]];
   const { view } = context.actions;
-  const [plainPort, tlsPort] = [clientPort(node, view, false), clientPort(node, view, true)];
+  const [plainPort, tlsPort] = [endpointPort(node, view, false), endpointPort(node, view, true)];
   if (plainPort !== 0) fields.push(['port', plainPort]);
   if (tlsPort !== 0) fields.push(['tls-port', tlsPort]);
-  fields.push(['ip', node.host]);
-  fields.push(['endpoint', preferred === 'unknown-endpoint' ? null : endpointOf(node, preferred)]);
+  fields.push(['ip', endpointIp(node, client)]);
+  fields.push(['endpoint', preferred === 'unknown-endpoint' ? null : endpointHost(node, preferred, client)]);
   if (node.hostname !== '') fields.push(['hostname', node.hostname]);
   fields.push(['role', node.role]);
   fields.push(['replication-offset', replicationOffsetOf(node, context)]);

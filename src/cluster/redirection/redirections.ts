@@ -13,11 +13,10 @@ import type { Command } from '../../server/dispatch/command.js';
 import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import type { ScriptSlots, SlotRules } from '../../server/dispatch/slot-rules.js';
 import type { Server } from '../../server/server.js';
-import { redirectionHost } from '../endpoint.js';
+import { endpointHost, endpointPort } from '../endpoint.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
-import { clientPort } from '../view/ports.js';
 import type { Slot } from '../view/slots.js';
 import { SlotInquiry } from './slot-inquiry.js';
 
@@ -57,6 +56,8 @@ const SCRIPT_ERRORS: Readonly<Record<Exclude<Verdict['kind'], 'here'>, string>> 
 };
 
 /** The properties of a request, besides its keys, that the rules depend on. */
+const OTHER_DATABASE = 'ERR The key is from another database, but this cluster node has only database 0';
+
 interface RequestNature {
   readonly writes: boolean;
   readonly isShardPubSub: boolean;
@@ -90,7 +91,11 @@ export class Redirections implements Gate, SlotRules {
       this.followAsking(client, command, request);
     }
     if (command.name === 'exec') return this.refusalForTransaction(client);
-    if (command.name === 'restore-asking' && isReplacedSender(this.view, client.name)) return REPLACED_SENDER;
+    if (command.name === 'restore-asking') {
+      if (isReplacedSender(this.view, client.name)) return REPLACED_SENDER;
+      // The MIGRATE of Valkey sends its keys without waiting for the reply to SELECT.
+      if (client.isSelectRefused) return OTHER_DATABASE;
+    }
     if (this.isServedHere(command, request)) return null;
     const verdict = this.judge(client, command, request);
     return verdict.kind === 'here' ? null : verdict.text;
@@ -209,7 +214,7 @@ export class Redirections implements Gate, SlotRules {
 
   private endpointOf(node: KnownNode, client: Client): string {
     const preferred = this.server.config.values['cluster-preferred-endpoint-type'];
-    return `${redirectionHost(node, preferred)}:${clientPort(node, this.view, client.isTls)}`;
+    return `${endpointHost(node, preferred, client)}:${endpointPort(node, this.view, client.isTls)}`;
   }
 }
 

@@ -6,6 +6,7 @@
  */
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
+import type { ClientAddress } from '../bus/message.js';
 import { SlotSet } from './slots.js';
 
 /** `suspected`: this node suspects it (PFAIL). `failed`: a majority of the masters does (FAIL). */
@@ -60,6 +61,8 @@ export class KnownNode {
   hostname = '';
   /** `cluster-announce-human-nodename` of that node; empty: none. */
   humanName = '';
+  /** `cluster-announce-client-ipv4` and its kin of a Valkey node. They come with each of its pings, and are not saved. */
+  forClients: Readonly<ClientAddress> | null = null;
 
   /** The slots of a master. Only ClusterView changes them, together with the owners. */
   readonly slots = new SlotSet();

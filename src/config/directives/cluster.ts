@@ -27,6 +27,16 @@ function checkAnnouncedAddress(value: string): string | null {
 export const clusterDirectives = {
   'cluster-enabled': yesNo(false, { immutable: true }),
   'cluster-config-file': text({ default: 'nodes.conf', immutable: true }),
+  // The cluster manager of Valkey moves no slot from a node without this directive.
+  'cluster-databases': integer({
+    default: 1,
+    min: 1,
+    max: 1,
+    rangeReason: 'a cluster of this server has only database 0',
+    effect: 'none',
+    immutable: true,
+    hidden: true,
+  }),
   'cluster-port': integer({ default: 0, min: 0, max: 65535, immutable: true }),
   'cluster-node-timeout': integer({ default: 15000, min: 0, max: SAFE_MAX }),
   'cluster-ping-interval': integer({ default: 0, min: 0, max: SAFE_MAX, hidden: true }),

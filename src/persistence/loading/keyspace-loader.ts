@@ -14,7 +14,7 @@ import { parseSafeInteger } from '../../resp/numbers.js';
 import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
-import { OPEN_IMPORTS_FIELD, SESSIONS_FIELD } from '../snapshot/snapshot-frame.js';
+import { MOVE_FIELDS, SESSIONS_FIELD } from '../snapshot/snapshot-frame.js';
 
 export interface LoadOptions {
   /** `rdbchecksum`. */
@@ -102,7 +102,7 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB age ${ageSeconds} seconds`);
     } else if (name === 'used-mem') {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
-    } else if (name === OPEN_IMPORTS_FIELD || name === SESSIONS_FIELD) {
+    } else if (MOVE_FIELDS.includes(name) || name === SESSIONS_FIELD) {
       this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {
       this.log.notice(`RDB '${name}': ${value}`);
@@ -167,7 +167,13 @@ export class KeyspaceLoader implements RdbSink {
 }
 
 /** The database that a snapshot selects. Makes the reader fail if this server has none with that number. */
-export function databaseOf({ databases }: Keyspace, index: number, reader: RdbReader): Database {
+export function databaseOf({ databases, slotIndex }: Keyspace, index: number, reader: RdbReader): Database {
+  if (slotIndex !== null && index !== 0) {
+    reader.fail(
+      'unsupported',
+      `The snapshot has keys in database ${index}, but a cluster of this server has only database 0`,
+    );
+  }
   return (
     databases[index] ??
     reader.fail(

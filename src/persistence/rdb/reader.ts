@@ -55,7 +55,7 @@ export interface RdbReaderOptions {
 export type ReaderState =
   'magic' | 'opcode' | 'key' | 'value' | 'module data' | 'checksum' | 'complete' | 'failed';
 
-/** The sink gets each running import of a Valkey node as an aux field of this name: the import's name and its slots. */
+/** The sink gets the running imports of a Valkey node as an aux field of this name: a line with name and slots for each. */
 export const VALKEY_IMPORT_FIELD = 'valkey-slot-import';
 
 export class RdbReader {
@@ -70,6 +70,7 @@ export class RdbReader {
   /** The position in the input's window up to which the checksum is calculated. */
   private checksummedTo = 0;
 
+  private readonly slotImports: string[] = [];
   private moduleName = '';
   private key = '';
   private type = ValueTypeCode.String;
@@ -296,7 +297,8 @@ export class RdbReader {
     const words = [input.string()];
     for (let ranges = input.lengthOf(); ranges > 0; ranges--)
       words.push(`${input.lengthOf()}-${input.lengthOf()}`);
-    this.sink.onAux(VALKEY_IMPORT_FIELD, words.join(' '));
+    this.slotImports.push(words.join(' '));
+    this.sink.onAux(VALKEY_IMPORT_FIELD, this.slotImports.join('\n'));
   }
 
   private withKey(reason: string): string {

@@ -6,6 +6,7 @@
 import { Crc64 } from '../../rdb/crc64.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
 import { RdbOutput } from '../../rdb/output.js';
+import { VALKEY_IMPORT_FIELD } from '../rdb/reader.js';
 import { makeTrailer, writeAux, writeFunction, writeMagic } from '../rdb/writer.js';
 
 export interface FrameContents {
@@ -70,6 +71,11 @@ export interface Origin {
 export const OPEN_IMPORTS_FIELD = 'slot-imports';
 /** A field of Vedette: the sessions of proxies. */
 export const SESSIONS_FIELD = 'sessions';
+
+/** A field of Redis 8: the move of whole slots that was running. */
+export const REDIS_MOVE_FIELD = 'cluster-asm-task';
+/** The fields about slot moves. */
+export const MOVE_FIELDS: readonly string[] = [OPEN_IMPORTS_FIELD, REDIS_MOVE_FIELD, VALKEY_IMPORT_FIELD];
 
 /** The aux fields in Redis's order. */
 export function auxFields(origin: Origin): [string, string][] {

@@ -265,7 +265,7 @@ export class ReplicaRole implements LinkOwner {
     server.log.warning(
       `Replication has stopped, because ${reason}. This replica keeps its data` +
         `${isPartial ? ', with a part of that transaction or script' : ''}. To go on, repeat REPLICAOF or ` +
-        'CLUSTER REPLICATE for a full resynchronisation, or set propagation-error-behavior to ignore.',
+        `CLUSTER REPLICATE for a full resynchronisation${commandName === 'select' ? '' : ', or set propagation-error-behavior to ignore'}.`,
     );
     this.link.stop(reason);
     if (isPartial) onPartlyApplied();

@@ -128,6 +128,8 @@ export class Client implements ConnectionHandler {
    * True if its changes are propagated. False while a file is loaded, because its commands are in the log already.
    */
   propagates = true;
+  /** Its last SELECT named another database than 0 in cluster mode. */
+  isSelectRefused = false;
   /** Set for the client of a master's stream and for that of a log. */
   replay: ReplayWatch | null = null;
   /** The position of the append-only log after this client's last write. WAITAOF waits for it. */

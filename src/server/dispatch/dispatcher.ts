@@ -14,6 +14,7 @@ import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
+import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
 
 /** Commands that act on a transaction instead of being queued in it. */
 const NOT_QUEUED = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
@@ -30,8 +31,6 @@ const ALLOWED_IN_PUBSUB = new Set([
   'quit',
   'reset',
 ]);
-
-const UNKNOWN_ARGUMENTS_LENGTH = 128;
 
 export class Dispatcher {
   /** Nesting of executions: EXEC and scripts run commands inside a command. */
@@ -417,13 +416,4 @@ export class Dispatcher {
     if (!refusalTellsOfData(text)) client.plainReplyBytes += reply.pendingBytes - before;
     return false;
   }
-}
-
-/** Redis's text for an unknown command: the name and the arguments, each cut so that the whole stays short. */
-function unknownCommandText(request: Request): string {
-  let shown = '';
-  for (let i = 1; i < request.count && shown.length < UNKNOWN_ARGUMENTS_LENGTH; i++) {
-    shown += `'${request.text(i).slice(0, UNKNOWN_ARGUMENTS_LENGTH - shown.length)}' `;
-  }
-  return `ERR unknown command '${request.text(0).slice(0, UNKNOWN_ARGUMENTS_LENGTH)}', with args beginning with: ${shown}`;
 }

@@ -71,22 +71,29 @@ export class ReplayWatch {
       LINK_COMMANDS.has(name) ||
       (SCRIPT_COMMANDS.has(name) && (this.hasChangedData || DATA_ERROR.test(text))) ||
       (isDataError(name, text) && this.owner.mayDiffer());
-    this.report({ commandName: name, text }, isExpected);
+    // The writes after it would change database 0, so no setting lets the replay go on.
+    if (name === 'select' && this.client.isSelectRefused) {
+      return this.report(
+        { commandName: name, text: `${text} (a cluster of this server has only database 0)` },
+        true,
+      );
+    }
+    this.report({ commandName: name, text }, this.stops && !isExpected);
   }
 
   /** A command of the client's script has failed or was refused. The script may catch the error. */
   noteScriptError(command: Command | null, text: string): void {
     const name = command?.fullName ?? '<unknown>';
-    if (this.stops && !isDataError(name, text)) this.report({ commandName: name, text }, false);
+    if (this.stops && !isDataError(name, text)) this.report({ commandName: name, text }, true);
   }
 
   private get stops(): boolean {
     return this.client.server.config.values['propagation-error-behavior'] === 'stop';
   }
 
-  private report(error: ReplayError, isExpected: boolean): void {
+  private report(error: ReplayError, endsReplay: boolean): void {
     if (this.failure !== null) return;
-    if (this.stops && !isExpected) this.failure = error;
+    if (endsReplay) this.failure = error;
     this.client.server.statistics.unexpectedErrorReplies++;
     this.owner.onError(error);
   }

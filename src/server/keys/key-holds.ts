@@ -13,7 +13,7 @@ import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 
 /** Commands that may change any key. Scripts without declared keys may do so as well. */
-const CHANGES_EVERYTHING = new Set(['flushall', 'flushdb', 'swapdb']);
+const CHANGES_EVERYTHING = new Set(['flushall', 'flushdb', 'swapdb', 'flushslot', 'trimslots']);
 const SCRIPTS = new Set(['eval', 'evalsha', 'fcall']);
 
 /** One key that is held. */

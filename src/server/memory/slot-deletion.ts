@@ -11,6 +11,7 @@
  * within a step.
  */
 import type { Timer } from '../../platform/platform.js';
+import type { Client } from '../clients/client.js';
 import { EventClass } from '../keys/notifications.js';
 import type { Server } from '../server.js';
 
@@ -44,6 +45,11 @@ export class SlotDeletion {
     this.server.dispatcher.endUnit(true);
   }
 
+  /** Deletes all keys of a slot for the running command of a client. The deletions are propagated in its place. */
+  deleteFor(client: Client, slot: number): void {
+    this.deleteKeys(slot, Infinity, client);
+  }
+
   close(): void {
     this.timer?.cancel();
     this.timer = null;
@@ -75,7 +81,7 @@ export class SlotDeletion {
   }
 
   /** Returns the number of deleted keys. */
-  private deleteKeys(slot: number, limit: number): number {
+  private deleteKeys(slot: number, limit: number, client: Client | null = null): number {
     const { server } = this;
     const { keyspace, config, propagation } = server;
     const database = keyspace.databases[0];
@@ -86,7 +92,8 @@ export class SlotDeletion {
       if (entry === undefined) throw new Error('slot deletion: a key of the index is not in the database');
       database.remove(entry);
       database.modified(key);
-      propagation.add(database.index, [word, key]);
+      if (client === null) propagation.add(database.index, [word, key]);
+      else server.dispatcher.propagateTexts(client, [word, key]);
       server.notify(EventClass.Generic, 'del', key, database.index);
     }
     return keys.length;

@@ -5,6 +5,7 @@ import { ClusterManagerError, InputEnded } from '../errors.js';
 import { MoveLines } from '../move-progress.js';
 import type { ClusterNode } from '../node.js';
 import type { ClusterSession } from '../session.js';
+import { refuseOtherDatabases } from '../other-databases.js';
 import { SlotMover } from '../slot-mover.js';
 import type { RepairContext } from './context.js';
 import { repairMultipleOwners } from './multiple-owners.js';
@@ -24,8 +25,14 @@ export class SlotRepair implements Repairs {
     this.context = {
       session,
       cluster,
-      moveSlot: (move) => mover.move([move], new MoveLines(report, [move])),
-      moveKeys: (move) => mover.moveKeys(move, new MoveLines(report, [move])),
+      moveSlot: async (move) => {
+        await refuseOtherDatabases([move]);
+        await mover.move([move], new MoveLines(report, [move]));
+      },
+      moveKeys: async (move) => {
+        await refuseOtherDatabases([move]);
+        await mover.moveKeys(move, new MoveLines(report, [move]));
+      },
     };
   }
 
