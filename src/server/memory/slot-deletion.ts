@@ -12,6 +12,7 @@
  */
 import type { Timer } from '../../platform/platform.js';
 import { DELETED } from '../../keyspace/key-events.js';
+import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
 /** Takes less than a millisecond, and about two in a process that has not deleted keys before. */
@@ -42,6 +43,11 @@ export class SlotDeletion {
     if (!this.pending.delete(slot) || this.server.role !== 'master') return;
     this.deleteKeys(slot, Infinity);
     this.server.dispatcher.endUnit(true);
+  }
+
+  /** Deletes all keys of a slot for the running command of a client. The deletions are propagated in its place. */
+  deleteFor(client: Client, slot: number): void {
+    this.deleteKeys(slot, Infinity, client);
   }
 
   close(): void {
@@ -75,7 +81,7 @@ export class SlotDeletion {
   }
 
   /** Returns the number of deleted keys. */
-  private deleteKeys(slot: number, limit: number): number {
+  private deleteKeys(slot: number, limit: number, client: Client | null = null): number {
     const { server } = this;
     const { keyspace, config, propagation } = server;
     const database = keyspace.databases[0];
@@ -86,7 +92,8 @@ export class SlotDeletion {
       if (entry === undefined) throw new Error('slot deletion: a key of the index is not in the database');
       entry.remove();
       entry.changed(DELETED);
-      propagation.add(database.index, [word, key]);
+      if (client === null) propagation.add(database.index, [word, key]);
+      else server.dispatcher.propagateTexts(client, [word, key]);
     }
     return keys.length;
   }
