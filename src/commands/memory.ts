@@ -42,6 +42,11 @@ type Statistic =
   | { readonly double: number }
   | { readonly map: readonly (readonly [string, Statistic])[] };
 
+function purge({ server, reply }: Client): void {
+  server.compaction.purge();
+  reply.ok();
+}
+
 function statistics(client: Client): (readonly [string, Statistic])[] {
   const { memory, keyspace, clients, platform, persistenceStatus } = client.server;
   const replication = client.server.replicationMemory();
@@ -132,7 +137,7 @@ function help(client: Client): void {
   writeHelp(client, 'memory', [
     ['DOCTOR', 'Put what is unusual in words.'],
     ['MALLOC-STATS', "Show the allocator's own statistics; there are none."],
-    ['PURGE', 'Give free memory back; V8 does so by itself.'],
+    ['PURGE', 'Give free memory back to the system.'],
     ['STATS', 'Show where memory goes.'],
     ['USAGE <key> [SAMPLES <count>]', 'Show what a key and its value take, in bytes.'],
   ]);
@@ -180,7 +185,7 @@ export const memoryCommand: CommandSpec = {
       (client) => client.reply.bulk('Stats not supported for the current allocator'),
       { tips: REPORT_TIPS },
     ),
-    subcommand('purge', 'Gives free memory back.', (client) => client.reply.ok(), {
+    subcommand('purge', 'Gives free memory back.', purge, {
       tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     }),
     subcommand(

@@ -102,9 +102,10 @@ export class Database {
 
   /** Deletes all keys and returns their number. A running snapshot continues to read the old table. */
   flush(): number {
-    const removed = this.table.size;
+    const { table, size } = this;
     this.replaceTable(this.newTable());
-    return removed;
+    this.keyspace.discard(table);
+    return size;
   }
 
   /** After a flush, a SWAPDB or the loading of another dataset. */

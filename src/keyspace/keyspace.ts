@@ -39,6 +39,7 @@ export interface SnapshotObserver {
 }
 
 const REUSED_ENTRIES = 12;
+const FREED_AT_ONCE = 1000;
 
 const SILENT_HOOKS: KeyspaceHooks = {
   observesRange: () => false,
@@ -99,6 +100,7 @@ export class Keyspace {
   /** The entries that commands use again and again, and the number of those that the running one has. */
   private readonly entries: Entry[] = [];
   private usedEntries = 0;
+  private readonly discarded: KeyTable[] = [];
 
   constructor(
     databaseCount: number,
@@ -168,6 +170,22 @@ export class Keyspace {
     for (const { table } of this.databases)
       if (table.size > 0) bytes += table.overheadBytes + table.contentBytes;
     return bytes;
+  }
+
+  /** Frees a table that no database has any more. A running snapshot, or many large values, delay that. */
+  discard(table: KeyTable): void {
+    if (this.snapshot !== null || !table.free(FREED_AT_ONCE)) this.discarded.push(table);
+  }
+
+  get hasDiscarded(): boolean {
+    return this.discarded.length > 0;
+  }
+
+  /** Frees up to `count` large values of a discarded table. Returns false if there was nothing to do. */
+  freeDiscarded(count: number): boolean {
+    const table = this.snapshot === null ? this.discarded.at(-1) : undefined;
+    if (table?.free(count) === true) this.discarded.pop();
+    return table !== undefined;
   }
 
   /** Exchanges the contents of two databases. Clients keep their database number. */

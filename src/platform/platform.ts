@@ -374,6 +374,8 @@ export interface MemoryReadings {
   heapLimitBytes(): number;
   /** The machine's memory in bytes. */
   machineBytes(): number;
+  /** Lets V8 begin a full garbage collection, which runs in steps. */
+  requestCollection(): void;
 }
 
 /** A destination of log lines. Lines are written synchronously, so that they are not lost when the process ends. */

@@ -42,6 +42,7 @@ import type { TargetCopies } from './keys/target-copies.js';
 import { Tracking } from './keys/tracking.js';
 import { Watching } from './keys/watching.js';
 import { ActiveExpiry } from './memory/active-expiry.js';
+import { Compaction } from './memory/compaction.js';
 import { encodingLimitsOf } from './memory/encoding-limits.js';
 import { MemoryUsage } from './memory/memory-usage.js';
 import { SlotDeletion } from './memory/slot-deletion.js';
@@ -121,6 +122,7 @@ export class Server {
   readonly latencyMonitor = new LatencyMonitor();
   readonly persistenceStatus = new PersistenceStatus();
   readonly memory: MemoryUsage;
+  readonly compaction: Compaction;
   readonly info = new Info();
   readonly monitors = new Set<Client>();
   readonly tls: ServerTls;
@@ -192,6 +194,7 @@ export class Server {
   /** Monotonic time at the start of the turn, and the number of commands executed before it. */
   private turnBeganMs = -1;
   private commandsBeforeTurn = 0;
+  private evictedBeforeTurn = 0;
   private cronTimer: Timer | null = null;
   private expiryTimer: Timer | null = null;
   private cronRuns = 0;
@@ -237,6 +240,7 @@ export class Server {
     this.dispatcher = new Dispatcher(this);
     this.suspension = new Suspension(this);
     this.memory = new MemoryUsage(this);
+    this.compaction = new Compaction(this);
     this.tracking = new Tracking({
       gates: this.gates,
       observed: this.keyspace.observed,
@@ -264,6 +268,7 @@ export class Server {
     this.cronTimer?.cancel();
     this.expiryTimer?.cancel();
     this.slotDeletion.close();
+    this.compaction.close();
     this.tls.close();
     this.pause.close();
     this.suspension.close();
@@ -391,6 +396,8 @@ export class Server {
       if (this.clients.measuresMemory) this.clients.remeasure(client);
     }
     if (this.clients.measuresMemory) this.clients.evictSurplus();
+    if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
+    this.evictedBeforeTurn = this.statistics.evictedKeys;
     this.accountTurn();
   };
 
@@ -414,6 +421,7 @@ export class Server {
     this.statistics.sample(nowMs);
     this.keyspace.clearEntries();
     this.memory.check();
+    this.compaction.check();
     this.tracking.forgetSurplus();
     if (this.expiryTimer === null) this.expireActively();
     if (this.cronRuns % 10 === 0) this.clients.cron();

@@ -63,8 +63,8 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('maxmemory', config.values.maxmemory);
   info.field('maxmemory_human', humanBytes(config.values.maxmemory));
   info.field('maxmemory_policy', config.values['maxmemory-policy']);
-  info.field('allocator_frag_ratio', ratio(used, used));
-  info.field('allocator_frag_bytes', 0);
+  info.field('allocator_frag_ratio', ratio(used + server.compaction.unusedBytes, used));
+  info.field('allocator_frag_bytes', server.compaction.unusedBytes);
   info.field('allocator_rss_ratio', ratio(resident, used));
   info.field('allocator_rss_bytes', resident - used);
   info.field('rss_overhead_ratio', ratio(resident, resident));
@@ -78,9 +78,9 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('mem_clients_normal', clients.outputBytes('normal') + clients.outputBytes('pubsub'));
   info.field('mem_cluster_links', server.clusterUsage().memoryBytes);
   info.field('mem_aof_buffer', server.persistenceStatus.aofBufferedBytes);
-  // The process does not use jemalloc, so its statistics and defragmentation are missing.
+  // The process does not use jemalloc, so its statistics are missing.
   info.field('mem_allocator', 'libc');
-  info.field('active_defrag_running', 0);
+  info.field('active_defrag_running', server.compaction.isRunning ? 1 : 0);
   info.field('lazyfree_pending_objects', 0);
   info.field('lazyfreed_objects', server.statistics.lazilyFreedObjects);
 }

@@ -6,26 +6,6 @@ import { INT_MAX, SAFE_MAX, choice, integer, memory, yesNo } from '../value-type
 
 const none = { effect: 'none' } as const;
 
-/**
- * Active defragmentation needs jemalloc. Files for a Redis with jemalloc are accepted. CONFIG SET is refused, as by a
- * Redis without jemalloc.
- */
-function activeDefragmentation(): Directive<boolean> {
-  const directive = yesNo(false, none);
-  return {
-    ...directive,
-    type: {
-      ...directive.type,
-      parse: (words, context) => {
-        const parsed = directive.type.parse(words, context);
-        return 'value' in parsed && parsed.value && !context.atStart
-          ? refused('Active defragmentation cannot be enabled: this server does not use jemalloc')
-          : parsed;
-      },
-    },
-  };
-}
-
 export const memoryDirectives = {
   maxmemory: memory({ default: 0, min: 0, max: SAFE_MAX }),
   'maxmemory-policy': choice(
@@ -53,7 +33,8 @@ export const memoryDirectives = {
   'lazyfree-lazy-user-del': yesNo(false),
   'lazyfree-lazy-user-flush': yesNo(false, none),
   activerehashing: yesNo(true, none),
-  activedefrag: activeDefragmentation(),
+  /** Compaction always runs, and needs no tuning. */
+  activedefrag: yesNo(false, none),
   'active-defrag-cycle-min': integer({ default: 1, min: 1, max: 99, ...none }),
   'active-defrag-cycle-max': integer({ default: 25, min: 1, max: 99, ...none }),
   'active-defrag-threshold-lower': integer({ default: 10, min: 0, max: 1000, ...none }),

@@ -1,32 +1,44 @@
 /**
- * The memory of long strings and large collections: buffers outside of V8's heap, which their owners give back at once.
+ * The memory of all data: buffers outside of V8's heap, which their owners give back at once.
  *
  * A block that nobody gives back is left to the garbage collector. That is the right way for a block that a snapshot may
- * still read, and it is never an error.
+ * still read, and it is never an error. Whoever keeps another view of a block must therefore keep the block too.
  */
 import { allocateBytes } from '../../resp/byte-ranges.js';
+import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
+import type { Regions } from './regions.js';
 
-/** The heap memory of a block: a Buffer, its DataView and their ArrayBuffer. */
-export const BLOCK_OVERHEAD_BYTES = 320;
+/** The heap memory of a block: its Buffer, its DataView and the note of its place. */
+export const BLOCK_OVERHEAD_BYTES = 384;
 
-const SMALLEST_BYTES = 64;
-/** Larger blocks have exactly the size that was asked for, and are not kept for reuse. */
-const LARGEST_KEPT_BYTES = 256 * 1024;
+/** Some freed blocks are kept as they are, because new objects for a block cost more than most commands. */
+const LARGEST_KEPT_BYTES = 128 * 1024;
 const MOST_KEPT_BYTES = 1024 * 1024;
-/** There are 16 sizes for each doubling. */
-const STEP_BITS = 4;
 
-/** Free blocks by the class of their size. */
 const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
 let keptBytes = 0;
+/** Null in a process that is not only a server. Each block is a buffer of its own there. */
+let regions: Regions | null = null;
 
-/** A block of at least this size, and a multiple of four bytes if the size is one. Its content is undefined. */
+export const blockCounts = {
+  /** The bytes that {@link relocateBlock} may still copy. Below zero it has left a block where it was. */
+  movableBytes: 0,
+  /** The bytes of freed blocks that only the garbage collector can give back. */
+  garbageBytes: 0,
+};
+
+/** Cuts all further blocks from regions. */
+export function useRegions(source: Regions | null): void {
+  dropKeptBlocks();
+  regions = source;
+}
+
+/** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */
 export function allocateBlock(leastBytes: number): Buffer {
-  if (leastBytes > LARGEST_KEPT_BYTES) return allocateBytes(leastBytes);
-  const last = Math.max(leastBytes, SMALLEST_BYTES + 1) - 1;
-  const sizeBytes = (last | ((1 << shiftOf(last)) - 1)) + 1;
-  const block = kept[classOf(sizeBytes)].pop();
-  if (block === undefined) return allocateBytes(sizeBytes);
+  if (leastBytes > LARGEST_CLASS_BYTES) return allocateBytes(leastBytes);
+  const sizeBytes = roundedSize(leastBytes);
+  const block = sizeBytes > LARGEST_KEPT_BYTES ? undefined : kept[classOf(sizeBytes)].pop();
+  if (block === undefined) return regions?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
   keptBytes -= sizeBytes;
   return block;
 }
@@ -34,16 +46,37 @@ export function allocateBlock(leastBytes: number): Buffer {
 /** Gives a block back. Nobody may use it afterwards. An empty buffer is ignored. */
 export function freeBlock(block: Buffer): void {
   const { length } = block;
-  if (length === 0 || length > LARGEST_KEPT_BYTES || keptBytes + length > MOST_KEPT_BYTES) return;
-  kept[classOf(length)].push(block);
-  keptBytes += length;
+  if (length === 0) return;
+  if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
+  else if (length > LARGEST_KEPT_BYTES) regions?.free(block);
+  else if (regions === null || regions.includes(block)) {
+    if (keptBytes + length > MOST_KEPT_BYTES) dropKeptBlocks();
+    kept[classOf(length)].push(block);
+    keptBytes += length;
+  }
 }
 
-function shiftOf(lastByte: number): number {
-  return 31 - STEP_BITS - Math.clz32(lastByte);
+/** The block to use from now on: a copy, if this one lies in a retired region. The old one stays readable. */
+export function relocateBlock(block: Buffer): Buffer {
+  const { length } = block;
+  if (regions === null || length === 0 || length > LARGEST_CLASS_BYTES || regions.includes(block)) return block;
+  if (blockCounts.movableBytes <= 0) {
+    blockCounts.movableBytes = -1;
+    return block;
+  }
+  blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - BLOCK_OVERHEAD_BYTES);
+  const copy = allocateBlock(length);
+  copy.set(block);
+  return copy;
 }
 
-function classOf(sizeBytes: number): number {
-  const shift = shiftOf(sizeBytes - 1);
-  return (shift << STEP_BITS) + ((sizeBytes - 1) >>> shift);
+/** Must be called before regions are retired. */
+export function dropKeptBlocks(): void {
+  for (const blocks of kept) for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) regions?.free(block);
+  keptBytes = 0;
+}
+
+/** A block as words of 32 bits. */
+export function wordsOf(block: Buffer): Int32Array {
+  return new Int32Array(block.buffer, block.byteOffset, block.length >>> 2);
 }

@@ -12,6 +12,8 @@
  */
 
 import type { Randomness } from '../../platform/platform.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
+import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
 import { keepRead } from './prefetchable.js';
 
 /** The number of slots in a new index. It doubles up to {@link SEGMENT_SLOTS}; then the segment splits. */
@@ -21,8 +23,10 @@ const SEGMENT_SLOT_BITS = 13;
 const DIRECTORY_BITS = 19;
 const HASH_BITS = 32;
 const HASHES = 2 ** HASH_BITS;
-/** Enough for segments that are at least an eighth full, as they are without many removals. */
-const RANDOM_TRIES = 60;
+/** Smaller segments are left to the garbage collector, because a block would cost more than they do. */
+const FEWEST_SLOT_BITS_IN_BLOCK = 8;
+/** In an index with fewer references for each slot, counting through the segments is faster than trying slots. */
+const LEAST_LOAD_FOR_TRIES = 1 / 16;
 
 class Segment {
   /** Pairs of a hash and a reference; the reference 0 marks a free slot. */
@@ -30,6 +34,7 @@ class Segment {
   slotBits: number;
   slotMask: number;
   used = 0;
+  block = NO_BYTES;
 
   constructor(
     slotBits: number,
@@ -38,7 +43,7 @@ class Segment {
   ) {
     this.slotBits = slotBits;
     this.slotMask = (1 << slotBits) - 1;
-    this.cells = new Int32Array(2 << slotBits);
+    this.cells = this.newCells();
   }
 
   home(hash: number): number {
@@ -87,12 +92,24 @@ class Segment {
   }
 
   resize(slotBits: number): void {
-    const old = this.cells;
+    const { cells: old, block } = this;
     this.slotBits = slotBits;
     this.slotMask = (1 << slotBits) - 1;
-    this.cells = new Int32Array(2 << slotBits);
+    this.cells = this.newCells();
     this.used = 0;
     for (let i = 0; i < old.length; i += 2) if (old[i + 1] !== 0) this.insert(old[i], old[i + 1]);
+    freeBlock(block);
+  }
+
+  relocate(): void {
+    const block = relocateBlock(this.block);
+    if (block !== this.block) this.cells = wordsOf((this.block = block));
+  }
+
+  private newCells(): Int32Array {
+    const { slotBits } = this;
+    this.block = slotBits < FEWEST_SLOT_BITS_IN_BLOCK ? NO_BYTES : allocateBlock(8 << slotBits);
+    return this.block === NO_BYTES ? new Int32Array(2 << slotBits) : wordsOf(this.block).fill(0);
   }
 
   /** Adds the references with this home to a list. They are all in the run that begins there. */
@@ -104,15 +121,34 @@ class Segment {
   }
 }
 
+const NO_SEGMENTS = new Array<Segment>(2).fill(new Segment(FIRST_SLOT_BITS, 0));
+
 export class HashIndex {
   /** Segments by the upper bits of the hash. The length is a power of two and at least 2. */
   private directory: Segment[];
+  /** Each segment once. */
+  private segments: Segment[];
+  private size = 0;
   private directoryShift = HASH_BITS - 1;
   private segmentSlots = 1 << FIRST_SLOT_BITS;
 
   constructor() {
     const first = new Segment(FIRST_SLOT_BITS, 0);
     this.directory = [first, first];
+    this.segments = [first];
+  }
+
+  relocate(): void {
+    for (const segment of this.segments) segment.relocate();
+  }
+
+  /** Gives the blocks back. The index finds nothing afterwards, and must not be changed. */
+  free(): void {
+    for (const { block } of this.segments) freeBlock(block);
+    this.segments = [];
+    this.directory = NO_SEGMENTS;
+    this.directoryShift = HASH_BITS - 1;
+    this.size = 0;
   }
 
   /** The memory of the index. */
@@ -164,11 +200,13 @@ export class HashIndex {
       segment = this.directory[hash >>> this.directoryShift];
     }
     segment.insert(hash, reference);
+    this.size++;
   }
 
   remove(hash: number, reference: number): void {
     const segment = this.directory[hash >>> this.directoryShift];
     segment.free(segment.slotOf(hash, reference));
+    this.size--;
     const { slotBits } = segment;
     if (slotBits > FIRST_SLOT_BITS && segment.used * 8 < 1 << slotBits) this.resize(segment, slotBits - 1);
   }
@@ -204,17 +242,24 @@ export class HashIndex {
     return 0;
   }
 
-  /** A random reference; 0 when the index is empty. Each has about the same chance. */
+  /** A random reference; 0 when the index is empty. Each has the same chance, however the segments are filled. */
   random(random: Randomness): number {
-    for (let tries = 0; tries < RANDOM_TRIES; tries++) {
-      const { cells, slotMask } = this.directory[random.integer(this.directory.length)];
-      const reference = cells[2 * random.integer(slotMask + 1) + 1];
-      if (reference !== 0) return reference;
+    const { segments, size } = this;
+    if (size === 0) return 0;
+    const slots = segments.length === 1 ? segments[0].slotMask + 1 : 1 << SEGMENT_SLOT_BITS;
+    const chosen = size < segments.length * slots * LEAST_LOAD_FOR_TRIES ? this.segmentOf(random.integer(size)) : null;
+    for (;;) {
+      const { cells, slotMask } = chosen ?? segments[random.integer(segments.length)];
+      const slot = random.integer(chosen === null ? Math.max(slots, slotMask + 1) : slotMask + 1);
+      if (slot <= slotMask && cells[2 * slot + 1] !== 0) return cells[2 * slot + 1];
     }
-    // Most segments are empty, after the removal of many references. The next one from a random hash on is taken.
-    const found: number[] = [];
-    if (this.scan(random.integer(HASHES), found) === 0 && found.length === 0) this.scan(0, found);
-    return found.length === 0 ? 0 : found[0];
+  }
+
+  /** The segment of a reference, if all references are counted segment by segment. */
+  private segmentOf(position: number): Segment {
+    let i = 0;
+    for (let left = position; left >= this.segments[i].used; i++) left -= this.segments[i].used;
+    return this.segments[i];
   }
 
   private makeRoom(segment: Segment, hash: number): void {
@@ -242,6 +287,9 @@ export class HashIndex {
       if (cells[i + 1] === 0) continue;
       (cells[i] << depth >= 0 ? zero : one).insert(cells[i], cells[i + 1]);
     }
+    freeBlock(segment.block);
+    this.segments[this.segments.indexOf(segment)] = zero;
+    this.segments.push(one);
     const half = 1 << (HASH_BITS - this.directoryShift - depth - 1);
     const first = (hash >>> this.directoryShift) & ~(2 * half - 1);
     this.directory.fill(zero, first, first + half);

@@ -8,6 +8,7 @@ import type { Randomness } from '../../platform/platform.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
 import { BytesSet } from '../../resp/bytes-map.js';
 import type { TypeCode } from '../value.js';
+import { blockCounts } from './blocks.js';
 import { ExpiringRecords } from './expiring-records.js';
 import { HashIndex } from './hash-index.js';
 import { hashBytes, type HashSeed } from './key-hash.js';
@@ -15,6 +16,9 @@ import { LargeValues } from './large-values.js';
 import type { Prefetchable } from './prefetchable.js';
 import { Marks, Records, Word } from './records.js';
 import { SlotLists } from './slot-lists.js';
+
+/** Copying the bytes of a page takes about as long as moving so many records. */
+const RECORDS_FOR_PAGE = 100;
 
 export class KeyTable implements Prefetchable {
   readonly records: Records;
@@ -126,6 +130,37 @@ export class KeyTable implements Prefetchable {
     }
     records.memory.free(from);
     return to;
+  }
+
+  /** Moves about so many records out of sparse chunks, and returns their number. */
+  compact(count: number): number {
+    const { records } = this;
+    let moved = 0;
+    for (let work = 0; work < count && records.memory.needsCompaction; work += RECORDS_FOR_PAGE) {
+      for (const address of records.memory.blocksToMove()) {
+        const isLarge = (records.word(address, Word.Marks) & Marks.IsLarge) !== 0;
+        const length = isLarge ? 0 : records.word(address, Word.Value) & 0xffff;
+        this.move(this.hashOf(address), address, length, length, records.hasExpiry(address));
+        moved++;
+        work++;
+      }
+    }
+    return moved;
+  }
+
+  /** Moves blocks out of retired regions, for up to `count` large values. Returns true when it is done. */
+  relocate(count: number): boolean {
+    this.records.memory.relocate();
+    this.index.relocate();
+    return blockCounts.movableBytes >= 0 && this.largeValues.relocate(count);
+  }
+
+  /** Empties the table for good, and frees up to `count` large values. Returns true when none is left. */
+  free(count: number): boolean {
+    this.size = 0;
+    this.index.free();
+    this.records.memory.freeAll();
+    return this.largeValues.free(count);
   }
 
   /** A random record, or one of those with an expire time; 0 when there is none. */

@@ -26,6 +26,9 @@ export abstract class LargeValue {
    */
   abstract freeze(): LargeValue;
 
+  /** Replaces each block by the result of `relocateBlock`. */
+  abstract relocate(): void;
+
   /** Gives back the blocks that no frozen value shares. The value is not used afterwards. */
   abstract free(): void;
 }

@@ -2,6 +2,7 @@
  * The large values of a table, to which records refer by number, and their memory. A value is opened when it may change.
  * Its size is read again only when the total is needed.
  */
+import { blockCounts } from './blocks.js';
 import type { LargeValue } from './large-value.js';
 
 /** The values are in pieces, because the growth of one array with millions of elements would stall the server. */
@@ -14,6 +15,7 @@ export class LargeValues {
   private readonly freeIds: number[] = [];
   private openValues: LargeValue[] = [];
   private countedBytes = 0;
+  private relocated = 0;
 
   get sizeBytes(): number {
     const { openValues } = this;
@@ -47,6 +49,26 @@ export class LargeValues {
     this.pieces[id >>> PIECE_BITS][id & PIECE_MASK] = null;
     // Nobody asks for the size of an empty table.
     if (this.freeIds.push(id) === this.length) this.openValues = [];
+  }
+
+  /** Relocates the next values, up to a number of them. Returns true after the last one. */
+  relocate(count: number): boolean {
+    for (let left = count; this.relocated < this.length; this.relocated++) {
+      if (left-- === 0) return false;
+      this.pieces[this.relocated >>> PIECE_BITS][this.relocated & PIECE_MASK]?.relocate();
+      if (blockCounts.movableBytes < 0) return false;
+    }
+    this.relocated = 0;
+    return true;
+  }
+
+  /** Frees the last values of a table that is not used any more, up to a number. Returns true when none is left. */
+  free(count: number): boolean {
+    this.openValues = [];
+    for (let left = count; left > 0 && this.length > 0; left--) {
+      this.pieces[--this.length >>> PIECE_BITS].pop()?.free();
+    }
+    return this.length === 0;
   }
 
   open(value: LargeValue): void {

@@ -1,7 +1,7 @@
 /** A string or a packed collection in a block of its own, because it is too long for a record or belongs to no key. */
 import { copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
-import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock } from './blocks.js';
+import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock, relocateBlock } from './blocks.js';
 import { LargeValue } from './large-value.js';
 
 /** Bytes that grow get this share as spare room, so that growth takes constant time for each byte. */
@@ -51,6 +51,10 @@ export class LongBytes extends LargeValue {
     frozen.count = this.count;
     frozen.isShared = this.isShared = true;
     return frozen;
+  }
+
+  relocate(): void {
+    this.block = relocateBlock(this.block);
   }
 
   free(): void {

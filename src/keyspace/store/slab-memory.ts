@@ -3,15 +3,14 @@
  * follow there, and a block costs no object.
  *
  * Memory comes in chunks of 1 MiB, which are divided into pages of 64 KiB. All blocks of a page have one size. A page
- * without blocks can get another size, and a chunk without pages is given back. So no workload can leave memory behind
- * that nothing else can use, except inside pages that still have blocks.
- *
- * The chunks are parts of larger buffers (regions.ts).
+ * without blocks can get another size, and a chunk without pages is given back. When too much memory lies unused, the
+ * sparsest chunk is drained: it serves no more blocks, and the owner moves those that it has.
  *
  * An address counts units of eight bytes and fits into 32 bits, which is enough for 32 GiB. Address 0 is never used.
  */
-import { withView } from '../../resp/byte-ranges.js';
-import { Regions } from './regions.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
+import { roundedSize } from './block-sizes.js';
+import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
 
 /** The number of address bits inside a chunk and inside a page. */
 export const CHUNK_BITS = 17;
@@ -26,9 +25,8 @@ const MAX_CHUNKS = 1 << (32 - CHUNK_BITS);
 const EXACT_UNITS = 16;
 /** Above this size few blocks fit into a page, and there is a block size for each number of them. */
 const DIVIDING_UNITS = 256;
-/** The largest block that shares its page. A larger one takes a page or a chunk of its own. */
-const LARGEST_SHARED_UNITS = 1024;
-export const LARGEST_SHARED_BYTES = LARGEST_SHARED_UNITS * 8;
+/** The largest block that shares its page. A larger one takes a chunk of its own. */
+const LARGEST_SHARED_UNITS = PAGE_UNITS / 2;
 
 /** The sizes of blocks in units, and for each number of units the smallest sufficient size. */
 const SIZES: number[] = [];
@@ -42,13 +40,16 @@ for (let units = 1; units <= LARGEST_SHARED_UNITS; units++) {
   if (SIZES.at(-1) !== size) SIZES.push(size);
   SIZE_CLASS[units] = SIZES.length - 1;
 }
-const WHOLE_PAGE_UNITS = PAGE_UNITS - 1;
-const WHOLE_PAGE = SIZES.push(WHOLE_PAGE_UNITS) - 1;
 /** The class of the pages that have no blocks. */
 const FREE_PAGE = SIZES.length;
 const NONE = -1;
 
-const NO_BYTES = Buffer.alloc(0);
+/** So much may lie unused, and this share of the used memory more. Each size in use has a page that is partly free. */
+const ALLOWED_UNUSED_BYTES = 3 * CHUNK_BYTES;
+const ALLOWED_UNUSED_SHARE = 1 / 16;
+/** A chunk's blocks may need a new chunk, which those of the next ones then fill. */
+const MOST_FRUITLESS_ROUNDS = 16;
+
 const NO_WORDS = new Int32Array(0);
 
 export class SlabMemory {
@@ -59,10 +60,17 @@ export class SlabMemory {
   usedBytes = 0;
   reservedBytes = 0;
 
-  private readonly regions = new Regions(CHUNK_BYTES);
   private readonly freeChunks: number[] = [];
   /** The number of pages with blocks in each chunk. */
   private readonly pagesInUse: number[] = [];
+  /** The bytes of the blocks in use in each chunk. */
+  private readonly chunkUsedBytes: number[] = [];
+  /** The chunk that is being drained. Its pages are in no list. */
+  private drained = NONE;
+  /** The unused bytes that draining could not reduce, and those when it began. */
+  private irreducibleBytes = 0;
+  private unusedBeforeBytes = 0;
+  private fruitlessRounds = 0;
 
   // One element for each page. Pages with free blocks of one size form a doubly linked list, as do free pages.
   private sizeClass = new Uint8Array(PAGES_PER_CHUNK);
@@ -79,9 +87,8 @@ export class SlabMemory {
   /** Returns the address of a block of at least this size. Its content is undefined. */
   allocate(sizeBytes: number): number {
     const units = (sizeBytes + 7) >>> 3;
-    // The first page lacks the unit at address 0, so no block may need all of a page.
-    if (units > WHOLE_PAGE_UNITS) return this.allocateChunk(units * 8);
-    const sizeClass = units > LARGEST_SHARED_UNITS ? WHOLE_PAGE : SIZE_CLASS[units];
+    if (units > LARGEST_SHARED_UNITS) return this.allocateChunk(units * 8);
+    const sizeClass = SIZE_CLASS[units];
     let page = this.first[sizeClass];
     if (page === NONE) page = this.takePage(sizeClass);
     const size = SIZES[sizeClass];
@@ -94,6 +101,7 @@ export class SlabMemory {
     }
     this.blocksInUse[page]++;
     this.usedBytes += size * 8;
+    this.chunkUsedBytes[address >>> CHUNK_BITS] += size * 8;
     if (this.isFull(page, size)) this.unlink(page, sizeClass);
     return address;
   }
@@ -109,21 +117,94 @@ export class SlabMemory {
     const sizeClass = this.sizeClass[page];
     const size = SIZES[sizeClass];
     this.usedBytes -= size * 8;
+    this.chunkUsedBytes[chunk] -= size * 8;
     const wasFull = this.isFull(page, size);
     if (--this.blocksInUse[page] === 0) {
-      if (!wasFull) this.unlink(page, sizeClass);
+      if (!wasFull && chunk !== this.drained) this.unlink(page, sizeClass);
       this.releasePage(page);
       return;
     }
     this.words[chunk][(address & CHUNK_MASK) << 1] = this.freeBlock[page];
     this.freeBlock[page] = address;
-    if (wasFull) this.link(page, sizeClass);
+    if (wasFull && chunk !== this.drained) this.link(page, sizeClass);
   }
 
   /** The size of the block at an address. */
   sizeOf(address: number): number {
     const { length } = this.bytes[address >>> CHUNK_BITS];
     return length === CHUNK_BYTES ? SIZES[this.sizeClass[address >>> PAGE_BITS]] * 8 : length;
+  }
+
+  get unusedBytes(): number {
+    return this.reservedBytes - this.usedBytes;
+  }
+
+  get needsCompaction(): boolean {
+    const { unusedBytes } = this;
+    this.irreducibleBytes = Math.min(this.irreducibleBytes, unusedBytes);
+    const allowedBytes = ALLOWED_UNUSED_BYTES + this.usedBytes * ALLOWED_UNUSED_SHARE;
+    return this.drained !== NONE || unusedBytes > Math.max(allowedBytes, this.irreducibleBytes + CHUNK_BYTES);
+  }
+
+  /** The blocks of one page of the sparsest chunk, which the caller must move and free. */
+  blocksToMove(): number[] {
+    if (this.drained === NONE) this.beginDraining();
+    if (this.drained === NONE) return [];
+    let page = this.drained * PAGES_PER_CHUNK;
+    while (this.blocksInUse[page] === 0) page++;
+    const isFree = new Uint8Array(PAGE_UNITS);
+    const words = this.words[this.drained];
+    for (let address = this.freeBlock[page]; address !== 0; address = words[(address & CHUNK_MASK) << 1])
+      isFree[address & (PAGE_UNITS - 1)] = 1;
+    const blocks: number[] = [];
+    for (let unit = 0; unit < this.freshUnit[page]; unit += SIZES[this.sizeClass[page]])
+      if (isFree[unit] === 0) blocks.push(((page << PAGE_BITS) + unit) | 0);
+    return blocks;
+  }
+
+  /** Moves the chunks that lie in retired regions. Addresses stay the same. */
+  relocate(): void {
+    for (let chunk = 0; chunk < this.bytes.length; chunk++) {
+      const bytes = relocateBlock(this.bytes[chunk]);
+      if (bytes === this.bytes[chunk]) continue;
+      this.bytes[chunk] = bytes;
+      this.words[chunk] = wordsOf(bytes);
+    }
+  }
+
+  /** Gives all chunks back. The memory is not used afterwards. */
+  freeAll(): void {
+    for (const bytes of this.bytes.splice(0)) freeBlock(bytes);
+    this.words.length = 0;
+  }
+
+  private beginDraining(): void {
+    const { bytes, chunkUsedBytes } = this;
+    let sparsest = NONE;
+    // Chunk 0 always stays, because address 0 must stay unused.
+    for (let chunk = 1; chunk < bytes.length; chunk++) {
+      if (bytes[chunk].length !== CHUNK_BYTES) continue;
+      if (sparsest === NONE || chunkUsedBytes[chunk] < chunkUsedBytes[sparsest]) sparsest = chunk;
+    }
+    this.unusedBeforeBytes = this.unusedBytes;
+    if (sparsest === NONE) {
+      this.irreducibleBytes = this.unusedBytes;
+      return;
+    }
+    this.drained = sparsest;
+    for (let page = sparsest * PAGES_PER_CHUNK; page < (sparsest + 1) * PAGES_PER_CHUNK; page++) {
+      const sizeClass = this.sizeClass[page];
+      if (sizeClass === FREE_PAGE || !this.isFull(page, SIZES[sizeClass])) this.unlink(page, sizeClass);
+    }
+    if (this.pagesInUse[sparsest] === 0) this.endDraining();
+  }
+
+  private endDraining(): void {
+    const wasNewChunkNeeded = this.unusedBytes - CHUNK_BYTES >= this.unusedBeforeBytes;
+    this.releaseChunk(this.drained);
+    this.drained = NONE;
+    this.fruitlessRounds = wasNewChunkNeeded ? this.fruitlessRounds + 1 : 0;
+    if (this.fruitlessRounds >= MOST_FRUITLESS_ROUNDS) this.irreducibleBytes = this.unusedBytes;
   }
 
   private isFull(page: number, size: number): boolean {
@@ -146,8 +227,12 @@ export class SlabMemory {
 
   private releasePage(page: number): void {
     this.sizeClass[page] = FREE_PAGE;
-    this.link(page, FREE_PAGE);
     const chunk = page >>> (CHUNK_BITS - PAGE_BITS);
+    if (chunk === this.drained) {
+      if (--this.pagesInUse[chunk] === 0) this.endDraining();
+      return;
+    }
+    this.link(page, FREE_PAGE);
     if (--this.pagesInUse[chunk] > 0 || chunk === 0) return;
     // Some free memory is kept, so that a size that varies around a limit causes no allocations.
     if (this.reservedBytes - this.usedBytes < 2 * CHUNK_BYTES) return;
@@ -158,7 +243,7 @@ export class SlabMemory {
 
   private addChunk(): void {
     const chunk = this.reserve(CHUNK_BYTES);
-    this.pagesInUse[chunk] = 0;
+    this.pagesInUse[chunk] = this.chunkUsedBytes[chunk] = 0;
     const pages = this.bytes.length * PAGES_PER_CHUNK;
     if (pages > this.sizeClass.length) this.growPageTable(pages * 2);
     const firstPage = chunk << (CHUNK_BITS - PAGE_BITS);
@@ -172,7 +257,7 @@ export class SlabMemory {
   /** A chunk for one block that is larger than a page. */
   private allocateChunk(sizeBytes: number): number {
     // Ordinary chunks are recognised by their size.
-    const chunk = this.reserve(sizeBytes === CHUNK_BYTES ? sizeBytes + 8 : sizeBytes);
+    const chunk = this.reserve(roundedSize(sizeBytes) === CHUNK_BYTES ? CHUNK_BYTES + 8 : sizeBytes);
     this.usedBytes += this.bytes[chunk].length;
     return (chunk << CHUNK_BITS) | 0;
   }
@@ -182,17 +267,17 @@ export class SlabMemory {
     if (this.bytes.length === 0 && sizeBytes !== CHUNK_BYTES) this.addChunk();
     const chunk = this.freeChunks.pop() ?? this.bytes.length;
     if (chunk >= MAX_CHUNKS) throw new RangeError('the database exceeds 32 GiB of keys and small values');
-    const bytes = sizeBytes === CHUNK_BYTES ? this.regions.take() : Buffer.allocUnsafeSlow(sizeBytes);
-    this.bytes[chunk] = withView(bytes);
-    this.words[chunk] = new Int32Array(bytes.buffer, bytes.byteOffset, sizeBytes >>> 2);
-    this.reservedBytes += sizeBytes;
+    const bytes = allocateBlock(sizeBytes);
+    this.bytes[chunk] = bytes;
+    this.words[chunk] = wordsOf(bytes);
+    this.reservedBytes += bytes.length;
     return chunk;
   }
 
   private releaseChunk(chunk: number): void {
     const bytes = this.bytes[chunk];
     this.reservedBytes -= bytes.length;
-    if (bytes.length === CHUNK_BYTES) this.regions.giveBack(bytes);
+    freeBlock(bytes);
     this.bytes[chunk] = NO_BYTES;
     this.words[chunk] = NO_WORDS;
     this.freeChunks.push(chunk);

@@ -69,6 +69,8 @@ export class KeyspaceLoader implements RdbSink {
     private readonly options: LoadOptions,
     private readonly log: Logger,
   ) {
+    // The new data need the memory of the old ones.
+    while (keyspace.freeDiscarded(Infinity));
     this.database = keyspace.databases[0];
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     const { verifyChecksum } = options;

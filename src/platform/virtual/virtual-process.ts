@@ -130,6 +130,7 @@ export class VirtualProcess implements Platform, DiskOwner {
       heapUsedBytes: () => this.memoryFigures.heapUsedBytes,
       heapLimitBytes: () => this.memoryFigures.heapLimitBytes,
       machineBytes: () => this.memoryFigures.machineBytes,
+      requestCollection: () => undefined,
     };
     this.logs = new ProcessLogs(this);
   }

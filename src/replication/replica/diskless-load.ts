@@ -97,7 +97,9 @@ export class DisklessLoad implements SnapshotLoad {
     server.tracking.flushed();
     persistence.loading.recordResult(loader);
     server.keyspace.databases.forEach((database, index) => {
+      const { table } = database;
       database.replaceTable(this.built.databases[index].table);
+      server.keyspace.discard(table);
     });
     server.keyspace.loadedFields = this.built.loadedFields;
     announceDataset(context);

@@ -3,6 +3,8 @@
  *
  * A frozen list shares the chunks. A chunk is copied before its first change after that.
  */
+import { allocateBlock, freeBlock, relocateBlock, wordsOf } from '../../keyspace/store/blocks.js';
+
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;
@@ -11,10 +13,11 @@ const SHORTEST_CHUNK_LENGTH = 16;
 export class AddressList {
   /** The number of frozen lists so far, and for each chunk the number at its creation or last copy. */
   private generation = 0;
-  private readonly generations: number[] = [0];
+  private readonly generations: number[] = [];
 
   constructor(
-    private readonly chunks: Int32Array[] = [new Int32Array(SHORTEST_CHUNK_LENGTH)],
+    private readonly blocks: Buffer[] = [],
+    private readonly chunks: Int32Array[] = [],
     public length = 0,
   ) {}
 
@@ -23,7 +26,8 @@ export class AddressList {
   }
 
   get sizeBytes(): number {
-    return (this.chunks[0].length + (this.chunks.length - 1) * CHUNK_LENGTH) * 4;
+    const { chunks } = this;
+    return chunks.length === 0 ? 0 : (chunks[0].length + (chunks.length - 1) * CHUNK_LENGTH) * 4;
   }
 
   set(position: number, address: number): void {
@@ -37,8 +41,7 @@ export class AddressList {
     const position = this.length++;
     const chunk = position >>> CHUNK_BITS;
     if (chunk === this.chunks.length) {
-      this.chunks.push(new Int32Array(CHUNK_LENGTH));
-      this.generations.push(this.generation);
+      this.setChunk(chunk, allocateBlock(4 * (chunk === 0 ? SHORTEST_CHUNK_LENGTH : CHUNK_LENGTH)));
     } else if ((position & CHUNK_MASK) >= this.chunks[chunk].length) {
       this.replaceChunk(chunk, this.chunks[chunk].length * 2);
     }
@@ -50,6 +53,8 @@ export class AddressList {
   pop(): number {
     const address = this.at(--this.length);
     if (this.chunks.length > (this.length >>> CHUNK_BITS) + 2) {
+      this.freeChunk(this.chunks.length - 1);
+      this.blocks.pop();
       this.chunks.pop();
       this.generations.pop();
     }
@@ -63,13 +68,34 @@ export class AddressList {
   /** The present addresses, for reading. */
   freeze(): AddressList {
     this.generation++;
-    return new AddressList(this.chunks.slice(), this.length);
+    return new AddressList(this.blocks.slice(), this.chunks.slice(), this.length);
+  }
+
+  relocate(): void {
+    this.blocks.forEach((old, chunk) => {
+      const block = relocateBlock(old);
+      if (block !== old) this.setChunk(chunk, block);
+    });
+  }
+
+  free(): void {
+    for (let chunk = 0; chunk < this.blocks.length; chunk++) this.freeChunk(chunk);
   }
 
   private replaceChunk(chunk: number, length: number): void {
-    const copy = new Int32Array(length);
-    copy.set(this.chunks[chunk].subarray(0, length));
-    this.chunks[chunk] = copy;
+    const block = allocateBlock(4 * length);
+    this.blocks[chunk].copy(block);
+    this.freeChunk(chunk);
+    this.setChunk(chunk, block);
+  }
+
+  private setChunk(chunk: number, block: Buffer): void {
+    this.blocks[chunk] = block;
+    this.chunks[chunk] = wordsOf(block);
     this.generations[chunk] = this.generation;
+  }
+
+  private freeChunk(chunk: number): void {
+    if (this.generations[chunk] === this.generation) freeBlock(this.blocks[chunk]);
   }
 }

@@ -136,7 +136,15 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return new ByteDictionary(this.hashSeed, null, this.entries.freeze(), this.addresses.freeze());
   }
 
+  relocate(): void {
+    this.entries.relocate();
+    this.index.relocate();
+    this.addresses.relocate();
+  }
+
   free(): void {
+    this.index.free();
+    this.addresses.free();
     this.entries.freeAll();
   }
 

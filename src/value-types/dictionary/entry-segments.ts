@@ -8,7 +8,7 @@
  *
  * A frozen value shares the segments. A segment is copied before its first change in place after that.
  */
-import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock } from '../../keyspace/store/blocks.js';
+import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock, relocateBlock, wordsOf } from '../../keyspace/store/blocks.js';
 import { copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { touchWords } from '../../keyspace/store/prefetchable.js';
@@ -168,6 +168,15 @@ export class EntrySegments {
     this.freeSegments.push(segment);
   }
 
+  relocate(): void {
+    for (let segment = 0; segment < this.bytes.length; segment++) {
+      const bytes = relocateBlock(this.bytes[segment]);
+      if (bytes === this.bytes[segment]) continue;
+      this.bytes[segment] = bytes;
+      this.words[segment] = wordsOf(bytes);
+    }
+  }
+
   freeAll(): void {
     for (let segment = 0; segment < this.bytes.length; segment++) this.freeSegment(segment);
   }
@@ -235,7 +244,7 @@ export class EntrySegments {
   private setSegment(segment: number, bytes: Buffer): void {
     this.sizeBytes += bytes.length + BLOCK_OVERHEAD_BYTES;
     this.bytes[segment] = bytes;
-    this.words[segment] = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
+    this.words[segment] = wordsOf(bytes);
     this.generations[segment] = this.generation;
   }
 }
