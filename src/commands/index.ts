@@ -1,12 +1,12 @@
 /** The commands that read and change data. A data server registers them. */
 import type { CommandSpec } from '../server/dispatch/command.js';
-// TO CONVERT: import { bitmapCommands } from './bitmaps/index.js';
+import { bitmapCommands } from './bitmaps/index.js';
 
 import { genericCommands } from './generic/index.js';
 // TO CONVERT: import { geoCommands } from './geo/index.js';
 
 import { hashCommands } from './hashes/index.js';
-// TO CONVERT: import { hyperLogLogCommands } from './hyperloglog/index.js';
+import { hyperLogLogCommands } from './hyperloglog/index.js';
 
 // TO CONVERT: import { listCommands } from './lists/index.js';
 
@@ -30,9 +30,9 @@ export const dataCommands: readonly CommandSpec[] = [
 
   // TO CONVERT: ...sortedSetCommands,
 
-  // TO CONVERT: ...bitmapCommands,
+  ...bitmapCommands,
 
-  // TO CONVERT: ...hyperLogLogCommands,
+  ...hyperLogLogCommands,
 
   // TO CONVERT: ...geoCommands,
 

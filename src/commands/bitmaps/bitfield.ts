@@ -1,198 +1,202 @@
-/** BITFIELD: integers of any width up to 64 bits at any offset of a string. */
-import { byteAt } from '../../keyspace/values/string-value.js';
-import type { StringValue } from '../../keyspace/values/value.js';
-import { isWord } from '../../resp/ascii.js';
-import { parseInt64 } from '../../resp/numbers.js';
+/** BITFIELD: integers of up to 64 bits at any offset of a string. One pass checks the arguments, and a second one executes them. */
+import type { Value } from '../../keyspace/value.js';
+import { integerIn } from '../../resp/number-bytes.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import type { KeySpecFlag } from '../../server/dispatch/command.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { parseInteger } from '../arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';
-import { notify, readString } from '../lookups.js';
-import { bitOffsetArgument, bitsForWrite } from './offsets.js';
+import { keyAt, type KeySpecFlag } from '../../server/dispatch/command.js';
+import { padTo } from '../../value-types/string/string.js';
+import { STRING } from '../../value-types/string/type.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
+import { SYNTAX_ERROR } from '../error-texts.js';
+import { asType, writeAs } from '../lookups.js';
+import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 
-interface FieldType {
-  readonly isSigned: boolean;
-  readonly bits: number;
-}
+const declare = commandsWith({
+  group: 'bitmap',
+  complexity: 'O(1) per operation',
+  flags: ['readonly', 'fast'],
+  keys: [keyAt(1, 'RO', 'access')],
+});
+const FIELD = 'encoding offset:integer';
 
-/** The overflow rule for a result that does not fit its field. */
+export const bitFieldCommands = [
+  declare(
+    `bitfield key@0 [operation<GET=get-block{${FIELD}}|write{[OVERFLOW=overflow-block<WRAP|SAT|FAIL>] write-operation<SET=set-block{${FIELD} value:integer}|INCRBY=incrby-block{${FIELD} increment:integer}>}>...]`,
+    -2,
+    '3.2.0',
+    'Reads and changes integers of any width.',
+    (client, request) => bitfield(client, request, false),
+    { flags: ['write', 'denyoom'], keys: [keyAt(1, 'RW', 'access', 'update', 'variable_flags')], keyFlags },
+  ),
+  declare(
+    `bitfield_ro key@0 [GET...=get-block{${FIELD}}]`,
+    -2,
+    '6.0.0',
+    'Reads integers of any width.',
+    (client, request) => bitfield(client, request, true),
+  ),
+];
+
+/** The rule for a result that does not fit its field. */
 type Overflow = 'wrap' | 'sat' | 'fail';
 
-type FieldOperation =
-  | { readonly kind: 'get'; readonly type: FieldType; readonly offset: number }
-  | {
-      readonly kind: 'set' | 'incrby';
-      readonly type: FieldType;
-      readonly offset: number;
-      readonly operand: bigint;
-      readonly overflow: Overflow;
-    };
+/** Wider fields, and operands beyond {@link GREATEST_NARROW_OPERAND}, are computed with bigints. */
+const MOST_NARROW_BITS = 32;
+const GREATEST_NARROW_OPERAND = 2 ** 52;
 
-export function bitField(client: Client, args: string[]): void {
-  run(client, args, false);
-}
+/** The operation that is being executed. */
+const operation = { isSigned: false, bits: 0, offset: 0, isSet: false, overflow: 'wrap' as Overflow };
 
-export function bitFieldReadOnly(client: Client, args: string[]): void {
-  run(client, args, true);
-}
-
-/** A BITFIELD that has only GET operations reads its key and does not change it. */
-export function bitFieldKeyFlags(args: readonly string[]): readonly KeySpecFlag[] {
-  for (let i = 2; i < args.length; i++) {
-    if (isWord(args[i], 'get')) i += 2;
-    else if (isWord(args[i], 'overflow')) i++;
-    else return ['RW', 'access', 'update'];
-  }
+/** A BITFIELD that has only GET operations does not change its key. */
+function keyFlags(request: Request): readonly KeySpecFlag[] {
+  for (let i = 2; i < request.count; i += argumentsOf(request, i))
+    if (!request.isWord(i, 'get') && !request.isWord(i, 'overflow')) return ['RW', 'access', 'update'];
   return ['RO', 'access'];
 }
 
-function run(client: Client, args: string[], readOnly: boolean): void {
-  const { reply } = client;
-  const key = args[1];
-  const operations = parseOperations(client, args);
-  if (operations === null) return;
-  const writes = operations.filter((operation) => operation.kind !== 'get');
-  if (writes.length === 0) {
-    const value = readString(client, key);
-    if (value === null) return;
-    reply.arrayHeader(operations.length);
-    for (const { type, offset } of operations) reply.bigInteger(readField(value ?? '', type, offset));
-    return;
-  }
-  if (readOnly) {
-    reply.error('ERR BITFIELD_RO only supports the GET subcommand');
-    return;
-  }
-  const lastBit = Math.max(...writes.map(({ type, offset }) => offset + type.bits - 1));
-  const writable = bitsForWrite(client, key, lastBit);
-  if (writable === null) return;
-  reply.arrayHeader(operations.length);
-  let changes = 0;
-  for (const operation of operations) {
-    if (perform(client, writable.bytes, operation) || (writable.grew && operation.kind !== 'get')) changes++;
-  }
-  if (changes === 0) return;
-  client.database.modified(key, changes);
-  notify(client, EventClass.String, 'setbit', key);
+/** The number of arguments of the operation at an index, with its name; NaN if there is no such operation. */
+function argumentsOf(request: Request, index: number): number {
+  if (request.isWord(index, 'get')) return 3;
+  if (request.isWord(index, 'set') || request.isWord(index, 'incrby')) return 4;
+  return request.isWord(index, 'overflow') ? 2 : NaN;
 }
 
-/** Executes one operation and replies to it; true when the string changed. */
-function perform(client: Client, bytes: Buffer, operation: FieldOperation): boolean {
-  const { type, offset } = operation;
-  const before = readField(bytes, type, offset);
-  if (operation.kind === 'get') {
-    client.reply.bigInteger(before);
+/** Reads the operation at an index into {@link operation}. Returns its number of arguments; NaN after an error. */
+function parse(client: Client, request: Request, index: number): number {
+  const count = argumentsOf(request, index);
+  if (!(index + count <= request.count)) return refuse(client, SYNTAX_ERROR);
+  const next = index + 1;
+  if (count === 2) {
+    operation.overflow = request.isWord(next, 'sat') ? 'sat' : request.isWord(next, 'fail') ? 'fail' : 'wrap';
+    return request.isWord(next, operation.overflow)
+      ? count
+      : refuse(client, 'ERR Invalid OVERFLOW type specified');
+  }
+  const isSigned = request.startsWith(next, 'i');
+  const isTyped = isSigned || request.startsWith(next, 'u');
+  const bits = isTyped ? integerIn(request.buffer, request.startOf(next) + 1, request.endOf(next)) : NaN;
+  if (!(bits >= 1 && bits <= (isSigned ? 64 : 63)))
+    return refuse(
+      client,
+      'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
+    );
+  operation.isSigned = isSigned;
+  operation.bits = bits;
+  operation.isSet = request.isWord(index, 'set');
+  operation.offset = bitOffsetAt(client, request, index + 2, bits);
+  if (Number.isNaN(operation.offset)) return NaN;
+  return count === 4 && Number.isNaN(integerAt(client, request, index + 3)) ? NaN : count;
+}
+
+function refuse(client: Client, error: string): number {
+  client.reply.error(error);
+  return NaN;
+}
+
+function bitfield(client: Client, request: Request, isReadOnly: boolean): void {
+  const { reply } = client;
+  let replies = 0;
+  let neededBytes = 0;
+  for (let i = 2, count = 0; i < request.count; i += count) {
+    count = parse(client, request, i);
+    if (Number.isNaN(count)) return;
+    if (count > 2) replies++;
+    if (count === 4) neededBytes = Math.max(neededBytes, byteOf(operation.offset + operation.bits - 1) + 1);
+  }
+  if (isReadOnly && neededBytes > 0) return reply.error('ERR BITFIELD_RO only supports the GET subcommand');
+  const entry = client.database.at(request, 1);
+  if ((neededBytes > 0 ? writeAs(client, entry, STRING) : asType(client, entry.forRead(), STRING)) === null)
+    return;
+  const grows = neededBytes > entry.length;
+  if (neededBytes > 0) padTo(entry, neededBytes);
+  reply.arrayHeader(replies);
+  operation.overflow = 'wrap';
+  let changes = 0;
+  for (let i = 2, count = 0; i < request.count; i += count) {
+    count = parse(client, request, i);
+    if (count === 2) continue;
+    const isNarrow = operation.bits <= MOST_NARROW_BITS;
+    if (count === 3) {
+      if (isNarrow) reply.integer(readNarrow(entry));
+      else reply.bigInteger(readWide(entry));
+      continue;
+    }
+    const operand = request.safeInteger(i + 3);
+    const isChanged =
+      isNarrow && Math.abs(operand) <= GREATEST_NARROW_OPERAND
+        ? changeNarrow(reply, entry, operand)
+        : changeWide(reply, entry, request.int64(i + 3) as bigint);
+    if (isChanged || grows) changes++;
+  }
+  if (changes > 0) entry.changed(SETBIT, changes);
+}
+
+/** The lowest bits of a number as the value of a narrow field. */
+function wrapNarrow(integer: number): number {
+  const unused = 32 - operation.bits;
+  return operation.isSigned ? (integer << unused) >> unused : (integer << unused) >>> unused;
+}
+
+function readNarrow(value: Value): number {
+  return wrapNarrow(readBits(value, operation.offset, operation.bits));
+}
+
+/** Executes SET or INCRBY and replies. Returns true if the field has changed. */
+function changeNarrow(reply: ReplySink, value: Value, operand: number): boolean {
+  const { isSigned, bits, isSet, overflow } = operation;
+  const before = readNarrow(value);
+  const exact = isSet ? operand : before + operand;
+  let after = wrapNarrow(exact);
+  if (after !== exact && overflow === 'fail') {
+    reply.nullBulk();
     return false;
   }
-  const { kind, operand, overflow } = operation;
-  const asGiven = type.isSigned ? operand : BigInt.asUintN(64, operand);
-  const after = fitted(kind === 'set' ? asGiven : before + operand, type, overflow);
-  if (after === null) {
-    client.reply.nullBulk();
-    return false;
+  if (after !== exact && overflow === 'sat') {
+    const lowest = isSigned ? -1 << (bits - 1) : 0;
+    after = isBelow(exact < 0) ? lowest : wrapNarrow(lowest - 1);
   }
-  client.reply.bigInteger(kind === 'set' ? before : after);
-  writeField(bytes, type, offset, after);
+  writeBits(value, operation.offset, bits, after);
+  reply.integer(isSet ? before : after);
   return before !== after;
 }
 
-/** The value after the overflow rule; null when the value does not fit and the field must stay unchanged. */
-function fitted(value: bigint, { isSigned, bits }: FieldType, overflow: Overflow): bigint | null {
-  const highest = (1n << BigInt(isSigned ? bits - 1 : bits)) - 1n;
-  const lowest = isSigned ? -highest - 1n : 0n;
-  if (value >= lowest && value <= highest) return value;
-  switch (overflow) {
-    case 'wrap':
-      return isSigned ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value);
-    case 'sat':
-      return value > highest ? highest : lowest;
-    case 'fail':
-      return null;
+/** Whether a result that does not fit lies below the range. SET reads the operand for an unsigned field as unsigned. */
+function isBelow(isNegative: boolean): boolean {
+  return isNegative && (operation.isSigned || !operation.isSet);
+}
+
+function wrapWide(integer: bigint): bigint {
+  return operation.isSigned
+    ? BigInt.asIntN(operation.bits, integer)
+    : BigInt.asUintN(operation.bits, integer);
+}
+
+function readWide(value: Value): bigint {
+  const { offset, bits } = operation;
+  const highBits = Math.max(0, bits - 32);
+  const low = readBits(value, offset + highBits, bits - highBits);
+  return wrapWide((BigInt(readBits(value, offset, highBits)) << 32n) | BigInt(low));
+}
+
+/** As {@link changeNarrow}. */
+function changeWide(reply: ReplySink, value: Value, operand: bigint): boolean {
+  const { isSigned, bits, offset, isSet, overflow } = operation;
+  const before = readWide(value);
+  const exact = isSet ? operand : before + operand;
+  let after = wrapWide(exact);
+  if (after !== exact && overflow === 'fail') {
+    reply.nullBulk();
+    return false;
   }
-}
-
-/** Bits past the end of the string are zeros. */
-function readField(value: StringValue, { isSigned, bits }: FieldType, offset: number): bigint {
-  const firstByte = Math.floor(offset / 8);
-  const lastByte = Math.floor((offset + bits - 1) / 8);
-  let window = 0n;
-  for (let i = firstByte; i <= lastByte; i++) window = (window << 8n) | BigInt(byteAt(value, i));
-  const behind = lastByte * 8 + 7 - (offset + bits - 1);
-  const field = BigInt.asUintN(bits, window >> BigInt(behind));
-  return isSigned ? BigInt.asIntN(bits, field) : field;
-}
-
-function writeField(bytes: Buffer, { bits }: FieldType, offset: number, value: bigint): void {
-  const field = BigInt.asUintN(bits, value);
-  for (let i = 0; i < bits; i++) {
-    const at = offset + i;
-    const index = Math.floor(at / 8);
-    const mask = 0x80 >> (at % 8);
-    if (((field >> BigInt(bits - 1 - i)) & 1n) === 1n) bytes[index] |= mask;
-    else bytes[index] &= ~mask;
+  if (after !== exact && overflow === 'sat') {
+    const lowest = isSigned ? -1n << BigInt(bits - 1) : 0n;
+    after = isBelow(exact < 0n) ? lowest : wrapWide(lowest - 1n);
   }
-}
-
-function parseOperations(client: Client, args: readonly string[]): FieldOperation[] | null {
-  const operations: FieldOperation[] = [];
-  let overflow: Overflow = 'wrap';
-  for (let i = 2; i < args.length;) {
-    const left = args.length - 1 - i;
-    if (isWord(args[i], 'overflow') && left >= 1) {
-      const chosen = overflowNamed(args[i + 1]);
-      if (chosen === null) {
-        client.reply.error('ERR Invalid OVERFLOW type specified');
-        return null;
-      }
-      overflow = chosen;
-      i += 2;
-      continue;
-    }
-    const kind = operationNamed(args[i], left);
-    if (kind === null) {
-      client.reply.error(SYNTAX_ERROR);
-      return null;
-    }
-    const type = fieldTypeArgument(client, args[i + 1]);
-    if (type === null) return null;
-    const offset = bitOffsetArgument(client, args[i + 2], type.bits);
-    if (Number.isNaN(offset)) return null;
-    if (kind === 'get') {
-      operations.push({ kind, type, offset });
-      i += 3;
-      continue;
-    }
-    const operand = parseInt64(args[i + 3]);
-    if (operand === null) {
-      client.reply.error(NOT_AN_INTEGER);
-      return null;
-    }
-    operations.push({ kind, type, offset, operand, overflow });
-    i += 4;
-  }
-  return operations;
-}
-
-function operationNamed(word: string, argumentsLeft: number): FieldOperation['kind'] | null {
-  if (isWord(word, 'get') && argumentsLeft >= 2) return 'get';
-  if (isWord(word, 'set') && argumentsLeft >= 3) return 'set';
-  return isWord(word, 'incrby') && argumentsLeft >= 3 ? 'incrby' : null;
-}
-
-function overflowNamed(word: string): Overflow | null {
-  if (isWord(word, 'wrap')) return 'wrap';
-  if (isWord(word, 'sat')) return 'sat';
-  return isWord(word, 'fail') ? 'fail' : null;
-}
-
-function fieldTypeArgument(client: Client, text: string): FieldType | null {
-  const isSigned = text.startsWith('i');
-  const bits = parseInteger(text.slice(1));
-  if ((isSigned || text.startsWith('u')) && bits >= 1 && bits <= (isSigned ? 64 : 63))
-    return { isSigned, bits };
-  client.reply.error(
-    'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
-  );
-  return null;
+  const highBits = Math.max(0, bits - 32);
+  writeBits(value, offset, highBits, Number(after >> 32n));
+  writeBits(value, offset + highBits, bits - highBits, Number(after & 0xffff_ffffn));
+  reply.bigInteger(isSet ? before : after);
+  return before !== after;
 }

@@ -1,225 +1,188 @@
-/** SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
-import { byteAt, readableBytes } from '../../keyspace/values/string-value.js';
-import { isWord } from '../../resp/ascii.js';
+/** Commands that set, read, count and find single bits. */
+import { countBits } from '../../keyspace/count-bits.js';
+import type { Value } from '../../keyspace/value.js';
+import { viewOf } from '../../resp/byte-ranges.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument, parseInteger } from '../arguments.js';
+import { keyAt } from '../../server/dispatch/command.js';
+import { padTo } from '../../value-types/string/string.js';
+import { STRING } from '../../value-types/string/type.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { notify, readString } from '../lookups.js';
-import { bitOffsetArgument, bitsForWrite } from './offsets.js';
+import { asType, readAs, writeAs } from '../lookups.js';
+import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 
-export function setBit(client: Client, args: string[]): void {
-  const key = args[1];
-  const offset = bitOffsetArgument(client, args[2], null);
+const READS = { group: 'bitmap', keys: [keyAt(1, 'RO', 'access')] };
+const single = commandsWith({ ...READS, complexity: 'O(1)', flags: ['readonly', 'fast'] });
+const scans = commandsWith({
+  ...READS,
+  changes: ['7.0.0 `BYTE` and `BIT`'],
+  complexity: 'O(N) in the bytes of the range',
+  flags: ['readonly'],
+});
+const UNIT = '[unit<BYTE|BIT>^7.0.0]';
+
+export const bitCommands = [
+  single('setbit key@0 offset:integer value:integer', 4, '2.2.0', 'Sets or clears a bit.', setbit, {
+    flags: ['write', 'denyoom'],
+    keys: [keyAt(1, 'RW', 'access', 'update')],
+  }),
+  single('getbit key@0 offset:integer', 3, '2.2.0', 'Reads a bit.', getbit),
+  scans(
+    `bitcount key@0 [range{start:integer end:integer ${UNIT}}]`,
+    -2,
+    '2.6.0',
+    'Counts set bits.',
+    bitcount,
+  ),
+  scans(
+    `bitpos key@0 bit:integer [range{start:integer [end-unit-block{end:integer ${UNIT}}]}]`,
+    -3,
+    '2.8.7',
+    'Finds the first bit that is set or clear.',
+    bitpos,
+  ),
+];
+
+function setbit(client: Client, request: Request): void {
+  const offset = bitOffsetAt(client, request, 2);
   if (Number.isNaN(offset)) return;
-  const bit = parseInteger(args[3]);
-  if (bit !== 0 && bit !== 1) {
-    client.reply.error('ERR bit is not an integer or out of range');
-    return;
-  }
-  const writable = bitsForWrite(client, key, offset);
-  if (writable === null) return;
-  const { bytes, grew } = writable;
-  const index = Math.floor(offset / 8);
-  const mask = 0x80 >> (offset % 8);
-  const before = (bytes[index] & mask) === 0 ? 0 : 1;
-  if (grew || before !== bit) {
-    if (bit === 1) bytes[index] |= mask;
-    else bytes[index] &= ~mask;
-    client.database.modified(key);
-    notify(client, EventClass.String, 'setbit', key);
-  }
+  const bit = request.safeInteger(3);
+  if (bit !== 0 && bit !== 1) return client.reply.error('ERR bit is not an integer or out of range');
+  const entry = client.database.at(request, 1);
+  if (writeAs(client, entry, STRING) === null) return;
+  const grows = byteOf(offset) >= entry.length;
+  const before = readBits(entry, offset, 1);
+  padTo(entry, byteOf(offset) + 1);
+  writeBits(entry, offset, 1, bit);
+  if (grows || before !== bit) entry.changed(SETBIT);
   client.reply.integer(before);
 }
 
-export function getBit(client: Client, args: string[]): void {
-  const offset = bitOffsetArgument(client, args[2], null);
-  if (Number.isNaN(offset)) return;
-  const value = readString(client, args[1]);
-  if (value === null) return;
-  const byte = value === undefined ? 0 : byteAt(value, Math.floor(offset / 8));
-  client.reply.integer((byte >> (7 - (offset % 8))) & 1);
+function getbit(client: Client, request: Request): void {
+  const offset = bitOffsetAt(client, request, 2);
+  const value = Number.isNaN(offset) ? null : readAs(client, request, 1, STRING);
+  if (value !== null) client.reply.integer(readBits(value, offset, 1));
 }
 
-/** Bits from `first` to `last`, both included; empty when `first` is greater. */
-interface BitRange {
-  readonly first: number;
-  readonly last: number;
-}
-
-/**
- * Converts the ends of a range into bit positions. The ends count bytes or bits, from the end of the string
- * when negative.
- */
-function bitRange(start: number, end: number, sizeBytes: number, inBits: boolean): BitRange {
-  const total = inBits ? sizeBytes * 8 : sizeBytes;
-  const first = Math.max(0, start < 0 ? total + start : start);
-  const last = Math.min(total - 1, Math.max(0, end < 0 ? total + end : end));
-  return inBits || first > last ? { first, last } : { first: first * 8, last: last * 8 + 7 };
-}
-
-/** True for BIT, false for BYTE; null after a syntax error. */
-function isBitUnit(client: Client, word: string): boolean | null {
-  if (isWord(word, 'bit')) return true;
-  if (isWord(word, 'byte')) return false;
+/** The bits in a unit of a range, from an optional argument; NaN after an error. */
+function unitAt(client: Client, request: Request, index: number): number {
+  if (index >= request.count || request.isWord(index, 'byte')) return 8;
+  if (request.isWord(index, 'bit')) return 1;
   client.reply.error(SYNTAX_ERROR);
-  return null;
+  return NaN;
 }
 
-export function countBits(client: Client, args: string[]): void {
+/** The offset of the unit at an index, which counts from the end if it is negative. */
+function offsetOf(index: number, unitBits: number, { length }: Value): number {
+  return Math.max(0, index * unitBits + (index < 0 ? length * 8 : 0));
+}
+
+/** The offset after the unit at an index. */
+function offsetAfter(index: number, unitBits: number, value: Value): number {
+  return Math.min(value.length * 8, offsetOf(index, unitBits, value) + unitBits);
+}
+
+function bitcount(client: Client, request: Request): void {
   const { reply } = client;
-  const value = readString(client, args[1]);
-  if (value === undefined) reply.integer(0);
-  if (value === undefined || value === null) return;
-  const bytes = readableBytes(value);
-  let range: BitRange = { first: 0, last: bytes.length * 8 - 1 };
-  if (args.length > 2) {
-    if (args.length === 3 || args.length > 5) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
-    const start = integerArgument(client, args[2]);
-    if (Number.isNaN(start)) return;
-    const end = integerArgument(client, args[3]);
-    if (Number.isNaN(end)) return;
-    if (start < 0 && end < 0 && start > end) {
-      reply.integer(0);
-      return;
-    }
-    const inBits = args.length === 5 ? isBitUnit(client, args[4]) : false;
-    if (inBits === null) return;
-    range = bitRange(start, end, bytes.length, inBits);
-  }
-  reply.integer(countOnes(bytes, range));
+  const entry = client.database.at(request, 1).forRead();
+  if (asType(client, entry, STRING) === null) return;
+  if (!entry.exists || request.count === 2)
+    return reply.integer(countOnes(entry.bytes, entry.start, entry.end));
+  if (request.count === 3 || request.count > 5) return reply.error(SYNTAX_ERROR);
+  const first = integerAt(client, request, 2);
+  const last = Number.isNaN(first) ? NaN : integerAt(client, request, 3);
+  if (Number.isNaN(last)) return;
+  if (first < 0 && first > last) return reply.integer(0);
+  const unitBits = unitAt(client, request, 4);
+  if (Number.isNaN(unitBits)) return;
+  const from = offsetOf(first, unitBits, entry);
+  const to = offsetAfter(last, unitBits, entry);
+  if (from >= to) return reply.integer(0);
+  const inBytes = countOnes(entry.bytes, entry.start + byteOf(from), entry.start + byteOf(to));
+  reply.integer(inBytes - onesOfByteBefore(entry, from) + onesOfByteBefore(entry, to));
 }
 
-function countOnes(bytes: Buffer, { first, last }: BitRange): number {
-  if (first > last) return 0;
-  const firstByte = Math.floor(first / 8);
-  const lastByte = Math.floor(last / 8);
+function onesOfByteBefore(value: Value, offset: number): number {
+  return countBits(readBits(value, offset - (offset & 7), offset & 7));
+}
+
+/** Adds eight words at a time in carry-save form (Harley and Seal), so that only one word in eight needs counting. */
+function countOnes(bytes: Buffer, start: number, end: number): number {
+  const view = viewOf(bytes);
+  let ones = 0;
+  let twos = 0;
+  let fours = 0;
   let count = 0;
-  for (let i = firstByte; i <= lastByte; i++) {
-    let byte = bytes[i];
-    if (i === firstByte) byte &= 0xff >> (first % 8);
-    if (i === lastByte) byte &= 0xff << (7 - (last % 8));
-    count += ones(byte & 0xff);
+  let at = start;
+  for (; at + 32 <= end; at += 32) {
+    const a = view.getInt32(at, true);
+    const b = view.getInt32(at + 4, true);
+    const c = view.getInt32(at + 8, true);
+    const d = view.getInt32(at + 12, true);
+    const e = view.getInt32(at + 16, true);
+    const f = view.getInt32(at + 20, true);
+    const g = view.getInt32(at + 24, true);
+    const h = view.getInt32(at + 28, true);
+    const ab = carry(ones, a, b);
+    const cd = carry((ones ^= a ^ b), c, d);
+    const ef = carry((ones ^= c ^ d), e, f);
+    const gh = carry((ones ^= e ^ f), g, h);
+    ones ^= g ^ h;
+    const abcd = carry(twos, ab, cd);
+    const efgh = carry((twos ^= ab ^ cd), ef, gh);
+    twos ^= ef ^ gh;
+    count += countBits(carry(fours, abcd, efgh));
+    fours ^= abcd ^ efgh;
   }
+  count = 8 * count + 4 * countBits(fours) + 2 * countBits(twos) + countBits(ones);
+  for (; at + 4 <= end; at += 4) count += countBits(view.getInt32(at, true));
+  for (; at < end; at++) count += countBits(bytes[at]);
   return count;
 }
 
-/** The number of ones in a byte. */
-function ones(byte: number): number {
-  const pairs = byte - ((byte >> 1) & 0x55);
-  const nibbles = (pairs & 0x33) + ((pairs >> 2) & 0x33);
-  return (nibbles + (nibbles >> 4)) & 0x0f;
+function carry(sum: number, a: number, b: number): number {
+  return (a & b) | (sum & (a ^ b));
 }
 
-export function findBit(client: Client, args: string[]): void {
+function bitpos(client: Client, request: Request): void {
   const { reply } = client;
-  const bit = integerArgument(client, args[2]);
+  const { count } = request;
+  const bit = integerAt(client, request, 2);
   if (Number.isNaN(bit)) return;
-  if (bit !== 0 && bit !== 1) {
-    reply.error('ERR The bit argument must be 1 or 0.');
-    return;
-  }
-  const value = readString(client, args[1]);
+  if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
+  const entry = client.database.at(request, 1).forRead();
+  if (asType(client, entry, STRING) === null) return;
   // A key that does not exist counts as an endless row of zeros.
-  if (value === undefined) reply.integer(bit === 1 ? -1 : 0);
-  if (value === undefined || value === null) return;
-  const bytes = readableBytes(value);
-  const range = searchRange(client, args, bytes.length);
-  if (range === null) return;
-  const found = firstBit(bytes, range, bit);
-  // Without an end argument, zeros follow the string; with one, the search stops there.
-  const isOpen = args.length < 5 && bit === 0 && range.first <= range.last;
-  reply.integer(found === -1 && isOpen ? bytes.length * 8 : found);
+  if (!entry.exists) return reply.integer(bit === 1 ? -1 : 0);
+  if (count > 6) return reply.error(SYNTAX_ERROR);
+  const first = count > 3 ? integerAt(client, request, 3) : 0;
+  const unitBits = Number.isNaN(first) ? NaN : unitAt(client, request, 5);
+  if (Number.isNaN(unitBits)) return;
+  const last = count > 4 ? integerAt(client, request, 4) : -1;
+  if (Number.isNaN(last)) return;
+  const from = offsetOf(first, unitBits, entry);
+  const to = offsetAfter(last, unitBits, entry);
+  if (from >= to) return reply.integer(-1);
+  const found = findBit(entry, from, to, bit);
+  // Without an end argument, zeros follow the string.
+  reply.integer(found < to ? found : count < 5 && bit === 0 ? to : -1);
 }
 
-function searchRange(client: Client, args: readonly string[], sizeBytes: number): BitRange | null {
-  if (args.length === 3) return { first: 0, last: sizeBytes * 8 - 1 };
-  if (args.length > 6) {
-    client.reply.error(SYNTAX_ERROR);
-    return null;
-  }
-  const start = integerArgument(client, args[3]);
-  if (Number.isNaN(start)) return null;
-  const inBits = args.length === 6 ? isBitUnit(client, args[5]) : false;
-  if (inBits === null) return null;
-  const end = args.length > 4 ? integerArgument(client, args[4]) : sizeBytes - 1;
-  return Number.isNaN(end) ? null : bitRange(start, end, sizeBytes, inBits);
-}
-
-/** The position of the first bit with the value `bit` in a range, or -1. */
-function firstBit(bytes: Buffer, { first, last }: BitRange, bit: number): number {
-  const skipped = bit === 1 ? 0x00 : 0xff;
-  for (let at = first; at <= last;) {
-    const byte = bytes[Math.floor(at / 8)];
-    if (at % 8 === 0 && byte === skipped) {
-      at += 8;
-      continue;
-    }
-    if (((byte >> (7 - (at % 8))) & 1) === bit) return at;
+/** The offset of the first such bit from `from` on; at least `to` if there is none before that. */
+function findBit({ bytes, start }: Value, from: number, to: number, bit: number): number {
+  const view = viewOf(bytes);
+  const skipped = bit - 1;
+  const end = start + byteOf(to - 1) + 1;
+  let at = start + byteOf(from);
+  let byte = (bytes[at] ^ skipped) & (0xff >> (from & 7));
+  while (byte === 0) {
     at++;
+    while (at + 8 <= end && view.getInt32(at, true) === skipped && view.getInt32(at + 4, true) === skipped)
+      at += 8;
+    if (at === end) return to;
+    byte = (bytes[at] ^ skipped) & 0xff;
   }
-  return -1;
-}
-
-type Combine = (a: number, b: number) => number;
-
-const OPERATIONS: Readonly<Record<'and' | 'or' | 'xor', Combine>> = {
-  and: (a, b) => a & b,
-  or: (a, b) => a | b,
-  xor: (a, b) => a ^ b,
-};
-
-export function combineBits(client: Client, args: string[]): void {
-  const { reply, database } = client;
-  const [, operation, target] = args;
-  const isNot = isWord(operation, 'not');
-  const combine = isNot ? OPERATIONS.or : operationNamed(operation);
-  if (combine === null) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
-  if (isNot && args.length !== 4) {
-    reply.error('ERR BITOP NOT must be called with a single source key.');
-    return;
-  }
-  const sources: Buffer[] = [];
-  for (let i = 3; i < args.length; i++) {
-    const value = readString(client, args[i]);
-    if (value === null) return;
-    sources.push(readableBytes(value ?? ''));
-  }
-  const result = combined(sources, combine);
-  if (isNot) for (let i = 0; i < result.length; i++) result[i] = ~result[i];
-  if (result.length > 0) {
-    database.set(target, result);
-    database.modified(target);
-    notify(client, EventClass.String, 'set', target);
-  } else if (database.delete(target)) {
-    database.modified(target);
-    notify(client, EventClass.Generic, 'del', target);
-  }
-  reply.integer(result.length);
-}
-
-function operationNamed(word: string): Combine | null {
-  if (isWord(word, 'and')) return OPERATIONS.and;
-  if (isWord(word, 'or')) return OPERATIONS.or;
-  return isWord(word, 'xor') ? OPERATIONS.xor : null;
-}
-
-/** Combines the sources byte by byte; shorter sources are padded with zeros. */
-function combined(sources: readonly Buffer[], combine: Combine): Buffer {
-  const length = Math.max(...sources.map((source) => source.length));
-  const result = Buffer.alloc(length);
-  sources[0].copy(result);
-  for (let s = 1; s < sources.length; s++) {
-    const source = sources[s];
-    for (let i = 0; i < length; i++) {
-      result[i] = combine(result[i], i < source.length ? source[i] : 0);
-    }
-  }
-  return result;
+  return (at - start) * 8 + Math.clz32(byte) - 24;
 }

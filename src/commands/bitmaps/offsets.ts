@@ -1,51 +1,50 @@
-/** The bit offsets that bitmap commands take, and strings that are long enough for them. */
-import { lengthOfString, writableBytes } from '../../keyspace/values/string-value.js';
-import { isStringValue } from '../../keyspace/values/value.js';
+/** Bit offsets in arguments, and the bits at an offset. Offsets go beyond 2^32, so no shift finds their byte. */
+import { keyEvent } from '../../keyspace/key-events.js';
+import type { Value } from '../../keyspace/value.js';
+import { integerIn } from '../../resp/number-bytes.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { parseInteger } from '../arguments.js';
-import { WRONG_TYPE } from '../error-texts.js';
 import { longestValueBytes } from '../value-length.js';
 
+export const SETBIT = keyEvent('String', 'setbit');
+
 /**
- * The offset of a bit from the start of the string. Bit 0 is the highest bit of the first byte.
- * @param fieldBits width of a bit field, the unit of the form `#3`; null for commands without that form
- * @returns NaN after an error
+ * An offset; NaN after an error.
+ * @param fieldBits the unit of the form `#3`; 0 for commands without that form
  */
-export function bitOffsetArgument(client: Client, text: string, fieldBits: number | null): number {
-  const inFields = fieldBits !== null && text.startsWith('#');
-  const given = parseInteger(inFields ? text.slice(1) : text);
-  const offset = inFields ? given * fieldBits : given;
-  if (offset >= 0 && Math.floor(offset / 8) < longestValueBytes(client)) return offset;
+export function bitOffsetAt(client: Client, request: Request, index: number, fieldBits = 0): number {
+  const offset =
+    fieldBits !== 0 && request.startsWith(index, '#')
+      ? integerIn(request.buffer, request.startOf(index) + 1, request.endOf(index)) * fieldBits
+      : request.safeInteger(index);
+  if (offset >= 0 && offset < longestValueBytes(client) * 8) return offset;
   client.reply.error('ERR bit offset is not an integer or out of range');
   return NaN;
 }
 
-/** A string whose bits can be changed in place. */
-export interface WritableBits {
-  readonly bytes: Buffer;
-  /** The string is new or became longer, which counts as a change. */
-  readonly grew: boolean;
+export function byteOf(offset: number): number {
+  return Math.floor(offset / 8);
 }
 
-/**
- * The string of a key, created or lengthened so that it has bit `lastBit`; null when the key holds another
- * type.
- */
-export function bitsForWrite(client: Client, key: string, lastBit: number): WritableBits | null {
-  const { database } = client;
-  const sizeBytes = Math.floor(lastBit / 8) + 1;
-  const entry = database.entryForWrite(key);
-  if (entry === undefined) {
-    const bytes = Buffer.alloc(sizeBytes);
-    database.add(key, bytes);
-    return { bytes, grew: true };
+/** Up to 32 bits as an unsigned number. Zeros follow the end of the string. */
+export function readBits({ bytes, start, length }: Value, offset: number, count: number): number {
+  let result = 0;
+  for (let i = byteOf(offset), skipped = offset & 7, left = count; left > 0; i++, skipped = 0) {
+    const taken = Math.min(8 - skipped, left);
+    const byte = i < length ? bytes[start + i] : 0;
+    result = (result << taken) | ((byte >> (8 - skipped - taken)) & ((1 << taken) - 1));
+    left -= taken;
   }
-  if (!isStringValue(entry.value)) {
-    client.reply.error(WRONG_TYPE);
-    return null;
+  return result >>> 0;
+}
+
+/** Writes the lowest bits of a number, up to 32. The string must be long enough. */
+export function writeBits({ bytes, start }: Value, offset: number, count: number, bits: number): void {
+  for (let at = start + byteOf(offset), skipped = offset & 7, left = count; left > 0; at++, skipped = 0) {
+    const taken = Math.min(8 - skipped, left);
+    const shift = 8 - skipped - taken;
+    const mask = ((1 << taken) - 1) << shift;
+    left -= taken;
+    bytes[at] = (bytes[at] & ~mask) | (((bits >>> left) << shift) & mask);
   }
-  const grew = lengthOfString(entry.value) < sizeBytes;
-  const bytes = writableBytes(entry.value, sizeBytes);
-  entry.value = bytes;
-  return { bytes, grew };
 }

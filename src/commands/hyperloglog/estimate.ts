@@ -2,20 +2,21 @@
  * Estimates the cardinality from the registers, with the estimator of Otmar Ertl's "New cardinality
  * estimation algorithms for HyperLogLog sketches". It needs no correction for small or large sets.
  */
-import { REGISTERS, VALUE_BITS, type Registers } from './encoding.js';
+import { REGISTERS, VALUE_BITS } from './header.js';
 
 const ALPHA_INFINITY = 0.72134752044448170368;
+/** The greatest double in the range of an integer reply. Only registers that a client has set directly give more. */
+const GREATEST_ESTIMATE = 2 ** 63 - 1024;
 
-export function estimate(registers: Registers): number {
-  const histogram = new Float64Array(VALUE_BITS + 2);
-  for (const value of registers) histogram[Math.min(value, VALUE_BITS + 1)]++;
+/** @param histogram the number of registers for each value */
+export function estimate(histogram: Int32Array): number {
   let z = REGISTERS * tau((REGISTERS - histogram[VALUE_BITS + 1]) / REGISTERS);
   for (let value = VALUE_BITS; value >= 1; value--) {
     z += histogram[value];
     z *= 0.5;
   }
   z += REGISTERS * sigma(histogram[0] / REGISTERS);
-  return Math.round((ALPHA_INFINITY * REGISTERS * REGISTERS) / z);
+  return Math.min(Math.round((ALPHA_INFINITY * REGISTERS * REGISTERS) / z), GREATEST_ESTIMATE);
 }
 
 function sigma(x: number): number {

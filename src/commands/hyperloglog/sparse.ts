@@ -1,0 +1,145 @@
+/**
+ * The sparse encoding: runs of equal registers. 00nnnnnn is n+1 zeros, 01nnnnnn nnnnnnnn is n+1 zeros, and 1vvvvvnn is the
+ * value v+1, n+1 times. A client can set any bytes, so no function relies on the sum of the runs.
+ */
+import type { Value } from '../../keyspace/value.js';
+import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
+import { GROUP_REGISTERS, raiseDense, registerAt, skipEmptyGroups } from './dense.js';
+import { Encoding, HEADER_BYTES, REGISTERS, setEncoding } from './header.js';
+
+const LONG_ZEROS = 0x40;
+const VALUES = 0x80;
+const LONGEST_SHORT_ZEROS = 64;
+const LONGEST_VALUE_RUN = 4;
+const GREATEST_VALUE = 32;
+/** After a change, Redis joins equal runs among so many. The same rule gives the same bytes. */
+const JOINED_RUNS = 5;
+
+/** Encoded runs on their way into a value. No run takes more bytes than it has registers. */
+const runs = allocateBytes(REGISTERS);
+
+export const enum Raise {
+  Unchanged,
+  Raised,
+  NeedsDense,
+  Corrupt,
+}
+
+function runBytes(code: number): number {
+  return (code & 0xc0) === LONG_ZEROS ? 2 : 1;
+}
+
+function runValue(code: number): number {
+  return code < VALUES ? 0 : ((code >> 2) & 31) + 1;
+}
+
+function runLength(bytes: Buffer, at: number): number {
+  const code = bytes[at];
+  if (code >= VALUES) return (code & 3) + 1;
+  return code < LONG_ZEROS ? code + 1 : (((code & 63) << 8) | bytes[at + 1]) + 1;
+}
+
+/** Writes a run unless it is empty. Returns the position after it. */
+function writeRun(target: Buffer, at: number, value: number, length: number): number {
+  const last = length - 1;
+  if (length === 0) return at;
+  if (value === 0 && length > LONGEST_SHORT_ZEROS) {
+    target[at] = LONG_ZEROS | (last >> 8);
+    target[at + 1] = last;
+    return at + 2;
+  }
+  target[at] = value === 0 ? last : VALUES | ((value - 1) << 2) | last;
+  return at + 1;
+}
+
+export function setEmpty(value: Value): void {
+  const at = setEncoding(value, Encoding.Sparse, 2);
+  writeRun(value.bytes, at, 0, REGISTERS);
+}
+
+/** Splits the run that has the register, unless the value would grow beyond `mostBytes`. */
+export function raiseSparse(value: Value, index: number, wanted: number, mostBytes: number): Raise {
+  if (wanted > GREATEST_VALUE) return Raise.NeedsDense;
+  const { bytes, start, end } = value;
+  let at = start + HEADER_BYTES;
+  let previous = at;
+  let first = 0;
+  let length = 0;
+  for (; at < end; at += runBytes(bytes[at])) {
+    length = runLength(bytes, at);
+    if (index < first + length) break;
+    first += length;
+    previous = at;
+  }
+  if (at >= end || at + runBytes(bytes[at]) > end) return Raise.Corrupt;
+  const old = runValue(bytes[at]);
+  if (old >= wanted) return Raise.Unchanged;
+  const oldBytes = runBytes(bytes[at]);
+  const raisedEnd = writeRun(runs, writeRun(runs, 0, old, index - first), wanted, 1);
+  const newBytes = writeRun(runs, raisedEnd, old, first + length - index - 1);
+  if (newBytes > oldBytes && value.length + newBytes - oldBytes > mostBytes) return Raise.NeedsDense;
+  const room = value.splice(at - start, oldBytes, newBytes, 0);
+  copyBytes(runs, 0, value.bytes, room, newBytes);
+  joinRuns(value, previous - start);
+  return Raise.Raised;
+}
+
+function joinRuns(value: Value, from: number): void {
+  for (let left = JOINED_RUNS, offset = from; left > 0 && offset + 1 < value.length; left--) {
+    const { bytes } = value;
+    const at = value.start + offset;
+    const code = bytes[at];
+    const length = (code & 3) + (bytes[at + 1] & 3) + 2;
+    if (code >= VALUES && code >> 2 === bytes[at + 1] >> 2 && length <= LONGEST_VALUE_RUN) {
+      writeRun(bytes, at, runValue(code), length);
+      value.splice(offset + 1, 1, 0, 0);
+    } else offset += runBytes(code);
+  }
+}
+
+/** Raises dense registers to those of a sparse value. Returns false if the value is corrupt. */
+export function mergeSparse(registers: Buffer, { bytes, start, end }: Value): boolean {
+  let index = 0;
+  let at = start + HEADER_BYTES;
+  for (; at < end; at += runBytes(bytes[at])) {
+    const next = index + runLength(bytes, at);
+    if (next > REGISTERS) return false;
+    if (bytes[at] >= VALUES)
+      for (; index < next; index++) raiseDense(registers, 0, index, runValue(bytes[at]));
+    index = next;
+  }
+  return index === REGISTERS && at === end;
+}
+
+/** Gives a value these dense registers. Returns false, without a change, if they need the dense encoding. */
+export function setSparse(value: Value, registers: Buffer, mostBytes: number): boolean {
+  let at = 0;
+  let current = 0;
+  let first = 0;
+  for (let index = 0; index < REGISTERS; index++) {
+    if (current === 0 && index % GROUP_REGISTERS === 0) index = skipEmptyGroups(registers, 0, index);
+    if (index === REGISTERS) break;
+    const register = registerAt(registers, 0, index);
+    if (register === current && (current === 0 || index - first < LONGEST_VALUE_RUN)) continue;
+    if (register > GREATEST_VALUE) return false;
+    at = writeRun(runs, at, current, index - first);
+    current = register;
+    first = index;
+  }
+  at = writeRun(runs, at, current, REGISTERS - first);
+  if (HEADER_BYTES + at > mostBytes) return false;
+  const room = setEncoding(value, Encoding.Sparse, at);
+  copyBytes(runs, 0, value.bytes, room, at);
+  return true;
+}
+
+/** The reply of PFDEBUG DECODE, for a value that is not corrupt. */
+export function describeRuns({ bytes, start, end }: Value): string {
+  const texts: string[] = [];
+  for (let at = start + HEADER_BYTES; at < end; at += runBytes(bytes[at])) {
+    const code = bytes[at];
+    const kind = code >= VALUES ? `v:${runValue(code)},` : code >= LONG_ZEROS ? 'Z:' : 'z:';
+    texts.push(`${kind}${runLength(bytes, at)}`);
+  }
+  return texts.join(' ');
+}
