@@ -141,15 +141,22 @@ function save({ saving, aof }: Persistence, { reply, server }: Client): void {
   if (!saving.isRunning && aof.rewrites.isRunning) aof.postponeRewrite();
   if (saving.isBusy) reply.error(IN_PROGRESS);
   else if (saving.save() === null) reply.ok();
-  else reply.error('ERR');
+  else reply.error(obstacleText(saving) ?? 'ERR');
+}
+
+function obstacleText({ obstacle }: Persistence['saving']): string | null {
+  return obstacle === null ? null : `ERR Can't save: ${obstacle.message}`;
 }
 
 function backgroundSave({ saving, aof }: Persistence, client: Client, args: readonly string[]): void {
   const { reply, server } = client;
+  const obstacle = obstacleText(saving);
   if (args.length > 2 || (args.length === 2 && !isWord(args[1], 'schedule'))) {
     reply.error(SYNTAX_ERROR);
   } else if (server.persistenceStatus.isDatasetLost) {
     reply.error(`ERR ${DATASET_LOST}`);
+  } else if (obstacle !== null) {
+    reply.error(obstacle);
   } else if (saving.isRunning) {
     reply.error(IN_PROGRESS);
   } else if (aof.rewrites.isRunning) {
@@ -180,7 +187,7 @@ function dump({ snapshots }: Persistence, client: Client, args: readonly string[
   const { values } = client.server.config;
   client.reply.bulkBuffer(
     encodeDumpPayload(value, {
-      version: snapshots.version,
+      version: snapshots.classicVersion,
       listMaxListpackSize: values['list-max-listpack-size'],
       compression: values.rdbcompression,
     }),

@@ -3,10 +3,12 @@
  * replicas get them. It receives complete RDBs, with header and trailer.
  */
 
+import type { WritableRdbVersion } from '../rdb/format.js';
 import type { Server } from '../server/server.js';
 import type { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot/snapshot-walk.js';
+import type { Reader, UnwritableData } from './snapshot/version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
 /** The parts of the dataset that a replica asked for. */
@@ -48,6 +50,26 @@ export class ReplicaSnapshots {
     return this.saving.path;
   }
 
+  /** As {@link Snapshots.ownVersion}. */
+  get ownVersion(): WritableRdbVersion {
+    return this.snapshots.ownVersion;
+  }
+
+  /** As {@link Snapshots.versionFor}. */
+  versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
+    return this.snapshots.versionFor(reader);
+  }
+
+  /** Whether the snapshot file is to have this version. */
+  isFileVersion(version: WritableRdbVersion): boolean {
+    return version === this.snapshots.fileVersion;
+  }
+
+  /** The sources of the function libraries. */
+  get functions(): readonly string[] {
+    return this.snapshots.functions;
+  }
+
   /** Registers a callback for each time that {@link isBusy} becomes false. */
   onIdle(callback: () => void): void {
     this.snapshots.idleListeners.push(callback);
@@ -55,12 +77,20 @@ export class ReplicaSnapshots {
   }
 
   /** Saves the current dataset to the snapshot file. */
-  saveFile(position: StreamPosition | null, done: (error: Error | null) => void): SnapshotJob {
+  saveFile(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    done: (error: Error | null) => void,
+  ): SnapshotJob {
     let isWanted = true;
-    const walk = this.saving.begin((error) => {
-      if (isWanted) done(error);
-      isWanted = false;
-    }, position);
+    const walk = this.saving.begin(
+      (error) => {
+        if (isWanted) done(error);
+        isWanted = false;
+      },
+      position,
+      version,
+    );
     return {
       abort: () => {
         if (!isWanted) return;
@@ -73,9 +103,14 @@ export class ReplicaSnapshots {
   }
 
   /** Streams the current dataset. */
-  stream(position: StreamPosition | null, contents: SnapshotContents, receiver: RdbReceiver): SnapshotJob {
+  stream(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    contents: SnapshotContents,
+    receiver: RdbReceiver,
+  ): SnapshotJob {
     const { server, snapshots } = this;
-    const frame = snapshots.newFrame(position, contents.functions);
+    const frame = snapshots.newFrame(version, position, contents.functions);
     let isWanted = true;
     const give = (bytes: Buffer): void => {
       if (isWanted) receiver.onBytes(bytes);
@@ -107,7 +142,7 @@ export class ReplicaSnapshots {
     server.statistics.totalForks++;
     status.backgroundSaveInProgress = true;
     let walk: SnapshotWalk | null = null;
-    if (contents.data) walk = snapshots.begin(body);
+    if (contents.data) walk = snapshots.begin(body, version);
     else server.platform.timers.endOfTurn(() => body.onComplete());
     return {
       abort: () => {

@@ -3,6 +3,7 @@
  * from the file. Keeps the figures for INFO, and refuses writes (MISCONF) while saving fails.
  */
 
+import type { WritableRdbVersion } from '../rdb/format.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { GateRank, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
@@ -13,7 +14,8 @@ import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
-import type { TemporaryFiles } from './temporary-files.js';
+import { UnwritableData } from './snapshot/version-choice.js';
+import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
   "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that " +
@@ -75,16 +77,23 @@ export class Saving {
     return this.running !== null || this.snapshots.isRunning;
   }
 
+  /** The data that the dialect of the file cannot hold; null without such data. */
+  get obstacle(): UnwritableData | null {
+    const version = this.snapshots.fileVersion;
+    return version instanceof UnwritableData ? version : null;
+  }
+
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
   save(position: StreamPosition | null = this.snapshots.streamPosition()): Error | null {
     const { server, snapshots } = this;
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
+    const version = snapshots.ownVersion;
     // Inside a transaction the dataset has writes that are not in the stream yet, so it is at no position.
-    const frame = snapshots.newFrame(server.propagation.isEmpty ? position : null);
-    const file = new SynchronousSnapshotFile(this.target(), frame);
+    const frame = snapshots.newFrame(version, server.propagation.isEmpty ? position : null);
+    const file = new SynchronousSnapshotFile(this.target(this.obstacle), frame);
     if (file.error === null) {
-      const walk = snapshots.begin(file);
+      const walk = snapshots.begin(file, version);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
     }
     server.persistenceStatus.saves++;
@@ -100,20 +109,23 @@ export class Saving {
   /**
    * Begins a background save. The caller makes sure that no snapshot is running.
    * @param listener called when the new file is in its place, or when the save has failed
+   * @param replicaVersion the version that replicas need, in place of that of `rdb-dialect`
    */
   begin(
     listener: BackgroundSaveListener = () => undefined,
     position: StreamPosition | null = this.snapshots.streamPosition(),
+    replicaVersion: WritableRdbVersion | null = null,
   ): SnapshotWalk {
     const { server, snapshots } = this;
+    const version = replicaVersion ?? snapshots.ownVersion;
     const { log, persistenceStatus: status, keyspace } = server;
     this.isScheduled = false;
     const startedAtMs = server.steadyClock.nowMs();
     this.lastAttemptAtMs = startedAtMs;
     const file: SnapshotFile = new SnapshotFile(
       server.platform,
-      this.target(),
-      snapshots.newFrame(position),
+      this.target(replicaVersion === null ? this.obstacle : null),
+      snapshots.newFrame(version, position),
       server.config.values['rdb-save-incremental-fsync'],
       {
         onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
@@ -123,7 +135,7 @@ export class Saving {
         },
       },
     );
-    const walk = snapshots.begin(file);
+    const walk = snapshots.begin(file, version);
     this.running = { walk, file, listener, startedAtMs, dirtyAtStart: keyspace.dirty };
     status.backgroundSaveInProgress = true;
     status.backgroundSaveStartedAtMs = server.nowMs;
@@ -244,8 +256,13 @@ export class Saving {
     return false;
   }
 
-  private target(): SnapshotTarget {
-    return { createTemporary: () => this.temporaries.create('snapshot'), path: this.path };
+  /** With an obstacle the save fails like one whose file cannot be created. */
+  private target(obstacle: UnwritableData | null): SnapshotTarget {
+    const createTemporary = (): TemporaryFile => {
+      if (obstacle !== null) throw obstacle;
+      return this.temporaries.create('snapshot');
+    };
+    return { createTemporary, path: this.path };
   }
 }
 

@@ -7,9 +7,17 @@ import { REDIS_VERSION } from '../config/version.js';
 import type { RestorePolicy } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { accessReader } from './access-marks.js';
+import { NEWEST_REDIS_VERSION } from '../rdb/dialect.js';
 import type { WritableRdbVersion } from '../rdb/format.js';
 import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
+import {
+  configuredReader,
+  UnwritableData,
+  versionOfKey,
+  type ExtendedKey,
+  type Reader,
+} from './snapshot/version-choice.js';
 
 export class Snapshots {
   /** The function libraries of a server that cannot run functions. Its snapshots still include them. */
@@ -57,21 +65,50 @@ export class Snapshots {
   }
 
   /** The frame of a snapshot that is about to begin. */
-  newFrame(position: StreamPosition | null, withFunctions = true): SnapshotFrame {
-    return this.frame(position, withFunctions, false);
+  newFrame(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    withFunctions = true,
+  ): SnapshotFrame {
+    return this.frame(version, position, withFunctions, false);
   }
 
   /** The frame of the base of an append-only log. */
-  newBaseFrame(position: StreamPosition | null = null): SnapshotFrame {
-    return this.frame(position, true, true);
+  newBaseFrame(version: WritableRdbVersion, position: StreamPosition | null = null): SnapshotFrame {
+    return this.frame(version, position, true, true);
   }
 
-  /** `rdb-version` */
-  get version(): WritableRdbVersion {
+  /** `rdb-version`: the version for data without extensions. */
+  get classicVersion(): WritableRdbVersion {
     return this.server.config.values['rdb-version'] === 11 ? 11 : 10;
   }
 
-  private frame(position: StreamPosition | null, withFunctions: boolean, isAofBase: boolean): SnapshotFrame {
+  /** The version of a snapshot of the present dataset for a reader. */
+  versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
+    const found = this.newestExtendedKey();
+    return found === null ? this.classicVersion : versionOfKey(found, reader);
+  }
+
+  /** The version of a file with the present dataset, by `rdb-dialect`. */
+  get fileVersion(): WritableRdbVersion | UnwritableData {
+    return this.versionFor(configuredReader(this.server.config.values['rdb-dialect']));
+  }
+
+  /** A version that holds the present dataset: that of a file, if that is possible. */
+  get ownVersion(): WritableRdbVersion {
+    const version = this.fileVersion;
+    return version instanceof UnwritableData ? NEWEST_REDIS_VERSION : version;
+  }
+
+  /** One of the keys that need the newest extension in the dataset. */
+  newestExtendedKey: () => ExtendedKey | null = () => null;
+
+  private frame(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    withFunctions: boolean,
+    isAofBase: boolean,
+  ): SnapshotFrame {
     const { server } = this;
     const aux = auxFields({
       redisVersion: REDIS_VERSION,
@@ -85,7 +122,7 @@ export class Snapshots {
       if (value !== '') aux.push([name, value]);
     }
     return new SnapshotFrame({
-      version: this.version,
+      version,
       aux,
       functions: withFunctions ? this.functions : [],
       checksum: server.config.values.rdbchecksum,
@@ -96,9 +133,9 @@ export class Snapshots {
    * Begins a snapshot of the current dataset. The caller does this between two execution units, and only if no snapshot
    * is running. The receiver gets the first bytes in the next turn of the event loop.
    */
-  begin(receiver: SnapshotReceiver): SnapshotWalk {
+  begin(receiver: SnapshotReceiver, version: WritableRdbVersion): SnapshotWalk {
     const { keyspace, platform } = this.server;
-    const walk = new SnapshotWalk(keyspace, platform.timers, this.options(), receiver, () => {
+    const walk = new SnapshotWalk(keyspace, platform.timers, this.options(version), receiver, () => {
       this.server.persistenceStatus.lastSaveCopiedBytes = walk.copiedBytes;
       this.walk = null;
       this.reportProgress();
@@ -115,10 +152,10 @@ export class Snapshots {
     this.walk?.abort(reason);
   }
 
-  private options(): SnapshotOptions {
+  private options(version: WritableRdbVersion): SnapshotOptions {
     const { values } = this.server.config;
     return {
-      version: this.version,
+      version,
       compression: values.rdbcompression,
       keyDelayMicroseconds: values['rdb-key-save-delay'],
       accessOf: accessReader(values['maxmemory-policy'], this.server.keyspace.accessMark),

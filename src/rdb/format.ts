@@ -5,6 +5,9 @@ export const DEFAULT_RDB_VERSION = 10;
 /** From this version on a file ends with a checksum. */
 export const FIRST_VERSION_WITH_CHECKSUM = 5;
 
+/** A payload of DUMP ends with two bytes of version and eight of checksum. */
+export const FOOTER_BYTES = 10;
+
 /** dialect.ts says which data need which version. */
 export type WritableRdbVersion = 10 | 11 | 12 | 13 | 14 | 80;
 

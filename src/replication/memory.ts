@@ -3,10 +3,16 @@ import type { ReplicationMemory } from '../server/server.js';
 import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
 
-export function replicationMemory({ stream: { backlog } }: History, replicas: Replicas): ReplicationMemory {
+export function replicationMemory(
+  history: History,
+  translated: History | null,
+  replicas: Replicas,
+): ReplicationMemory {
+  const { backlog } = history.stream;
   if (backlog === null) return { backlogBytes: 0, beyondBacklogBytes: 0 };
   // The backlog is trimmed by whole blocks, so it can exceed its size even if no replica lags.
   const isForReplicas = replicas.count > 0;
   const backlogBytes = isForReplicas ? Math.min(backlog.memoryBytes, backlog.sizeBytes) : backlog.memoryBytes;
-  return { backlogBytes, beyondBacklogBytes: backlog.memoryBytes - backlogBytes };
+  const allBytes = backlog.memoryBytes + (translated?.stream.backlog?.memoryBytes ?? 0);
+  return { backlogBytes, beyondBacklogBytes: allBytes - backlogBytes };
 }

@@ -11,6 +11,7 @@ import { encodeCommands } from '../resp/command-writer.js';
 import type { PropagationSink } from '../server/dispatch/propagation.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from './identity.js';
+import { StreamBarriers } from './stream-barriers.js';
 
 /** Lower case, as in Redis. */
 const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
@@ -21,6 +22,7 @@ const NONE = -1;
 
 export class OutgoingStream implements PropagationSink {
   readonly destination = 'replicas';
+  readonly barriers = new StreamBarriers();
   private currentBacklog: Backlog | null = null;
   private offsetWithoutBacklog: Offset = START;
   private lastWrite: Offset = START;
@@ -66,6 +68,7 @@ export class OutgoingStream implements PropagationSink {
     this.offsetWithoutBacklog = offset;
     this.lastWrite = offset;
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
+    this.barriers.clear();
     this.forgetSelection();
   }
 
@@ -83,10 +86,11 @@ export class OutgoingStream implements PropagationSink {
     }
     backlog.append(bytes, start, end);
     this.lastWrite = backlog.offset;
+    this.barriers.examine(bytes, start, end, this.lastWrite);
     this.onAppend();
   }
 
-  /** Appends bytes of the master's stream unchanged. */
+  /** Appends bytes of the master's stream unchanged. The caller has shown their commands to {@link barriers}. */
   appendRaw(bytes: Buffer): void {
     const backlog = this.currentBacklog;
     if (backlog === null) return;

@@ -39,7 +39,7 @@ export class PeriodicWork {
     fullSync.everySecond(nowMs);
     turnEnd.noteProgress();
     this.replication.group.everySecond();
-    if (this.replication.role !== null) return;
+    if (this.replication.role !== null) return this.replication.translated.keepAlive(nowMs);
     this.pingReplicas(nowMs);
     this.freeUnusedBacklog(nowMs);
   }

@@ -41,6 +41,7 @@ import { Replicas } from './master/replicas.js';
 import { ServerRole, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { SyncService } from './master/sync-service.js';
 import { PeriodicWork } from './periodic-work.js';
+import { TranslatedHistory } from './translated-history.js';
 import { TurnEndWork } from './turn-end-work.js';
 
 /** The parts of the server that replication works with. */
@@ -55,6 +56,7 @@ export class Replication {
   /** Called for every event of a replica's dataset. */
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
   readonly history: History;
+  readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
@@ -85,6 +87,8 @@ export class Replication {
       turnEnd.onStreamAppended,
     );
     this.replicas = new Replicas(server, () => turnEnd.noteProgress());
+    this.replicas.guard(this.history);
+    this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
     const record = new DatasetRecord(server);
     this.origins = new DatasetOrigins(server, persistence, this.history, this.replicas, record);
     this.guard = new MasterGuard(server, this.history, record);
@@ -92,6 +96,7 @@ export class Replication {
       server,
       persistence,
       history: this.history,
+      translated: this.translated,
       replicas: this.replicas,
       group: () => this.group,
       failover: () => this.failover,
@@ -113,6 +118,7 @@ export class Replication {
     this.fullSync = new FullSync({
       server,
       history: this.history,
+      translated: this.translated,
       replicas: this.replicas,
       source: persistence.replicaSnapshots,
       position: () => this.streamPosition,
@@ -125,6 +131,7 @@ export class Replication {
     this.sync = new SyncService({
       server,
       history: this.history,
+      translated: this.translated,
       replicas: this.replicas,
       fullSync: this.fullSync,
       refusal: () => this.syncRefusal(),
@@ -312,14 +319,15 @@ export class Replication {
       this.ownRole.effects.tick();
       this.periodicWork.run(server.steadyNowMs);
     });
-    server.replicationMemory = () => replicationMemory(this.history, this.replicas);
+    server.replicationMemory = () => replicationMemory(this.history, this.translated.history, this.replicas);
     for (const [name, handler] of replicationDebugSubcommands(this))
       server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());
     server.clientCloseListeners.push((client) => this.onClientClosed(client));
-    server.config.onChange('repl-backlog-size', (sizeBytes) =>
-      this.history.stream.backlog?.resize(sizeBytes),
-    );
+    server.config.onChange('repl-backlog-size', (sizeBytes) => {
+      for (const history of [this.history, this.translated.history])
+        history?.stream.backlog?.resize(sizeBytes);
+    });
     server.shutdown.addParticipant(
       shutdownHandOver(server, {
         isPossible: () => this.group.canHandOver,

@@ -20,6 +20,7 @@ import type { MasterGuard } from './replica/master-guard.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
 import { RoleEffects } from './role-effects.js';
+import type { TranslatedHistory } from './translated-history.js';
 
 /**
  * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a
@@ -43,6 +44,7 @@ export interface ServerRoleContext {
   readonly server: Server;
   readonly persistence: Persistence;
   readonly history: History;
+  readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
   readonly group: () => DurableGroup;
   readonly failover: () => CoordinatedFailover;
@@ -170,6 +172,7 @@ export class ServerRole {
     );
     // The replicas reconnect, learn the new replication id, and resume from the backlog.
     replicas.disconnectAll();
+    this.context.translated.close();
     replicas.restartEmptyTime(server.steadyNowMs);
     this.effects.beginMaster();
     server.config.assign('replicaof', null);
@@ -255,6 +258,7 @@ export class ServerRole {
   /** The dataset is about to be replaced, so this server's own replicas must synchronise again. */
   private detachReplicas(): void {
     this.context.replicas.disconnectAll();
+    this.context.translated.close();
     this.context.history.dropBacklog();
     this.replicaRole?.forgetResumePoint();
     this.context.onDatasetEvent('given-up');

@@ -111,6 +111,7 @@ describe('CONFIG, compared with a stock server', () => {
     ['use-exit-on-panic', 'not in stock 7.0'],
     ['propagation-error-behavior', "the value 'stop' is our own, and the error text shows it"],
     ['rdb-version', 'our own'],
+    ['rdb-dialect', 'our own'],
     ['min-replicas-to-acknowledge', 'our own'],
     ['min-replicas-acknowledge-timeout', 'our own'],
     ['shutdown-hand-over', 'our own'],

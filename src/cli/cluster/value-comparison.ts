@@ -1,5 +1,6 @@
 /** Compares the values of keys that exist at two nodes. Equal values can be overwritten without loss. */
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { FOOTER_BYTES } from '../../rdb/format.js';
 import { NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
 
@@ -7,8 +8,6 @@ type ComparedNode = Pick<ClusterNode, 'address' | 'ask'>;
 
 /** The reply of DEBUG DIGEST-VALUE for a missing key. */
 const DIGEST_OF_NOTHING = '0'.repeat(40);
-/** The version and the checksum at the end of a payload. They differ between servers for the same value. */
-const FOOTER_BYTES = 10;
 
 /** @returns the keys with different values at the two nodes. @throws NodeReplyError when a node returns an error */
 export async function findDifferentValues(
@@ -42,6 +41,7 @@ async function serialisation(node: ComparedNode, key: string): Promise<string | 
 }
 
 function dumpOf(node: ComparedNode, dump: Reply): string | null {
+  // The footer differs between servers for the same value.
   if (!(dump instanceof ReplyError)) return typeof dump === 'string' ? dump.slice(0, -FOOTER_BYTES) : null;
   // A node that is migrating the slot replies with ASK for a key that it does not have.
   if (dump.code === 'ASK') return null;

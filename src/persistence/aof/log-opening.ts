@@ -79,7 +79,7 @@ function makeEmptyBase(
   const { values } = server.config;
   const usesSnapshot = values['aof-use-rdb-preamble'];
   const base = nextBase(manifest, directory.baseName, usesSnapshot ? 'rdb' : 'aof');
-  const frame = snapshots.newBaseFrame();
+  const frame = snapshots.newBaseFrame(snapshots.classicVersion);
   const timestamp = values['aof-timestamp-enabled'] ? timestampLine(Math.floor(server.nowMs / 1000)) : '';
   const bytes = usesSnapshot
     ? Buffer.concat([frame.header(), frame.trailer()])

@@ -15,10 +15,12 @@
 import { isError } from '../../platform/is-error.js';
 import type { FileHandle } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { WritableRdbVersion } from '../../rdb/format.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import type { Server } from '../../server/server.js';
 import { SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
+import { UnwritableData } from '../snapshot/version-choice.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import { CommandBase, CommandFrame } from './base-file.js';
@@ -137,6 +139,8 @@ export class Rewrite {
     if (this.state === 'over') return;
     this.state = 'waiting';
     if (snapshots.isRunning) return;
+    const version = snapshots.fileVersion;
+    if (version instanceof UnwritableData) return this.fail(version, "Can't rewrite the append-only log");
     // Changes made outside of commands (expired keys) are propagated before the snapshot begins.
     server.propagation.endUnit(true);
     this.handle = null;
@@ -145,10 +149,10 @@ export class Rewrite {
       return this.fail(new Error('the log could not be written'), "Can't continue the log in another file");
     }
     this.state = 'writing';
-    this.write();
+    this.write(version);
   }
 
-  private write(): void {
+  private write(version: WritableRdbVersion): void {
     const { server, snapshots, directory } = this;
     const { values } = server.config;
     const base = nextBase(
@@ -159,7 +163,7 @@ export class Rewrite {
     const timestamp = values['aof-timestamp-enabled'] ? Math.floor(server.nowMs / 1000) : null;
     const position = snapshots.streamPosition();
     const frame = values['aof-use-rdb-preamble']
-      ? snapshots.newBaseFrame(position)
+      ? snapshots.newBaseFrame(version, position)
       : new CommandFrame(snapshots.functions, timestamp, position, snapshots.baseCommands());
     const file = new SnapshotFile(
       server.platform,
@@ -186,18 +190,21 @@ export class Rewrite {
     this.file = file;
     const receiver = values['aof-use-rdb-preamble']
       ? file
-      : new CommandBase(file, server.platform.timers, server.keyspace.limits, snapshots.version, (isHeld) => {
+      : new CommandBase(file, server.platform.timers, server.keyspace.limits, version, (isHeld) => {
           this.isConverting = isHeld;
           this.updatePace();
         });
-    this.walk = snapshots.begin({
-      onBytes: (bytes, walk) => receiver.onBytes(bytes, walk),
-      onComplete: () => receiver.onComplete(),
-      onAborted: (reason) => {
-        receiver.onAborted();
-        this.fail(new Error(reason), 'The snapshot for the rewrite was aborted');
+    this.walk = snapshots.begin(
+      {
+        onBytes: (bytes, walk) => receiver.onBytes(bytes, walk),
+        onComplete: () => receiver.onComplete(),
+        onAborted: (reason) => {
+          receiver.onAborted();
+          this.fail(new Error(reason), 'The snapshot for the rewrite was aborted');
+        },
       },
-    });
+      version,
+    );
   }
 
   private updatePace(): void {

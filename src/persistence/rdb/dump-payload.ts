@@ -11,9 +11,15 @@ import {
   type Value,
 } from '../../keyspace/values/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
-import { isReadableVersion } from '../../rdb/dialect.js';
+import { dialectOf, isReadableVersion } from '../../rdb/dialect.js';
 import { MalformedPart } from '../../rdb/errors.js';
-import { DEFAULT_RDB_VERSION, Opcode, ValueTypeCode, type WritableRdbVersion } from '../../rdb/format.js';
+import {
+  DEFAULT_RDB_VERSION,
+  FOOTER_BYTES,
+  Opcode,
+  ValueTypeCode,
+  type WritableRdbVersion,
+} from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { writeLatin1 } from '../../resp/byte-ranges.js';
@@ -22,7 +28,6 @@ import { builderFor } from './value-builder.js';
 import { ValueEncoder, type EncodingOptions } from './value-encoder.js';
 import { writeFunction } from './writer.js';
 
-export const FOOTER_BYTES = 10;
 /** Smaller payloads are converted to bytes in a buffer that is reused. */
 const SCRATCH_BYTES = 16 * 1024;
 
@@ -206,10 +211,16 @@ function isFooterRight(payload: Buffer, length: number, verifyChecksum: boolean)
   if (length < FOOTER_BYTES) return false;
   const footer = length - FOOTER_BYTES;
   if (!isReadableVersion(payload.readUInt16LE(footer))) return false;
-  if (!verifyChecksum) return true;
+  if (!verifyChecksum || hasNoChecksum(payload, length)) return true;
   const crc = new Crc64();
   crc.update(payload, 0, footer + 2);
   return crc.equals(payload, footer + 2);
+}
+
+/** Redis 8 leaves out the checksums of the payloads that it sends with whole slots, and passes them on to its replicas. */
+export function hasNoChecksum(payload: Buffer, length: number): boolean {
+  const footer = length - FOOTER_BYTES;
+  return dialectOf(payload.readUInt16LE(footer)) === 'redis' && payload.readBigUInt64LE(footer + 2) === 0n;
 }
 
 function withFooter(body: Buffer, version: number): Buffer {

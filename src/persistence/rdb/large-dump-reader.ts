@@ -4,8 +4,9 @@
  */
 import type { EncodingLimits, Value } from '../../keyspace/values/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
-import { decoding, FOOTER_BYTES, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
+import { decoding, hasNoChecksum, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
 import { isReadableVersion } from '../../rdb/dialect.js';
+import { FOOTER_BYTES } from '../../rdb/format.js';
 import { RdbInput } from '../../rdb/input.js';
 import { builderFor, type ValueBuilder } from './value-builder.js';
 
@@ -53,7 +54,8 @@ export class LargeDumpReader {
     if (this.verifiesChecksum) this.crc.update(bytes, copiedBytes, Math.min(end, checksumAt));
     this.copiedBytes = end;
     if (end < payload.length) return;
-    const isChecksumRight = !this.verifiesChecksum || this.crc.equals(bytes, checksumAt);
+    const isChecksumRight =
+      !this.verifiesChecksum || this.crc.equals(bytes, checksumAt) || hasNoChecksum(bytes, payload.length);
     const footer = payload.length - FOOTER_BYTES;
     this.input.version = bytes.readUInt16LE(footer);
     if (!isChecksumRight || !isReadableVersion(this.input.version)) this.decoded = WRONG_FOOTER;

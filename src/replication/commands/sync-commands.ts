@@ -10,6 +10,7 @@ import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js'
 import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
 import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';
+import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY } from '../master/replica-kind.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 
@@ -160,7 +161,18 @@ function setOption(
       // Unknown capabilities are ignored, as in Redis.
       if (isWord(value, 'eof')) options.supportsEof = true;
       else if (isWord(value, 'psync2')) options.supportsPsync2 = true;
+      else if (isWord(value, ALL_DIALECTS_CAPABILITY)) options.readsAllDialects = true;
+      else if (isWord(value, REDIS_8_CAPABILITY)) options.isRedis8 = true;
       return true;
+    case 'version': {
+      const major = /^([0-9]{1,3})\.[0-9]{1,3}\.[0-9]{1,3}$/.exec(value)?.[1];
+      if (major === undefined) {
+        reply.error(`ERR Unrecognized version format: ${value}`);
+        return false;
+      }
+      options.valkeyVersion = Number(major);
+      return true;
+    }
     case 'rdb-only': {
       const flag = integerInRange(client, value, 0, 1);
       if (Number.isNaN(flag)) return false;

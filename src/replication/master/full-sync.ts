@@ -3,19 +3,23 @@
  *
  * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog,
  * behind the cursor of each replica. With `repl-diskless-sync` the snapshot goes directly to the replicas, followed by an
- * end mark. Otherwise the master saves it to the RDB file and sends that file after its length.
+ * end mark. Otherwise the master saves it to the RDB file and sends that file after its length. Replicas that need different
+ * versions of the format get one snapshot after the other.
  */
 import type { ReplicaSnapshots, SnapshotJob } from '../../persistence/replica-snapshots.js';
 import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
 import { minOf } from '../../platform/arrays.js';
+import { UnwritableData } from '../../persistence/snapshot/version-choice.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { advance, type Offset } from '../identity.js';
+import type { TranslatedHistory } from '../translated-history.js';
 import { SnapshotFileSender, StreamedSnapshotSender } from './payload-senders.js';
 import type { ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
+import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js';
 
 const MARK_HEX_DIGITS = 40;
 /** The snapshot pauses while every replica has more than this left to receive. */
@@ -23,7 +27,7 @@ const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
 
 /** The snapshot that is being taken for replicas. */
 type CurrentSnapshot =
-  | { readonly kind: 'file'; readonly offset: Offset; job: SnapshotJob | null }
+  | { readonly kind: 'file'; readonly offset: Offset; readonly plan: SnapshotPlan; job: SnapshotJob | null }
   | {
       readonly kind: 'sockets';
       readonly senders: Map<ReplicaSession, StreamedSnapshotSender>;
@@ -36,6 +40,7 @@ type CurrentSnapshot =
 export interface FullSyncContext {
   readonly server: Server;
   readonly history: History;
+  readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
   readonly source: ReplicaSnapshots;
   /** The present position in the stream, which is stored in the snapshot. Null: no position is stored. */
@@ -61,7 +66,7 @@ export class FullSync {
     const { server, requestCheck, source } = this.context;
     const { log } = server;
     if (this.snapshot?.kind === 'file') {
-      if (this.join(session, this.snapshot.offset)) log.notice('Waiting for end of BGSAVE for SYNC');
+      if (this.join(session, this.snapshot)) log.notice('Waiting for end of BGSAVE for SYNC');
       else {
         log.notice("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC");
       }
@@ -81,20 +86,36 @@ export class FullSync {
   /** Begins a snapshot if replicas wait for one and no delay is left. Must be called between two execution units. */
   check(): void {
     if (this.snapshot !== null || this.context.source.isBusy) return;
-    const waiting = [...this.context.replicas.all()].filter((session) => session.state.kind === 'waiting');
-    if (waiting.length === 0) return;
-    const { filter } = waiting[0].options;
-    const group = waiting.filter(
-      ({ options }) => options.filter.data === filter.data && options.filter.functions === filter.functions,
-    );
-    const isFiltered = !filter.data || !filter.functions;
+    const waiting = this.planWaiting();
+    if (waiting.size === 0) return;
+    const [
+      [
+        {
+          options: { filter },
+        },
+        plan,
+      ],
+    ] = waiting;
+    const group = [...waiting]
+      .filter(
+        ([{ options }, other]) =>
+          options.filter.data === filter.data &&
+          options.filter.functions === filter.functions &&
+          isSamePlan(plan, other),
+      )
+      .map(([session]) => session);
+    const isForFile =
+      filter.data &&
+      filter.functions &&
+      !plan.isTranslated &&
+      this.context.source.isFileVersion(plan.version);
     const { values } = this.context.server.config;
     const toSockets =
-      (values['repl-diskless-sync'] || isFiltered) && group.every(({ options }) => options.supportsEof);
+      (values['repl-diskless-sync'] || !isForFile) && group.every(({ options }) => options.supportsEof);
     if (toSockets && values['repl-diskless-sync'] && this.isPostponed(group)) return;
     this.delay?.cancel();
     this.delay = null;
-    this.begin(group, toSockets);
+    this.begin(group, plan, toSockets);
   }
 
   /** Disconnects replicas that have received nothing of their snapshot for `repl-timeout` seconds. */
@@ -142,6 +163,28 @@ export class FullSync {
     this.snapshot = null;
   }
 
+  /** The plans for the replicas that wait. A replica that cannot hold the dataset is refused, and so keeps its own. */
+  private planWaiting(): Map<ReplicaSession, SnapshotPlan> {
+    const plans = new Map<ReplicaSession, SnapshotPlan>();
+    for (const session of this.context.replicas.list) {
+      if (session.state.kind !== 'waiting' || session.isStopped) continue;
+      const plan = this.planFor(session);
+      if (!(plan instanceof UnwritableData)) {
+        plans.set(session, plan);
+        continue;
+      }
+      this.context.server.log.warning(`Can't synchronise replica ${session.name}: ${plan.message}`);
+      // After this error a replica logs the text and tries again. After ERR it would fall back to SYNC.
+      this.refuse(session, `NOMASTERLINK Can't SYNC: ${plan.message}`);
+    }
+    return plans;
+  }
+
+  private planFor(session: ReplicaSession): SnapshotPlan | UnwritableData {
+    const { server, source, history } = this.context;
+    return planSnapshot(session, source, server.role === 'replica' ? history : null);
+  }
+
   /** Whether to wait for further replicas first (`repl-diskless-sync-delay`). If so, a timer is set. */
   private isPostponed(group: readonly ReplicaSession[]): boolean {
     const { server, requestCheck } = this.context;
@@ -163,85 +206,81 @@ export class FullSync {
     return true;
   }
 
-  private begin(group: readonly ReplicaSession[], toSockets: boolean): void {
-    const { server, history } = this.context;
+  private begin(group: readonly ReplicaSession[], plan: SnapshotPlan, toSockets: boolean): void {
+    const { server, translated } = this.context;
     server.log.notice(`Starting BGSAVE for SYNC with target: ${toSockets ? 'replicas sockets' : 'disk'}`);
-    const position = this.context.position();
-    const { offset } = history;
+    const history = plan.isTranslated ? translated.open() : this.context.history;
+    const position = plan.isTranslated ? translated.position : this.context.position();
     // The stream after the snapshot must begin with SELECT.
     history.stream.forgetSelection();
-    const begun = toSockets ? this.streamTo(group, position, offset) : this.saveFor(group, position, offset);
-    if (begun) return;
-    server.log.warning('BGSAVE for replication failed');
-    this.snapshot = null;
-    for (const session of group) this.refuse(session);
+    if (toSockets) this.streamTo(group, plan, position, history);
+    else this.saveFor(group, plan, position, history);
   }
 
   private saveFor(
     group: readonly ReplicaSession[],
+    plan: SnapshotPlan,
     position: StreamPosition | null,
-    offset: Offset,
-  ): boolean {
-    const snapshot: CurrentSnapshot = { kind: 'file', offset, job: null };
+    history: History,
+  ): void {
+    const { offset } = history;
+    const snapshot: CurrentSnapshot = { kind: 'file', offset, plan, job: null };
     this.snapshot = snapshot;
-    snapshot.job = this.context.source.saveFile(position, (error) => this.onSaved(snapshot, error));
-    if (snapshot.job === null) return false;
-    for (const session of group) this.announce(session, offset, this.openCursor(session, offset));
-    return true;
+    snapshot.job = this.context.source.saveFile(plan.version, position, (error) =>
+      this.onSaved(snapshot, error),
+    );
+    for (const session of group) this.announce(session, history, offset, openCursor(session, history));
   }
 
   private streamTo(
     group: readonly ReplicaSession[],
+    { version }: SnapshotPlan,
     position: StreamPosition | null,
-    offset: Offset,
-  ): boolean {
+    history: History,
+  ): void {
     const { server, source } = this.context;
     const mark = server.platform.random.hex(MARK_HEX_DIGITS);
     const senders = new Map<ReplicaSession, StreamedSnapshotSender>();
     const snapshot: CurrentSnapshot = { kind: 'sockets', senders, job: null, complete: false, paused: false };
     this.snapshot = snapshot;
     const { filter } = group[0].options;
-    const job = source.stream(position, filter, {
+    snapshot.job = source.stream(version, position, filter, {
       onBytes: (bytes) => {
         for (const sender of [...senders.values()]) sender.send(bytes);
         this.applyBackpressure(snapshot);
       },
       onEnd: (error) => this.onStreamed(snapshot, mark, error),
     });
-    if (job === null) return false;
-    snapshot.job = job;
     server.log.notice(`Background RDB transfer started by pid ${server.platform.processes.pid}`);
     for (const session of group) {
       const sender = new StreamedSnapshotSender(session, () => this.applyBackpressure(snapshot));
       senders.set(session, sender);
-      this.announce(session, offset, this.openCursor(session, offset), sender);
+      this.announce(session, history, history.offset, openCursor(session, history), sender);
       sender.send(Buffer.from(`$EOF:${mark}\r\n`, 'latin1'));
     }
-    return true;
   }
 
   /** Replies to a replica with the replication id and the offset of its snapshot. */
   private announce(
     session: ReplicaSession,
+    history: History,
     offset: Offset,
     cursor: BacklogCursor | null,
     sender: StreamedSnapshotSender | null = null,
   ): void {
     session.state = { kind: 'snapshot', sender, cursor };
+    if (cursor !== null) session.history = history;
     if (session.isLegacy) return;
-    const { replid } = this.context.history.identity;
+    const { replid } = history.identity;
     session.send(Buffer.from(`+FULLRESYNC ${replid} ${offset}\r\n`, 'latin1'));
   }
 
-  private openCursor(session: ReplicaSession, offset: Offset): BacklogCursor | null {
-    const { backlog } = this.context.history.stream;
-    if (session.options.snapshotOnly || backlog === null) return null;
-    return backlog.open(advance(offset, 1));
-  }
-
   /** Lets a replica share the snapshot that is being saved, if a replica with compatible options already does. */
-  private join(session: ReplicaSession, offset: Offset): boolean {
-    const { options } = session;
+  private join(session: ReplicaSession, { offset, plan }: CurrentSnapshot & { kind: 'file' }): boolean {
+    const { history } = this.context;
+    const { options, kind } = session;
+    if (!isSamePlan(plan, this.planFor(session)) || history.stream.barriers.after(kind, offset) !== null)
+      return false;
     for (const other of this.receivers()) {
       if (other.state.kind !== 'snapshot' || other === session) continue;
       const theirs = other.options;
@@ -250,8 +289,8 @@ export class FullSync {
       if (theirs.supportsPsync2 && !options.supportsPsync2) continue;
       if (!options.filter.data || !options.filter.functions) continue;
       if (cursor === null && !options.snapshotOnly) continue;
-      this.context.history.stream.forgetSelection();
-      this.announce(session, offset, options.snapshotOnly ? null : (cursor?.fork() ?? null));
+      history.stream.forgetSelection();
+      this.announce(session, history, offset, options.snapshotOnly ? null : (cursor?.fork() ?? null));
       return true;
     }
     return false;
@@ -360,8 +399,9 @@ export class FullSync {
     server.platform.disk.unlink(source.filePath, () => undefined);
   }
 
-  private refuse(session: ReplicaSession): void {
-    session.send(Buffer.from("-ERR BGSAVE failed, replication can't continue\r\n", 'latin1'));
+  private refuse(session: ReplicaSession, errorText: string): void {
+    session.isStopped = true;
+    session.send(Buffer.from(`-${errorText}\r\n`, 'latin1'));
     session.client.closeAfterReply = true;
     session.connection.end();
   }
@@ -371,4 +411,9 @@ export class FullSync {
     // Further replicas may have connected in the meantime.
     this.context.requestCheck();
   }
+}
+
+/** A cursor for the stream after the present offset; null for a replica that wants only the snapshot. */
+function openCursor({ options }: ReplicaSession, { stream, offset }: History): BacklogCursor | null {
+  return options.snapshotOnly ? null : (stream.backlog?.open(advance(offset, 1)) ?? null);
 }

@@ -11,18 +11,23 @@ import type { Client } from '../../server/clients/client.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { BacklogCursor } from '../backlog.js';
+import type { History } from '../history.js';
 import { START, type Offset } from '../identity.js';
+import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
 
 /** The largest piece that is written to a socket at once. */
 const PIECE_BYTES = 64 * 1024;
 
 /** The options that a client sets with REPLCONF before it becomes a replica. */
-export class ReplconfOptions {
+export class ReplconfOptions implements Announcements {
   listeningPort = 0;
   /** `ip-address`: shown instead of the address of the connection. */
   announcedAddress: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
+  readsAllDialects = false;
+  isRedis8 = false;
+  valkeyVersion: number | null = null;
   /** The introduction of a replica in durable mode; null for any other. */
   introduction: GroupAnswer | null = null;
   /** The id in that introduction, if this server was in durable mode too. */
@@ -64,6 +69,11 @@ const STATE_NAMES = {
 
 export class ReplicaSession implements ConnectionHandler {
   state: ReplicaState;
+  readonly kind: ReplicaKind;
+  /** The history whose stream the replica gets; null before its snapshot begins, and if it wants only the snapshot. */
+  history: History | null = null;
+  /** The replica gets nothing more, because it could not take what comes next. Its connection is about to be closed. */
+  isStopped = false;
   /** The highest acknowledged offsets: applied by the replica, and durable on its disk. */
   ackOffset: Offset = START;
   diskAckOffset: Offset = START;
@@ -89,6 +99,7 @@ export class ReplicaSession implements ConnectionHandler {
     nowMs: number,
   ) {
     this.state = { kind: 'waiting', sinceMs: nowMs };
+    this.kind = kindOf(options);
     connection.handler = this;
     client.kind = 'replica';
     client.outputSource = this;
@@ -182,7 +193,7 @@ export class ReplicaSession implements ConnectionHandler {
         state.sender?.pump();
         return;
       case 'online':
-        if (state.afterAck) return;
+        if (state.afterAck || this.isStopped) return;
         while (connection.bufferedBytes === 0) {
           const bytes = state.cursor.read(PIECE_BYTES);
           if (bytes === null) return;

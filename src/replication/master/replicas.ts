@@ -8,7 +8,9 @@
 import { toLowerAscii } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
+import type { History } from '../history.js';
 import type { Offset } from '../identity.js';
+import { readerOfKind } from './replica-kind.js';
 import type { ReplicaSession } from './replica-session.js';
 
 const KEEPALIVE = Buffer.from('\n', 'latin1');
@@ -77,9 +79,27 @@ export class Replicas {
     this.emptySinceMs = nowMs;
   }
 
+  /** Stops the replicas of a history before a command that they cannot execute. {@link feed} disconnects them. */
+  guard(history: History): void {
+    history.stream.barriers.onBarrier = (kind, { description }) => {
+      for (const session of this.list) {
+        if (session.kind !== kind || session.history !== history || session.isStopped) continue;
+        session.isStopped = true;
+        this.server.log.warning(
+          `Disconnecting replica ${session.name}, because ${readerOfKind(kind).name} cannot execute ${description}. ` +
+            'It needs a full resynchronisation.',
+        );
+      }
+    };
+  }
+
   /** Sends new bytes of the stream to every online replica. */
   feed(): void {
     for (const session of this.sessions.values()) {
+      if (session.isStopped) {
+        session.client.close();
+        continue;
+      }
       session.pump();
       if (session.pendingBytes > 0) this.server.clients.checkOutputLimit(session.client);
     }
@@ -151,7 +171,9 @@ export class Replicas {
     const timeoutMs = this.server.config.values['repl-timeout'] * 1000;
     for (const session of [...this.sessions.values()]) {
       const { state } = session;
-      if (state.kind === 'waiting' || (state.kind === 'snapshot' && state.sender === null)) {
+      if (session.isStopped) {
+        session.client.close();
+      } else if (state.kind === 'waiting' || (state.kind === 'snapshot' && state.sender === null)) {
         session.send(KEEPALIVE);
       } else if (state.kind === 'online' && !session.isLegacy && nowMs - session.lastHeardMs > timeoutMs) {
         this.server.log.warning(`Disconnecting timedout replica (streaming sync): ${session.name}`);

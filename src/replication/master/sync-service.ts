@@ -4,7 +4,9 @@ import type { Server } from '../../server/server.js';
 import type { FullSync } from './full-sync.js';
 import type { History } from '../history.js';
 import { NO_REPLICATION_ID, type Offset } from '../identity.js';
+import type { TranslatedHistory } from '../translated-history.js';
 import type { FullResyncReason, PsyncRequest } from './psync-decision.js';
+import { kindOf } from './replica-kind.js';
 import { ReplconfOptions, ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
@@ -12,6 +14,7 @@ import type { Replicas } from './replicas.js';
 export interface SyncServiceContext {
   readonly server: Server;
   readonly history: History;
+  readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
   /** The error text if no replica can be synchronised now; otherwise null. */
@@ -53,14 +56,23 @@ export class SyncService {
 
   /** PSYNC: continues the stream if possible, or begins a full resynchronisation. */
   answerPsync(client: Client, request: PsyncRequest): void {
-    const { server, history } = this.context;
+    const { server, translated } = this.context;
+    const history =
+      translated.history?.identity.replid === request.replid ? translated.history : this.context.history;
     const decision = history.decide(request);
     if (decision.kind === 'continue') {
-      this.continueStream(client, decision.from);
-      return;
+      const barrier = history.stream.barriers.after(
+        kindOf(this.replconfOptionsOf(client)),
+        decision.from - 1,
+      );
+      if (barrier === null) return this.continueStream(client, history, decision.from);
+      server.log.notice(
+        `Partial resynchronization not accepted: the replica cannot execute ${barrier.description}.`,
+      );
+    } else {
+      this.logRefusal(client, request, decision.reason);
     }
-    this.logRefusal(client, request, decision.reason);
-    if (decision.reason !== 'requested') server.statistics.syncPartialError++;
+    if (decision.kind === 'continue' || decision.reason !== 'requested') server.statistics.syncPartialError++;
     this.beginFullResync(client, false);
   }
 
@@ -82,8 +94,8 @@ export class SyncService {
     fullSync.request(session);
   }
 
-  private continueStream(client: Client, from: Offset): void {
-    const { server, history, onOnline } = this.context;
+  private continueStream(client: Client, history: History, from: Offset): void {
+    const { server, onOnline } = this.context;
     const { backlog } = history.stream;
     const session = this.openSession(client, false);
     if (session === null || backlog === null) return;
@@ -95,6 +107,7 @@ export class SyncService {
       `Partial resynchronization request from ${session.name} accepted. ` +
         `Sending ${cursor.pendingBytes} bytes of backlog starting from offset ${from}.`,
     );
+    session.history = history;
     session.resumedOffset = from - 1;
     session.goOnline(cursor, false, server.steadyNowMs);
     onOnline();

@@ -5,6 +5,7 @@
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
+import { ALL_DIALECTS_CAPABILITY } from '../master/replica-kind.js';
 
 export interface HandshakeOptions {
   /** `masterauth`, null when none is set. */
@@ -69,6 +70,11 @@ const WAIT: HandshakeStep = { kind: 'wait' };
 /** Errors in reply to PING after which the handshake continues, because AUTH follows. */
 const PING_ERRORS_TO_GO_ON = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 
+const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY];
+/** Valkey sends fields that expire only to a replica that announces this version. It then passes CLUSTER SETSLOT on, too. */
+const VALKEY_VERSION = '9.0.0';
+const NO_VERSION_OPTION = '-ERR Unrecognized REPLCONF option: version';
+
 type Expected = 'pong' | 'auth' | 'listening-port' | 'ip-address' | 'capa' | 'group' | 'origin' | 'psync';
 
 /** The beginning of a master's reply to REPLCONF GROUP-MEMBER. */
@@ -107,7 +113,7 @@ export class Handshake {
       case 'listening-port':
       case 'ip-address':
       case 'capa':
-        if (line.startsWith('-')) {
+        if (line.startsWith('-') && line !== NO_VERSION_OPTION) {
           this.notice(`(Non critical) Master does not understand REPLCONF ${step}: ${line}`);
         }
         return this.proceed();
@@ -147,7 +153,8 @@ export class Handshake {
     if (password !== null) add('auth', user === null ? ['AUTH', password] : ['AUTH', user, password]);
     add('listening-port', ['REPLCONF', 'listening-port', String(listeningPort)]);
     if (announcedAddress !== null) add('ip-address', ['REPLCONF', 'ip-address', announcedAddress]);
-    add('capa', ['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
+    // Redis takes the capabilities before it refuses the version.
+    add('capa', ['REPLCONF', ...CAPABILITIES.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
     return { kind: 'send', commands };

@@ -194,6 +194,10 @@ export class StreamApplier {
     if (decoded === Decoded.Error) this.owner.onProtocolError(client.decoder.errorText);
     if (decoded !== Decoded.Command) return decoded === Decoded.Empty;
     const request = postponed ?? pipeline.request;
+    if (postponed === null) {
+      const offset = this.startOffset + client.decoder.consumedBytes;
+      this.stream.barriers.examine(request.buffer, request.start, request.end, offset);
+    }
     if (!this.unpersisted.mayApply(client, request)) return false;
     this.server.dispatcher.process(client, request, postponed === null ? pipeline.command : undefined);
     return client.postponed === null;

@@ -263,7 +263,8 @@ function dump({ functions }: Scripting, { reply, server }: Client): void {
   else reply.bulkBuffer(payload);
 }
 
-function restore({ functions }: Scripting, { reply, server }: Client, request: Request): void {
+function restore({ functions }: Scripting, client: Client, request: Request): void {
+  const { reply, server } = client;
   if (request.count > 4) {
     reply.error(wrongArguments('restore'));
     return;
@@ -283,6 +284,9 @@ function restore({ functions }: Scripting, { reply, server }: Client, request: R
       return;
     }
     server.keyspace.dirty++;
+    // The payload may be in a dialect that some replicas do not read.
+    const payload = server.functionPayloads?.encode(sources).latin1Slice() ?? '';
+    server.dispatcher.propagateTexts(client, request.texts().with(2, payload));
     reply.ok();
   }
 }

@@ -1,0 +1,44 @@
+/** Decides in which form a replica gets its snapshot, or that it can get none. */
+import type { ReplicaSnapshots } from '../../persistence/replica-snapshots.js';
+import { UnwritableData } from '../../persistence/snapshot/version-choice.js';
+import type { WritableRdbVersion } from '../../rdb/format.js';
+import type { History } from '../history.js';
+import { needsValkey } from '../newer-commands.js';
+import { readerOfKind } from './replica-kind.js';
+import type { ReplicaSession } from './replica-session.js';
+
+export interface SnapshotPlan {
+  readonly version: WritableRdbVersion;
+  /** The stream that follows is that of translated-history.ts. */
+  readonly isTranslated: boolean;
+}
+
+/** @param followed the history of this server's master; null if this server is a master */
+export function planSnapshot(
+  { kind, options }: ReplicaSession,
+  source: ReplicaSnapshots,
+  followed: History | null,
+): SnapshotPlan | UnwritableData {
+  if (kind === 'any') return { version: source.ownVersion, isTranslated: false };
+  const reader = readerOfKind(kind);
+  const version = source.versionFor(reader);
+  if (version instanceof UnwritableData) return version;
+  const library = kind.startsWith('valkey') ? undefined : source.functions.find(needsValkey);
+  if (library !== undefined) {
+    const name = /\bname=(\w+)/.exec(library)?.[1] ?? '';
+    return new UnwritableData(
+      `the function library "${name}" uses the name "server", which ${reader.name} does not have`,
+    );
+  }
+  // The snapshot file must have the position in the master's stream, so a translated snapshot needs an end mark.
+  const isTranslated = options.supportsEof && followed?.stream.barriers.hasStopped(kind) === true;
+  return { version, isTranslated };
+}
+
+export function isSamePlan(plan: SnapshotPlan, other: SnapshotPlan | UnwritableData): boolean {
+  return (
+    !(other instanceof UnwritableData) &&
+    plan.version === other.version &&
+    plan.isTranslated === other.isTranslated
+  );
+}
