@@ -1,0 +1,117 @@
+import { describe, expect, it } from 'vitest';
+import { kindOf, type Announcements } from '../../../src/replication/master/replica-kind.js';
+import { NewerCommands } from '../../../src/replication/newer-commands.js';
+import { StreamBarriers } from '../../../src/replication/stream-barriers.js';
+import { encodeRequest } from '../../support/resp.js';
+
+/** The executing kinds of a command that is written as one line; `all` if it is no newer command. */
+function executedBy(command: string | readonly string[]): string {
+  const bytes = encodeRequest(typeof command === 'string' ? command.split(' ') : command);
+  const padded = Buffer.concat([Buffer.from('*1\r\n'), bytes, bytes]);
+  return new NewerCommands().find(padded, 4, 4 + bytes.length)?.executedBy.join(' ') ?? 'all';
+}
+
+function payload(version: number): string {
+  return `\x00\x01x${String.fromCharCode(version)}\x00checksum`;
+}
+
+describe('the commands that only some replicas execute', () => {
+  it.each([
+    'SET k v',
+    'SET ifeq ifne PXAT 1',
+    'SELECT 0',
+    'MULTI',
+    'ping',
+    'HDEL k f',
+    'HSETNX k f v',
+    'BITOP xor d a b',
+    'ZUNIONSTORE d 2 aggregate count AGGREGATE MAX',
+    'GEOSEARCHSTORE d s FROMMEMBER m BYRADIUS 1 m',
+    'XADD k NOMKSTREAM MAXLEN = 5 1-1 idmp acked',
+    'XTRIM k MINID 5',
+    'FUNCTION FLUSH',
+    'GEORADIUSBYMEMBER k m 1 m STORE d',
+    `RPUSH k ${'x '.repeat(12)}x`,
+  ])('do not include %s', (command) => expect(executedBy(command)).toBe('all'));
+
+  it.each([
+    'SET k v IFEQ old',
+    'MSETEX 1 k v PXAT 1',
+    'hpexpireat k 1 FIELDS 2 a b',
+    'HPEXPIREAT k 1 GT FIELDS 1 fields',
+    'HPERSIST k FIELDS 1 f',
+    'HSETEX k KEEPTTL FIELDS 1 nx v',
+  ])('include %s for Redis 8 and Valkey 9', (command) => expect(executedBy(command)).toBe('redis8 valkey9'));
+
+  it.each([
+    'set k v GET ifne old',
+    'DELEX k',
+    'BITOP DIFF d a b',
+    'ZINTERSTORE d 1 a WEIGHTS 2 AGGREGATE COUNT',
+    'HSETEX k FIELDS 1 f v PXAT 1',
+    'XADD k MAXLEN ~ 5 LIMIT 1 ACKED 1-1 f v',
+    'XADD k IDMP p m 1-1 f v',
+    'XTRIM k MAXLEN 5 DELREF',
+    'XNACK k g FAIL IDS 1 1-1',
+    'TRIMSLOTS RANGES 1 1 1',
+    'CLUSTER SYNCSLOTS CONF SLOT-INFO 1:1:0',
+  ])('include %s for Redis 8', (command) => expect(executedBy(command)).toBe('redis8'));
+
+  it.each([
+    'DELIFEQ k v',
+    'GEOSEARCHSTORE d s BYPOLYGON 3 0 0 1 1 2 0',
+    'HPEXPIREAT k 1 XX GT FIELDS 1 f',
+    `HPEXPIREAT k ${2 ** 46} FIELDS 1 f`,
+    'CLUSTER FLUSHSLOT 1',
+  ])('include %s for Valkey 9', (command) => expect(executedBy(command)).toBe('valkey9'));
+
+  it.each([
+    [10, 'all'],
+    [14, 'redis8'],
+    [80, 'valkey9'],
+  ])('depend on the version %d of a payload', (version, kinds) => {
+    expect(executedBy(['RESTORE', 'k', '0', payload(version)])).toBe(kinds);
+    expect(executedBy(['RESTORE-ASKING', 'k', '0', payload(version), 'REPLACE'])).toBe(kinds);
+    expect(executedBy(['FUNCTION', 'RESTORE', payload(version)])).toBe(kinds);
+  });
+
+  it('include a library that needs the name server', () => {
+    const load = (body: string): string => executedBy(['FUNCTION', 'LOAD', `#!lua name=a\n${body}`]);
+    expect(load("server.register_function('f', f)")).toBe('valkey8 valkey9');
+    expect(load("local server = redis server.register_function('f', f)")).toBe('all');
+    expect(load("redis.register_function('f', function() return server.call('ping') end)")).toBe('all');
+  });
+});
+
+describe('a barrier', () => {
+  it('stops the kinds that cannot execute its command, unless they have it already', () => {
+    const barriers = new StreamBarriers();
+    const stopped: string[] = [];
+    barriers.onBarrier = (kind, { description }) => stopped.push(`${kind}: ${description}`);
+    const command = encodeRequest(['hpersist', 'a\nb', 'FIELDS', '1', 'f']);
+    barriers.examine(command, 0, command.length, 100);
+    expect(stopped).toEqual(['classic: HPERSIST of the key "a\\nb"', 'valkey8: HPERSIST of the key "a\\nb"']);
+    expect(barriers.after('classic', 99)?.offset).toBe(100);
+    expect(barriers.after('classic', 100)).toBeNull();
+    expect(barriers.after('redis8', 0)).toBeNull();
+    expect(barriers.after('any', 0)).toBeNull();
+  });
+});
+
+describe('the kind of a replica', () => {
+  const plain: Announcements = {
+    listeningPort: 1,
+    readsAllDialects: false,
+    isRedis8: false,
+    valkeyVersion: null,
+  };
+
+  it.each([
+    [{}, 'classic'],
+    [{ isRedis8: true }, 'redis8'],
+    [{ valkeyVersion: 8 }, 'valkey8'],
+    [{ valkeyVersion: 9 }, 'valkey9'],
+    [{ valkeyVersion: 9, readsAllDialects: true }, 'any'],
+    [{ listeningPort: 0 }, 'any'],
+  ])('with %o is %s', (announced, kind) => expect(kindOf({ ...plain, ...announced })).toBe(kind));
+});
