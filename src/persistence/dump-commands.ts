@@ -73,7 +73,10 @@ function dump(
 ): void {
   const entry = client.database.at(request, 1).forRead();
   if (!entry.exists) return client.reply.nullBulk();
-  const options = { version: snapshots.version, compression: client.server.config.values.rdbcompression };
+  const options = {
+    version: snapshots.classicVersion,
+    compression: client.server.config.values.rdbcompression,
+  };
   // A shared encoder would keep the buffer of a large payload.
   if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry));
   const name = `${options.version} ${options.compression}`;

@@ -5,8 +5,9 @@
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import type { DetachedValue } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
-import { decoding, FOOTER_BYTES, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
+import { decoding, hasNoChecksum, WRONG_FOOTER, type DecodedDump } from './dump-payload.js';
 import { isReadableVersion } from '../../rdb/dialect.js';
+import { FOOTER_BYTES } from '../../rdb/format.js';
 import { RdbInput } from '../../rdb/input.js';
 import { beginLoad, type Load } from '../../value-types/index.js';
 
@@ -50,7 +51,10 @@ export class LargeDumpReader {
     if (this.verifiesChecksum) this.crc.update(payload, summedBytes, Math.min(end, checksumAt));
     this.summedBytes = end;
     if (end < payload.length) return;
-    const isChecksumRight = !this.verifiesChecksum || this.crc.equals(payload, checksumAt);
+    const isChecksumRight =
+      !this.verifiesChecksum ||
+      this.crc.equals(payload, checksumAt) ||
+      hasNoChecksum(payload, payload.length);
     const footer = payload.length - FOOTER_BYTES;
     this.input.version = payload.readUInt16LE(footer);
     if (!isChecksumRight || !isReadableVersion(this.input.version)) this.decoded = WRONG_FOOTER;
