@@ -13,6 +13,12 @@ import { composeDataServer } from './data-server.js';
 import { launch } from './launch.js';
 import { composeSentinelServer } from './sentinel-server.js';
 
+const composeOnlyServer: typeof composeDataServer = (parts) => {
+  const service = composeDataServer(parts);
+  service.server.compaction.ownProcess();
+  return service;
+};
+
 /** Runs the server or sentinel that this process's command line asks for. */
 export function main(): void {
   const platform = createNodePlatform();
@@ -23,7 +29,7 @@ export function main(): void {
     return;
   }
   launch(platform, createHostProcess(), {
-    server: () => Promise.resolve(composeDataServer),
+    server: () => Promise.resolve(composeOnlyServer),
     sentinel: () => Promise.resolve(composeSentinelServer),
   });
 }

@@ -1,7 +1,6 @@
 /** Directives for memory: its limit, eviction, expiry and freeing. */
 
-import type { Directive, DirectiveTable } from '../directive.js';
-import { refused } from '../directive.js';
+import type { DirectiveTable } from '../directive.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, yesNo } from '../value-types.js';
 
 const none = { effect: 'none' } as const;
