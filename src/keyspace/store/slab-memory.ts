@@ -67,10 +67,11 @@ export class SlabMemory {
   private readonly chunkUsedBytes: number[] = [];
   /** The chunk that is being drained. Its pages are in no list. */
   private drained = NONE;
-  /** The unused bytes that draining could not reduce, and those when it began. */
+  /** The unused bytes that draining could not reduce, and the reserved ones when it began. */
   private irreducibleBytes = 0;
-  private unusedBeforeBytes = 0;
+  private reservedBeforeBytes = 0;
   private fruitlessRounds = 0;
+  private freePages = 0;
 
   // One element for each page. Pages with free blocks of one size form a doubly linked list, as do free pages.
   private sizeClass = new Uint8Array(PAGES_PER_CHUNK);
@@ -179,14 +180,20 @@ export class SlabMemory {
   }
 
   private beginDraining(): void {
-    const { bytes, chunkUsedBytes } = this;
+    const { bytes, chunkUsedBytes, pagesInUse } = this;
+    // A few free pages are no waste, because the moved blocks need them.
+    const countsFreePages = this.freePages >= 2 * PAGES_PER_CHUNK;
     let sparsest = NONE;
+    let mostUnusedBytes = 0;
     // Chunk 0 always stays, because address 0 must stay unused.
     for (let chunk = 1; chunk < bytes.length; chunk++) {
       if (bytes[chunk].length !== CHUNK_BYTES) continue;
-      if (sparsest === NONE || chunkUsedBytes[chunk] < chunkUsedBytes[sparsest]) sparsest = chunk;
+      const unusedBytes = (countsFreePages ? PAGES_PER_CHUNK : pagesInUse[chunk]) * PAGE_UNITS * 8 - chunkUsedBytes[chunk];
+      if (unusedBytes <= mostUnusedBytes) continue;
+      sparsest = chunk;
+      mostUnusedBytes = unusedBytes;
     }
-    this.unusedBeforeBytes = this.unusedBytes;
+    this.reservedBeforeBytes = this.reservedBytes;
     if (sparsest === NONE) {
       this.irreducibleBytes = this.unusedBytes;
       return;
@@ -200,10 +207,9 @@ export class SlabMemory {
   }
 
   private endDraining(): void {
-    const wasNewChunkNeeded = this.unusedBytes - CHUNK_BYTES >= this.unusedBeforeBytes;
     this.releaseChunk(this.drained);
     this.drained = NONE;
-    this.fruitlessRounds = wasNewChunkNeeded ? this.fruitlessRounds + 1 : 0;
+    this.fruitlessRounds = this.reservedBytes >= this.reservedBeforeBytes ? this.fruitlessRounds + 1 : 0;
     if (this.fruitlessRounds >= MOST_FRUITLESS_ROUNDS) this.irreducibleBytes = this.unusedBytes;
   }
 
@@ -297,6 +303,7 @@ export class SlabMemory {
   }
 
   private link(page: number, sizeClass: number): void {
+    if (sizeClass === FREE_PAGE) this.freePages++;
     const next = this.first[sizeClass];
     this.next[page] = next;
     this.previous[page] = NONE;
@@ -305,6 +312,7 @@ export class SlabMemory {
   }
 
   private unlink(page: number, sizeClass: number): void {
+    if (sizeClass === FREE_PAGE) this.freePages--;
     const next = this.next[page];
     const previous = this.previous[page];
     if (previous === NONE) this.first[sizeClass] = next;
