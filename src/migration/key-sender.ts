@@ -10,7 +10,8 @@ import type { Entry } from '../keyspace/entry.js';
 import { Deque } from '../keyspace/store/deque.js';
 import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
 import { DetachedValue, TypeCode } from '../keyspace/value.js';
-import { needsSteps } from '../value-types/index.js';
+import type { Dialect, Extension } from '../rdb/dialect.js';
+import { extensionOf, needsSteps } from '../value-types/index.js';
 import { encodeCommand } from '../resp/command-writer.js';
 import type { KeyHold } from '../server/keys/key-holds.js';
 import type { Server } from '../server/server.js';
@@ -39,6 +40,22 @@ export interface MigrationContext {
   readonly messages: RestoreMessages;
 }
 
+/** The attempt to send a value that the classic format cannot hold. */
+export interface DialectAttempt {
+  readonly extension: Extension;
+  readonly dialect: Dialect;
+  /** The target has refused the other dialect for this key. */
+  readonly isSecond: boolean;
+}
+
+/** A key to send once more. */
+interface RepeatedKey {
+  readonly key: string;
+  readonly replaces: boolean;
+  /** The dialect to try after the target has refused the other one. */
+  readonly secondDialect?: Dialect;
+}
+
 /** A key that is held here and being sent to the target. */
 export class KeyInTransit {
   sizeBytes = 0;
@@ -52,13 +69,16 @@ export class KeyInTransit {
     readonly hold: KeyHold,
     /** Of a large value: the part of the payload that is already serialised. */
     readonly payload: LargePayload | null,
+    readonly attempt: DialectAttempt | null = null,
   ) {}
 }
 
 export class KeySender {
+  /** The dialect in which a value with an extension is sent first. */
+  dialect: Dialect = 'redis';
   private nextKey = 0;
   /** Keys to send once more: the target may have an older value of them. */
-  private repeated: { readonly key: string; readonly replaces: boolean }[] = [];
+  private repeated: RepeatedKey[] = [];
   /** Commands without a reply, in order: RESTORE for a key, or CLIENT KILL for an abandoned connection. */
   private readonly unanswered = new Deque<KeyInTransit | AbandonedLink>();
   private unansweredBytes = 0;
@@ -145,6 +165,15 @@ export class KeySender {
     this.repeated.push({ key, replaces: true });
   }
 
+  /** Sends a key whose payload the target has refused once more, in the other dialect. Returns false if none is left. */
+  tryOtherDialect({ key, replaces, attempt }: KeyInTransit): boolean {
+    // Only these values exist in both dialects.
+    if (attempt?.extension !== 'field-expiry' || attempt.isSecond) return false;
+    this.dialect = attempt.dialect === 'redis' ? 'valkey' : 'redis';
+    this.repeated.push({ key, replaces, secondDialect: this.dialect });
+    return true;
+  }
+
   /** Prepares for a new connection: all unanswered keys are sent once more. */
   restart(): void {
     const unanswered = this.takeUnanswered();
@@ -190,13 +219,17 @@ export class KeySender {
       return 0;
     }
     this.closeAbandonedLinks();
+    const extension = extensionOf(entry);
+    const dialect = repeated?.secondDialect ?? this.dialect;
+    const attempt =
+      extension === null ? null : { extension, dialect, isSecond: repeated?.secondDialect !== undefined };
     if (needsSteps(entry)) {
-      const payload = new LargePayload(entry, this.context.dumpOptions());
-      this.large = new KeyInTransit(key, replaces, entry, hold, payload);
+      const payload = new LargePayload(entry, this.context.dumpOptions(), dialect);
+      this.large = new KeyInTransit(key, replaces, entry, hold, payload, attempt);
       return 0;
     }
-    const sent = new KeyInTransit(key, replaces, entry, hold, null);
-    const payloadBytes = dumps.prepare(entry);
+    const sent = new KeyInTransit(key, replaces, entry, hold, null, attempt);
+    const payloadBytes = dumps.prepare(entry, dialect);
     this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
     if (messages.isBatchFull) this.closeBatch();
     return sent.sizeBytes;

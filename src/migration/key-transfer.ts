@@ -14,6 +14,7 @@
 import { ReplyError, type Reply } from '../client/reply.js';
 import type { Database } from '../keyspace/database.js';
 import { pushAll } from '../platform/arrays.js';
+import { cannotHold } from '../persistence/snapshot/version-choice.js';
 import type { Timer } from '../platform/platform.js';
 import type { Client } from '../server/clients/client.js';
 import { DELETED } from '../keyspace/key-events.js';
@@ -24,6 +25,8 @@ import type { LinkFailure, LinkUser, TargetLink } from './target-link.js';
 const CONNECTING_FAILED = 'IOERR error or timeout connecting to the client';
 const WRITING_FAILED = 'IOERR error or timeout writing to target instance';
 const READING_FAILED = 'IOERR error or timeout reading to target instance';
+/** The errors of RESTORE for a version or a type that the target does not know. */
+const UNREADABLE_PAYLOAD = /^ERR (DUMP payload version|Bad data format)/;
 const SHUTTING_DOWN = 'ERR Server is shutting down, not all keys were moved';
 
 export class KeyTransfer implements LinkUser {
@@ -130,7 +133,7 @@ export class KeyTransfer implements LinkUser {
         continue;
       }
       if (reply instanceof ReplyError) {
-        this.refusal ??= reply;
+        this.noteRefused(answered, reply);
         // A durable target has stored the key, and does not know whether its replicas have it.
         if (reply.code === 'UNCONFIRMED') this.sender.targetCopies?.noteUnsettled(answered.key);
         server.keyHolds.release(answered.hold);
@@ -157,7 +160,25 @@ export class KeyTransfer implements LinkUser {
     else this.end(isUnreachable ? CONNECTING_FAILED : this.failureText());
   }
 
+  /** The first refusal is the reply of MIGRATE, unless the key can be sent in another dialect. */
+  private noteRefused(sent: KeyInTransit, reply: ReplyError): void {
+    const { sender, link } = this;
+    const { key, attempt } = sent;
+    if (attempt === null || !UNREADABLE_PAYLOAD.test(reply.message)) {
+      this.refusal ??= reply;
+    } else if (!sender.tryOtherDialect(sent)) {
+      const reason = cannotHold(
+        { databaseIndex: this.database.index, key, extension: attempt.extension },
+        'the target',
+      );
+      this.refusal ??= new ReplyError(`${reply.message} (${reason})`);
+    } else if (link !== null) {
+      link.dialect = sender.dialect;
+    }
+  }
+
   private connectOver(link: TargetLink): void {
+    this.sender.dialect = link.dialect;
     this.link = link;
     this.isReady = false;
     const { credentials, databaseIndex } = this.request;

@@ -1,14 +1,15 @@
 /** Serialises the present content of a large value piece by piece, so that the server can serve its clients between two pieces. */
 import type { Value } from '../keyspace/value.js';
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
+import type { Dialect } from '../rdb/dialect.js';
 
 export class LargePayload {
   readonly pieces: Buffer[] = [];
   sizeBytes = 0;
   private readonly rest: Generator<Buffer, void>;
 
-  constructor(value: Value, options: DumpOptions) {
-    this.rest = new DumpEncoder(options).pieces(value.freeze());
+  constructor(value: Value, options: DumpOptions, dialect?: Dialect) {
+    this.rest = new DumpEncoder(options).pieces(value.freeze(), dialect);
   }
 
   /** Serialises the next piece, of about 16 KiB. Returns its size, or 0 when the payload is complete. */

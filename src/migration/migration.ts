@@ -36,7 +36,6 @@ export class Migration {
       dumps = new DumpEncoder(dumpOptions());
     };
     config.onChange('rdbcompression', followConfig);
-    config.onChange('list-max-listpack-size', followConfig);
     this.context = {
       server,
       links: this.links,

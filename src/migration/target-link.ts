@@ -7,6 +7,7 @@
 import { ReplyError, type Reply } from '../client/reply.js';
 import { ReplyParser } from '../client/reply-parser.js';
 import type { Connection, ConnectionHandler, Network } from '../platform/platform.js';
+import type { Dialect } from '../rdb/dialect.js';
 import { encodeCommand } from '../resp/command-writer.js';
 import type { Credentials } from './request.js';
 
@@ -52,6 +53,8 @@ interface SetupCommand {
 }
 
 export class TargetLink implements ConnectionHandler {
+  /** The dialect of the RDB format that the target has not refused so far. */
+  dialect: Dialect = 'redis';
   private readonly connection: Connection;
   private readonly parser = new ReplyParser();
   private user: LinkUser | null = null;

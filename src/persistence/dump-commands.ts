@@ -5,11 +5,13 @@ import { DELETED, keyEvent } from '../keyspace/key-events.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
-import { needsSteps } from '../value-types/index.js';
+import { extensionOf, needsSteps } from '../value-types/index.js';
 import { markFor } from './access-marks.js';
 import { LargePayloads } from './large-payloads.js';
 import type { Persistence } from './persistence.js';
 import { decodeDumpPayload, DumpEncoder } from './rdb/dump-payload.js';
+import { propagateRestore } from './restore-propagation.js';
+import { configuredReader, UnwritableData, versionOfKey } from './snapshot/version-choice.js';
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
@@ -73,16 +75,23 @@ function dump(
 ): void {
   const entry = client.database.at(request, 1).forRead();
   if (!entry.exists) return client.reply.nullBulk();
+  const dialect = client.server.config.values['rdb-dialect'];
+  const extension = extensionOf(entry);
+  if (extension !== null) {
+    const found = { databaseIndex: client.database.index, key: entry.key, extension };
+    const version = versionOfKey(found, configuredReader(dialect));
+    if (version instanceof UnwritableData) return client.reply.error(`ERR Can't DUMP: ${version.message}`);
+  }
   const options = {
     version: snapshots.classicVersion,
     compression: client.server.config.values.rdbcompression,
   };
   // A shared encoder would keep the buffer of a large payload.
-  if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry));
+  if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
   const name = `${options.version} ${options.compression}`;
   const encoder = encoders.get(name) ?? new DumpEncoder(options);
   encoders.set(name, encoder);
-  encoder.reply(entry, client.reply);
+  encoder.reply(entry, dialect, client.reply);
 }
 
 interface RestoreOptions {
@@ -111,7 +120,7 @@ function restore(
   if (!decoded.ok) {
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');
     server.log.warning(`RESTORE: ${decoded.reason}`);
-    return reply.error('ERR Bad data format');
+    return reply.error(`ERR Bad data format${decoded.problem === 'format' ? '' : `: ${decoded.reason}`}`);
   }
   if (config.values['sanitize-dump-payload'] !== 'no') server.statistics.dumpPayloadSanitizations++;
   const entry = database.at(request, 1).forWrite();
@@ -129,9 +138,13 @@ function restore(
   entry.replace(decoded.content, atMs);
   entry.access = markFor(options, config.values['maxmemory-policy'], keyspace.accessMark, keyspace.nowMs);
   entry.changed(RESTORED);
-  if (atMs === null || options.isAbsolute) return;
-  const writer = dispatcher.propagateAs(client, request.count + 1)?.text(request.text(0));
-  writer?.copy(request, 1).integer(atMs).copy(request, 3, request.count).text('ABSTTL');
+  propagateRestore(
+    client,
+    request,
+    entry,
+    atMs !== null && !options.isAbsolute,
+    persistence.snapshots.classicVersion,
+  );
 }
 
 /** Parses the options of RESTORE. Returns the text of the error if they are invalid or the key exists. */

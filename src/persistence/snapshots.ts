@@ -13,9 +13,9 @@ import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapsh
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
 import {
   configuredReader,
+  newestExtendedKey,
   UnwritableData,
   versionOfKey,
-  type ExtendedKey,
   type Reader,
 } from './snapshot/version-choice.js';
 
@@ -85,7 +85,7 @@ export class Snapshots {
 
   /** The version of a snapshot of the present dataset for a reader. */
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
-    const found = this.newestExtendedKey();
+    const found = newestExtendedKey(this.server.keyspace);
     return found === null ? this.classicVersion : versionOfKey(found, reader);
   }
 
@@ -99,9 +99,6 @@ export class Snapshots {
     const version = this.fileVersion;
     return version instanceof UnwritableData ? NEWEST_REDIS_VERSION : version;
   }
-
-  /** One of the keys that need the newest extension in the dataset. */
-  newestExtendedKey: () => ExtendedKey | null = () => null;
 
   private frame(
     version: WritableRdbVersion,

@@ -1,6 +1,7 @@
 /** The types of values by their codes. */
 import type { EncodingLimits } from '../keyspace/encoding-limits.js';
-import { DetachedValue, type Value } from '../keyspace/value.js';
+import { DetachedValue, HAS_EXTENSION, type Value } from '../keyspace/value.js';
+import type { Extension } from '../rdb/dialect.js';
 import { corrupt, unsupported } from '../rdb/errors.js';
 import { ValueTypeCode } from '../rdb/format.js';
 import { HASH } from './hash/type.js';
@@ -34,6 +35,11 @@ export function typeOf(value: Value): ValueType {
   return BY_CODE[value.type];
 }
 
+/** The newest extension of the RDB format that a value needs; null if the classic format holds it. */
+export function extensionOf(value: Value): Extension | null {
+  return (value.variant & HAS_EXTENSION) === 0 ? null : typeOf(value).extension(value);
+}
+
 /** A value that is being read from a snapshot or a payload. */
 export interface Load {
   readonly value: DetachedValue;
@@ -48,7 +54,6 @@ export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load 
     const value = new DetachedValue(code, limits);
     return { value, step: load(value) };
   }
-  if (rdbType === ValueTypeCode.Module) return unsupported('The value belongs to a module');
   if (rdbType === ValueTypeCode.ModulePreRelease)
     return unsupported('The value belongs to a module of a Redis pre-release');
   return corrupt(`Unknown RDB encoding type ${String(rdbType)}`);

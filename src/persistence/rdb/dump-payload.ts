@@ -6,21 +6,30 @@
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import type { DetachedValue, Value } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
-import { dialectOf, isReadableVersion } from '../../rdb/dialect.js';
+import {
+  dialectOf,
+  isReadableVersion,
+  NEWEST_REDIS_VERSION,
+  versionFor,
+  type Dialect,
+} from '../../rdb/dialect.js';
 import { MalformedPart } from '../../rdb/errors.js';
 import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { RdbOutput } from '../../rdb/output.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { beginLoad } from '../../value-types/index.js';
+import { extensionOf } from '../../value-types/index.js';
+import type { Steps } from '../../value-types/value-type.js';
+import { beginSupportedLoad } from './unsupported-types.js';
 import { beginValue, runToEnd } from './value-writing.js';
 import { writeFunction } from './writer.js';
 
 /**
  * - `footer`: the version or the checksum is wrong. RESTORE replies "DUMP payload version or checksum are wrong".
  * - `format`: the value cannot be decoded, or is an empty collection. RESTORE replies "Bad data format".
+ * - `unsupported`: this server cannot hold the value. RESTORE adds the reason to that reply.
  */
-export type DumpProblem = 'footer' | 'format';
+export type DumpProblem = 'footer' | 'format' | 'unsupported';
 
 export type DecodedDump<T> =
   | { readonly ok: true; readonly content: T }
@@ -33,33 +42,39 @@ export const WRONG_FOOTER = {
 } as const;
 
 export interface DumpOptions {
+  /** The version for values without an extension. */
   readonly version?: WritableRdbVersion;
   /** `rdbcompression`. */
   readonly compression: boolean;
 }
 
-/** Encodes many payloads, each whole or in steps. */
+/**
+ * Encodes many payloads, each whole or in steps. A value with an extension gets the oldest version of the given dialect that holds
+ * it, or else that of Redis's dialect, which holds all.
+ */
 export class DumpEncoder {
   private readonly output: RdbOutput;
+  private readonly classicVersion: WritableRdbVersion;
 
-  constructor({ compression, version }: DumpOptions) {
-    this.output = new RdbOutput(compression, version);
+  constructor({ compression, version = DEFAULT_RDB_VERSION }: DumpOptions) {
+    this.output = new RdbOutput(compression);
+    this.classicVersion = version;
   }
 
-  whole(value: Value): Buffer {
-    this.prepare(value);
+  whole(value: Value, dialect: Dialect = 'redis'): Buffer {
+    this.prepare(value, dialect);
     return this.output.take();
   }
 
   /** Encodes a payload for {@link moveTo} and returns its length in bytes. Allocates almost nothing. */
-  prepare(value: Value): number {
-    runToEnd(beginValue(this.output, null, value));
+  prepare(value: Value, dialect: Dialect = 'redis'): number {
+    runToEnd(this.begin(value, dialect));
     this.addFooter(new Crc64());
     return this.output.length;
   }
 
-  reply(value: Value, reply: ReplySink): void {
-    const sizeBytes = this.prepare(value);
+  reply(value: Value, dialect: Dialect, reply: ReplySink): void {
+    const sizeBytes = this.prepare(value, dialect);
     reply.bulkBuffer(this.output.collected, 0, sizeBytes);
     this.output.clear();
   }
@@ -72,16 +87,25 @@ export class DumpEncoder {
   }
 
   /** Encodes a frozen value in pieces of about 16 KiB. */
-  *pieces(value: Value): Generator<Buffer, void> {
+  *pieces(value: Value, dialect: Dialect = 'redis'): Generator<Buffer, void> {
     const { output } = this;
     const crc = new Crc64();
-    for (const steps = beginValue(output, null, value); steps.next().done !== true;) {
+    for (const steps = this.begin(value, dialect); steps.next().done !== true;) {
       const piece = output.take();
       crc.update(piece);
       yield piece;
     }
     this.addFooter(crc);
     yield output.take();
+  }
+
+  private begin(value: Value, dialect: Dialect): Steps {
+    const extension = extensionOf(value);
+    this.output.version =
+      extension === null
+        ? this.classicVersion
+        : (versionFor(extension, dialect) ?? versionFor(extension, 'redis') ?? NEWEST_REDIS_VERSION);
+    return beginValue(this.output, null, value);
   }
 
   /** @param crc the checksum of the bytes that were already taken from the output */
@@ -109,7 +133,7 @@ export function decodeDumpPayload(
   input.restart(payload, length - FOOTER_BYTES);
   input.version = payload.readUInt16LE(length - FOOTER_BYTES);
   return decoding(() => {
-    const { value, step } = beginLoad(input.valueType(), limits);
+    const { value, step } = beginSupportedLoad(input.valueType(), input, limits);
     while (!step(input));
     return value.isEmptied ? null : value;
   });
@@ -146,8 +170,10 @@ export function decoding<T>(decode: () => T | null): DecodedDump<T> {
       : { ok: true, content };
   } catch (problem) {
     if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
-    if (problem instanceof MalformedPart) return badFormat(problem.reason);
-    throw problem;
+    if (!(problem instanceof MalformedPart)) throw problem;
+    return problem.code === 'corrupt'
+      ? badFormat(problem.reason)
+      : { ok: false, problem: 'unsupported', reason: problem.reason };
   }
 }
 
@@ -171,7 +197,7 @@ export function hasNoChecksum(payload: Buffer, length: number): boolean {
   return dialectOf(payload.readUInt16LE(footer)) === 'redis' && payload.readBigUInt64LE(footer + 2) === 0n;
 }
 
-function withFooter(body: Buffer, version: number): Buffer {
+export function withFooter(body: Buffer, version: number): Buffer {
   const payload = Buffer.allocUnsafe(body.length + FOOTER_BYTES);
   body.copy(payload);
   payload.writeUInt16LE(version, body.length);

@@ -9,7 +9,8 @@ import { decoding, hasNoChecksum, WRONG_FOOTER, type DecodedDump } from './dump-
 import { isReadableVersion } from '../../rdb/dialect.js';
 import { FOOTER_BYTES } from '../../rdb/format.js';
 import { RdbInput } from '../../rdb/input.js';
-import { beginLoad, type Load } from '../../value-types/index.js';
+import type { Load } from '../../value-types/index.js';
+import { beginSupportedLoad } from './unsupported-types.js';
 
 /** The bytes per slice while the checksum is calculated. */
 const SUMMED_BYTES = 1024 * 1024;
@@ -65,7 +66,7 @@ export class LargeDumpReader {
     const { input } = this;
     const endOffset = input.offset + BUILT_BYTES;
     const built = decoding<DetachedValue | typeof INCOMPLETE>(() => {
-      const { value, step } = (this.load ??= beginLoad(input.valueType(), this.limits));
+      const { value, step } = (this.load ??= beginSupportedLoad(input.valueType(), input, this.limits));
       while (input.offset < endOffset) if (step(input)) return value.isEmptied ? null : value;
       return INCOMPLETE;
     });

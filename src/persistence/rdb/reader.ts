@@ -14,8 +14,8 @@ import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/fo
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
-import { refuseUnsupportedType } from './unsupported-types.js';
-import { beginLoad, type Load } from '../../value-types/index.js';
+import { beginSupportedLoad } from './unsupported-types.js';
+import type { Load } from '../../value-types/index.js';
 
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
@@ -174,7 +174,8 @@ export class RdbReader {
         this.state = 'value';
         return;
       case 'value':
-        if ((this.load ??= this.newLoad()).step(input)) this.finishEntry();
+        this.load ??= beginSupportedLoad(this.type, input, this.options.limits);
+        if (this.load.step(input)) this.finishEntry();
         return;
       case 'module data':
         if (!skipModuleValue(input)) return;
@@ -240,11 +241,6 @@ export class RdbReader {
         this.type = input.valueType();
         this.state = 'key';
     }
-  }
-
-  private newLoad(): Load {
-    refuseUnsupportedType(this.type, this.input);
-    return beginLoad(this.type, this.options.limits);
   }
 
   private finishEntry(): void {

@@ -1,7 +1,16 @@
 /** Chooses the oldest version of a dialect that holds a value or a dataset, or tells which key it cannot hold. */
-import { describeExtension, versionFor, type Dialect, type Extension } from '../../rdb/dialect.js';
+import type { Keyspace } from '../../keyspace/keyspace.js';
+import { TypeCode } from '../../keyspace/value.js';
+import {
+  describeExtension,
+  EXTENSIONS,
+  versionFor,
+  type Dialect,
+  type Extension,
+} from '../../rdb/dialect.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
 import { quoteBytes } from '../../resp/ascii.js';
+import { extensionOf } from '../../value-types/index.js';
 
 const LONGEST_SHOWN_KEY = 128;
 
@@ -24,17 +33,29 @@ export class UnwritableData extends Error {
   override readonly name = 'UnwritableData';
 }
 
-export function versionOfKey(
-  { databaseIndex, key, extension }: ExtendedKey,
-  reader: Reader,
-): WritableRdbVersion | UnwritableData {
-  return (
-    versionFor(extension, reader.dialect) ??
-    new UnwritableData(
-      `the key ${quoteBytes(key.slice(0, LONGEST_SHOWN_KEY))} of database ${databaseIndex} ` +
-        `${describeExtension(extension)}, which ${reader.name} cannot hold`,
-    )
-  );
+/** One of the keys that need the newest extension in a dataset; null if the classic format holds all of it. */
+export function newestExtendedKey({ databases }: Keyspace): ExtendedKey | null {
+  for (const extension of EXTENSIONS) {
+    for (const database of databases) {
+      for (const key of database.table.extendedKeys(
+        extension === 'field-expiry' ? TypeCode.Hash : TypeCode.Stream,
+      )) {
+        if (extensionOf(database.named(key)) === extension)
+          return { databaseIndex: database.index, key, extension };
+      }
+    }
+  }
+  return null;
+}
+
+export function versionOfKey(found: ExtendedKey, reader: Reader): WritableRdbVersion | UnwritableData {
+  return versionFor(found.extension, reader.dialect) ?? new UnwritableData(cannotHold(found, reader.name));
+}
+
+/** The reason why a key is not written for a reader. */
+export function cannotHold({ databaseIndex, key, extension }: ExtendedKey, readerName: string): string {
+  const shown = quoteBytes(key.slice(0, LONGEST_SHOWN_KEY));
+  return `the key ${shown} of database ${databaseIndex} ${describeExtension(extension)}, which ${readerName} cannot hold`;
 }
 
 /** The reader of files and of the replies of DUMP. @param dialect `rdb-dialect` */

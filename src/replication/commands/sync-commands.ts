@@ -164,6 +164,11 @@ function setOption(
       else if (isWord(value, ALL_DIALECTS_CAPABILITY)) options.readsAllDialects = true;
       else if (isWord(value, REDIS_8_CAPABILITY)) options.isRedis8 = true;
       return true;
+    // Redis 8 says with these that it would also take a snapshot without compression or checksum.
+    case 'rdb-no-compress':
+    case 'rdb-no-checksum':
+      options.isRedis8 = true;
+      return true;
     case 'version': {
       const major = /^([0-9]{1,3})\.[0-9]{1,3}\.[0-9]{1,3}$/.exec(value)?.[1];
       if (major === undefined) {

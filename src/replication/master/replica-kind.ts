@@ -3,7 +3,7 @@ import type { Reader } from '../../persistence/snapshot/version-choice.js';
 
 /** The capability by which a replica of this server says that it reads all dialects. */
 export const ALL_DIALECTS_CAPABILITY = 'all-dialects';
-/** Redis announces this capability from 8.0 on, and says nothing else about its version. */
+/** Redis announces this capability from 8.0 on, and never its version. */
 export const REDIS_8_CAPABILITY = 'rdb-channel-repl';
 
 /** The servers that understand only a part of what this server can send. */
