@@ -4,6 +4,7 @@
  */
 import { copyBytes, NO_BYTES } from '../resp/byte-ranges.js';
 import type { EncodingLimits } from './encoding-limits.js';
+import { beginFrozen, endFrozen } from './store/blocks.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
 import { LONGEST_INLINE_BYTES } from './store/records.js';
@@ -114,12 +115,14 @@ export abstract class Value {
 
   /** An independent value with the same content. */
   copy(): DetachedValue {
-    return this.detachedWith(this.outside?.copy());
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.copy());
   }
 
-  /** The present content for the type's `encode`; see {@link LargeValue.freeze}. */
+  /** The present content for the type's `encode`; see {@link LargeValue.freeze}. The caller frees it afterwards. */
   freeze(): DetachedValue {
-    return this.detachedWith(this.outside?.freeze());
+    const { outside } = this;
+    if (outside === null) return this.copy();
+    return this.copyTo(new FrozenValue(this.type, this.limits), outside.freeze());
   }
 
   /** The part that does not lie in a record. */
@@ -152,8 +155,7 @@ export abstract class Value {
     this.showOutside(long);
   }
 
-  private detachedWith(outside: LargeValue | undefined): DetachedValue {
-    const detached = new DetachedValue(this.type, this.limits);
+  private copyTo(detached: DetachedValue, outside: LargeValue | undefined): DetachedValue {
     detached.variant = this.variant;
     if (outside !== undefined) detached.setLarge(outside);
     else {
@@ -164,7 +166,7 @@ export abstract class Value {
   }
 }
 
-/** A value that belongs to no key: one that is being loaded or computed, or a frozen one. A key can take it. */
+/** A value that belongs to no key: one that is being loaded or computed. A key can take it. */
 export class DetachedValue extends Value {
   constructor(type: TypeCode, limits: EncodingLimits) {
     super(limits);
@@ -176,12 +178,25 @@ export class DetachedValue extends Value {
   }
 
   setLarge(large: LargeValue): void {
-    this.free();
+    this.outside?.free();
     this.showOutside(large);
   }
 
   /** Gives the memory back at once, if no key has taken the value. */
   free(): void {
     if (this.outside !== null) this.giveUpOutside().free();
+  }
+}
+
+/** A value that reads the blocks of another one. */
+class FrozenValue extends DetachedValue {
+  constructor(type: TypeCode, limits: EncodingLimits) {
+    super(type, limits);
+    beginFrozen(this);
+  }
+
+  override free(): void {
+    this.showOutside(null);
+    endFrozen(this);
   }
 }

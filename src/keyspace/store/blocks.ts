@@ -1,8 +1,8 @@
 /**
  * The memory of all data: buffers outside of V8's heap, which their owners give back at once.
  *
- * A block that nobody gives back is left to the garbage collector. That is the right way for a block that a snapshot may
- * still read, and it is never an error. Whoever keeps another view of a block must therefore keep the block too.
+ * A block that nobody gives back is left to the garbage collector, which is late but never an error. Whoever keeps another
+ * view of a block must therefore keep the block too.
  */
 import { allocateBytes } from '../../resp/byte-ranges.js';
 import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
@@ -14,9 +14,14 @@ export const BLOCK_OVERHEAD_BYTES = 384;
 /** Some freed blocks are kept as they are, because new objects for a block cost more than most commands. */
 const LARGEST_KEPT_BYTES = 128 * 1024;
 const MOST_KEPT_BYTES = 1024 * 1024;
+/** The objects of a new block take about as long as copying so many bytes. */
+const MOVE_COST_BYTES = 8 * 1024;
 
 const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
 let keptBytes = 0;
+let frozenValues = 0;
+const sharedBlocks: Buffer[] = [];
+const forgottenValues = new FinalizationRegistry<null>(endFrozen);
 /** Null in a process that is not only a server. Each block is a buffer of its own there. */
 let regions: Regions | null = null;
 
@@ -49,30 +54,56 @@ export function freeBlock(block: Buffer): void {
   if (length === 0) return;
   if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
   else if (length > LARGEST_KEPT_BYTES) regions?.free(block);
-  else if (regions === null || regions.includes(block)) {
+  else if (regions?.isLeaving(block) === true) regions.free(block);
+  else {
     if (keptBytes + length > MOST_KEPT_BYTES) dropKeptBlocks();
     kept[classOf(length)].push(block);
     keptBytes += length;
   }
 }
 
-/** The block to use from now on: a copy, if this one lies in a retired region. The old one stays readable. */
+/** As {@link freeBlock}, for a block that a frozen value may still read. */
+export function freeSharedBlock(block: Buffer): void {
+  if (frozenValues === 0) freeBlock(block);
+  else if (regions !== null) sharedBlocks.push(block);
+}
+
+export function hasFrozenValues(): boolean {
+  return frozenValues > 0;
+}
+
+/** Shared blocks stay until {@link endFrozen} is called for this value, or until it is garbage. */
+export function beginFrozen(value: object): void {
+  frozenValues++;
+  forgottenValues.register(value, null, value);
+}
+
+export function endFrozen(value: object | null): void {
+  if (value !== null && !forgottenValues.unregister(value)) return;
+  if (--frozenValues === 0) for (const block of sharedBlocks.splice(0)) freeBlock(block);
+}
+
+/** The block to use from now on: a copy, if this one should leave its place. Frozen values can still read the old one. */
 export function relocateBlock(block: Buffer): Buffer {
   const { length } = block;
-  if (regions === null || length === 0 || length > LARGEST_CLASS_BYTES || regions.includes(block)) return block;
+  if (regions === null || length === 0 || length > LARGEST_CLASS_BYTES || !regions.isLeaving(block))
+    return block;
   if (blockCounts.movableBytes <= 0) {
     blockCounts.movableBytes = -1;
     return block;
   }
-  blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - BLOCK_OVERHEAD_BYTES);
-  const copy = allocateBlock(length);
+  const copy = regions.includes(block) ? regions.allocateInHole(length) : regions.allocate(length);
+  if (copy === null) return block;
+  blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - MOVE_COST_BYTES);
   copy.set(block);
+  freeSharedBlock(block);
   return copy;
 }
 
-/** Must be called before regions are retired. */
+/** Must be called before regions are retired or drained. */
 export function dropKeptBlocks(): void {
-  for (const blocks of kept) for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) regions?.free(block);
+  for (const blocks of kept)
+    for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) regions?.free(block);
   keptBytes = 0;
 }
 

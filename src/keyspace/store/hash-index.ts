@@ -247,7 +247,8 @@ export class HashIndex {
     const { segments, size } = this;
     if (size === 0) return 0;
     const slots = segments.length === 1 ? segments[0].slotMask + 1 : 1 << SEGMENT_SLOT_BITS;
-    const chosen = size < segments.length * slots * LEAST_LOAD_FOR_TRIES ? this.segmentOf(random.integer(size)) : null;
+    const chosen =
+      size < segments.length * slots * LEAST_LOAD_FOR_TRIES ? this.segmentOf(random.integer(size)) : null;
     for (;;) {
       const { cells, slotMask } = chosen ?? segments[random.integer(segments.length)];
       const slot = random.integer(chosen === null ? Math.max(slots, slotMask + 1) : slotMask + 1);

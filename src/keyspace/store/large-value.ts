@@ -22,13 +22,13 @@ export abstract class LargeValue {
 
   /**
    * The present content for the type's `encode`. Later changes do not affect it. It shares the blocks, so it costs a small
-   * part of a copy, and its own {@link free} does nothing.
+   * part of a copy. It is never freed.
    */
   abstract freeze(): LargeValue;
 
   /** Replaces each block by the result of `relocateBlock`. */
   abstract relocate(): void;
 
-  /** Gives back the blocks that no frozen value shares. The value is not used afterwards. */
+  /** Gives back the blocks, with `freeSharedBlock` those that were frozen. The value is not used afterwards. */
   abstract free(): void;
 }

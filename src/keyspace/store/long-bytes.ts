@@ -1,7 +1,14 @@
 /** A string or a packed collection in a block of its own, because it is too long for a record or belongs to no key. */
 import { copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
-import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock, relocateBlock } from './blocks.js';
+import {
+  allocateBlock,
+  BLOCK_OVERHEAD_BYTES,
+  freeBlock,
+  freeSharedBlock,
+  hasFrozenValues,
+  relocateBlock,
+} from './blocks.js';
 import { LargeValue } from './large-value.js';
 
 /** Bytes that grow get this share as spare room, so that growth takes constant time for each byte. */
@@ -28,7 +35,7 @@ export class LongBytes extends LargeValue {
     const roomBytes = old.length;
     this.length = length;
     const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length) + 256;
-    if (length <= roomBytes && !isRoomy && !this.isShared) return;
+    if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) return;
     const spareBytes = length > roomBytes ? Math.floor(keptBytes * SPARE_SHARE) : 0;
     const block = allocateBlock(Math.min(Math.max(length, keptBytes + spareBytes), LONGEST_BUFFER_BYTES));
     copyBytes(old, 0, block, 0, keptBytes);
@@ -49,7 +56,7 @@ export class LongBytes extends LargeValue {
     frozen.block = this.block;
     frozen.length = this.length;
     frozen.count = this.count;
-    frozen.isShared = this.isShared = true;
+    this.isShared = true;
     return frozen;
   }
 
@@ -58,7 +65,8 @@ export class LongBytes extends LargeValue {
   }
 
   free(): void {
-    if (!this.isShared) freeBlock(this.block);
+    if (this.isShared) freeSharedBlock(this.block);
+    else freeBlock(this.block);
     this.block = NO_BYTES;
     this.isShared = false;
   }

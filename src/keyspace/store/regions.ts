@@ -1,5 +1,7 @@
 /**
  * Cuts blocks from large buffers, and joins the holes that freed blocks leave, so that memory of one size serves any other.
+ * When the holes are too small for the blocks that are wanted, the sparsest windows are drained: they serve no blocks for a
+ * while, and the owners move theirs into other holes.
  *
  * Node has no call that gives memory back to the system. The C library does so by itself only for a buffer of more than
  * 32 MiB, when the garbage collector has freed it. So a region has at least that size; its pages take no memory before they
@@ -12,6 +14,9 @@ const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
 const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
 /** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
 const GROWTH = 1 / 16;
+const SMALLEST_WINDOW_BYTES = 2 * 1024 * 1024;
+/** The position of a hole that is in no list, because its window is being drained. */
+const PARKED = -1;
 
 class Region {
   usedBytes = 0;
@@ -20,6 +25,7 @@ class Region {
   readonly blocks = new Map<number, Extent>();
   readonly holesByStart = new Map<number, Extent>();
   readonly holesByEnd = new Map<number, Extent>();
+  readonly drainedWindows = new Set<number>();
 
   /** @param buffer null when the region is retired */
   constructor(public buffer: ArrayBuffer | null) {}
@@ -37,6 +43,9 @@ export class Regions {
   /** The bytes of all blocks, and those that the process has taken for them. Retired regions do not count. */
   usedBytes = 0;
   touchedBytes = 0;
+  /** The size of the last block for which no hole had room. The reader sets it to 0. */
+  unfittingBytes = 0;
+  private windowBytes = SMALLEST_WINDOW_BYTES;
   private readonly regions = new Map<ArrayBufferLike, Region>();
   private newest: Region | null = null;
   /** By class: the holes that have room for a block of it. */
@@ -48,14 +57,19 @@ export class Regions {
 
   /** @param sizeBytes the size of a class */
   allocate(sizeBytes: number): Buffer {
-    const extent = this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes);
-    const { region, start } = extent;
-    region.blocks.set(start, extent);
-    region.usedBytes += sizeBytes;
-    this.usedBytes += sizeBytes;
-    const block = withView(Buffer.from(region.buffer as ArrayBuffer, start, sizeBytes));
-    this.abandoned.register(block, extent);
-    return block;
+    return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
+  }
+
+  /** As {@link allocate}; null if the process would need more memory for it. */
+  allocateInHole(sizeBytes: number): Buffer | null {
+    const extent = this.takeHole(sizeBytes);
+    return extent === null ? null : this.blockOf(extent);
+  }
+
+  /** Whether a block should move: it lies in a retired region or in a window that is being drained. */
+  isLeaving(block: Buffer): boolean {
+    const region = this.regions.get(block.buffer);
+    return region === undefined || this.isDrained(region, block.byteOffset, block.length);
   }
 
   /** False for a block of a retired region. */
@@ -92,6 +106,59 @@ export class Regions {
     return this.regions.size < before;
   }
 
+  /** Begins to drain windows that have room for blocks of a size. The holes of the others must take their blocks. */
+  beginDraining(sizeBytes: number): void {
+    const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 2 * sizeBytes));
+    const windows: { region: Region; number: number; holeBytes: number }[] = [];
+    for (const region of this.regions.values()) {
+      const first = windows.length;
+      for (let number = 0; number * windowBytes < region.touchedBytes; number++)
+        windows.push({ region, number, holeBytes: 0 });
+      for (const hole of region.holesByStart.values())
+        windows[first + Math.floor(hole.start / windowBytes)].holeBytes += hole.sizeBytes;
+    }
+    windows.sort((a, b) => b.holeBytes - a.holeBytes);
+    const count = Math.max(1, Math.floor((this.touchedBytes - this.usedBytes) / windowBytes));
+    for (const { region, number } of windows.slice(0, count)) region.drainedWindows.add(number);
+    for (const region of this.regions.values()) this.listHolesAgain(region, region.drainedWindows.size > 0);
+  }
+
+  endDraining(): void {
+    for (const region of this.regions.values()) {
+      const wasDrained = region.drainedWindows.size > 0;
+      region.drainedWindows.clear();
+      this.listHolesAgain(region, wasDrained);
+    }
+  }
+
+  private listHolesAgain(region: Region, hasChanged: boolean): void {
+    for (const hole of hasChanged ? [...region.holesByStart.values()] : []) {
+      if ((hole.position === PARKED) === this.isDrained(region, hole.start, hole.sizeBytes)) continue;
+      this.removeHole(hole);
+      this.addHole(region, hole.start, hole.start + hole.sizeBytes);
+    }
+  }
+
+  /** A hole that has the size of a window is what draining is for, so it serves blocks at once. */
+  private isDrained({ drainedWindows }: Region, start: number, sizeBytes: number): boolean {
+    const { windowBytes } = this;
+    if (drainedWindows.size === 0 || sizeBytes >= windowBytes) return false;
+    return (
+      drainedWindows.has(Math.floor(start / windowBytes)) ||
+      drainedWindows.has(Math.floor((start + sizeBytes - 1) / windowBytes))
+    );
+  }
+
+  private blockOf(extent: Extent): Buffer {
+    const { region, start, sizeBytes } = extent;
+    region.blocks.set(start, extent);
+    region.usedBytes += sizeBytes;
+    this.usedBytes += sizeBytes;
+    const block = withView(Buffer.from(region.buffer as ArrayBuffer, start, sizeBytes));
+    this.abandoned.register(block, extent);
+    return block;
+  }
+
   private takeHole(sizeBytes: number): Extent | null {
     for (let sizeClass = classOf(sizeBytes); sizeClass < CLASS_COUNT; sizeClass++) {
       const hole = this.holes[sizeClass].at(-1);
@@ -105,6 +172,7 @@ export class Regions {
   }
 
   private takeUntouched(sizeBytes: number): Extent {
+    this.unfittingBytes = sizeBytes;
     let region = this.newest;
     if (region === null || region.touchedBytes + sizeBytes > (region.buffer?.byteLength ?? 0)) {
       const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), LARGEST_REGION_BYTES);
@@ -132,14 +200,15 @@ export class Regions {
   private addHole(region: Region, start: number, end: number): void {
     const list = this.holes[classOfHole(end - start)];
     const hole = { region, start, sizeBytes: end - start, position: list.length };
-    list.push(hole);
+    if (this.isDrained(region, start, end - start)) hole.position = PARKED;
+    else list.push(hole);
     region.holesByStart.set(start, hole);
     region.holesByEnd.set(end, hole);
   }
 
   private removeHole(hole: Extent): void {
     const list = this.holes[classOfHole(hole.sizeBytes)];
-    const last = list.pop() as Extent;
+    const last = hole.position === PARKED ? hole : (list.pop() as Extent);
     if (last !== hole) list[(last.position = hole.position)] = last;
     hole.region.holesByStart.delete(hole.start);
     hole.region.holesByEnd.delete(hole.start + hole.sizeBytes);

@@ -188,7 +188,8 @@ export class SlabMemory {
     // Chunk 0 always stays, because address 0 must stay unused.
     for (let chunk = 1; chunk < bytes.length; chunk++) {
       if (bytes[chunk].length !== CHUNK_BYTES) continue;
-      const unusedBytes = (countsFreePages ? PAGES_PER_CHUNK : pagesInUse[chunk]) * PAGE_UNITS * 8 - chunkUsedBytes[chunk];
+      const unusedBytes =
+        (countsFreePages ? PAGES_PER_CHUNK : pagesInUse[chunk]) * PAGE_UNITS * 8 - chunkUsedBytes[chunk];
       if (unusedBytes <= mostUnusedBytes) continue;
       sparsest = chunk;
       mostUnusedBytes = unusedBytes;

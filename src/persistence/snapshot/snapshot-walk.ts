@@ -20,7 +20,7 @@ import type { Keyspace, SnapshotObserver } from '../../keyspace/keyspace.js';
 import type { Entry } from '../../keyspace/entry.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { Deque } from '../../keyspace/store/deque.js';
-import type { Value } from '../../keyspace/value.js';
+import type { DetachedValue } from '../../keyspace/value.js';
 import type { Timer, Timers } from '../../platform/platform.js';
 import type { Access } from '../access-marks.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
@@ -66,7 +66,7 @@ interface Section {
 interface LargeEntry {
   readonly section: Section;
   readonly key: string;
-  readonly value: Value;
+  readonly value: DetachedValue;
   readonly expireAtMs: number;
   readonly access: Access;
 }
@@ -105,7 +105,7 @@ export class SnapshotWalk implements SnapshotObserver {
   private selected = -1;
   private earlySelected = -1;
   private readonly largeEntries = new Deque<LargeEntry>();
-  private current: Steps | null = null;
+  private current: { readonly value: DetachedValue; readonly steps: Steps } | null = null;
   private timer: Timer | null = null;
   private isPaused = false;
   private isScheduled = false;
@@ -244,7 +244,7 @@ export class SnapshotWalk implements SnapshotObserver {
   /** Does the next piece of work. Returns false when there is nothing left. */
   private step(): boolean {
     if (this.current !== null) {
-      if (this.current.next().done === true) this.current = null;
+      if (this.current.steps.next().done === true) this.endLarge();
     } else if (this.earlyOutput.length > 0) {
       const bytes = this.earlyOutput.take();
       this.output.raw(bytes);
@@ -305,7 +305,12 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private beginLarge({ section, key, value, expireAtMs, access }: LargeEntry): void {
     this.select(section);
-    this.current = this.writer.entry(key, value, expireAtMs, access);
+    this.current = { value, steps: this.writer.entry(key, value, expireAtMs, access) };
+  }
+
+  private endLarge(): void {
+    this.current?.value.free();
+    this.current = null;
   }
 
   private select(section: Section): void {
@@ -316,6 +321,8 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private end(): void {
     this.isRunning = false;
+    this.endLarge();
+    while (this.largeEntries.length > 0) this.largeEntries.popFront()?.value.free();
     this.timer?.cancel();
     this.timer = null;
     if (this.keyspace.snapshot === this) this.keyspace.snapshot = null;

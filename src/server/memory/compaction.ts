@@ -16,7 +16,7 @@ import type { Server } from '../server.js';
 const MIB = 1024 * 1024;
 const RECORDS_PER_SLICE = 2000;
 const VALUES_PER_SLICE = 2000;
-const MOVED_BYTES_PER_SLICE = MIB;
+const MOVED_BYTES_PER_SLICE = 4 * MIB;
 const PAUSE_MS = 1;
 /** Regions may have so many bytes in holes, and this share of their used bytes more. */
 const ALLOWED_HOLE_BYTES = 8 * MIB;
@@ -31,10 +31,11 @@ export class Compaction {
   /** The records that were moved, for INFO. */
   movedRecords = 0;
   private regions: Regions | null = null;
-  /** The tables whose blocks may still lie in retired regions; null if no region is being left. */
+  /** The tables whose blocks may still lie in places that are being left; null if there are none. */
   private unmoved: KeyTable[] | null = null;
   private checksWithHoles = 0;
   private isPurging = false;
+  private hasRetired = false;
   private timer: Timer | null = null;
   private readonly keyspace: Keyspace;
 
@@ -67,7 +68,8 @@ export class Compaction {
   /** The periodic work. */
   check(): void {
     const { regions } = this;
-    const hasHoles = regions !== null && regions.touchedBytes - regions.usedBytes > this.allowedBytes(regions);
+    const hasHoles =
+      regions !== null && regions.touchedBytes - regions.usedBytes > this.allowedBytes(regions);
     this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
     this.work();
   }
@@ -76,7 +78,8 @@ export class Compaction {
   work(): void {
     // A suspended command may have entries.
     if (this.server.dispatcher.isExecuting) return;
-    if (this.keyspace.freeDiscarded(VALUES_PER_SLICE) || this.moveRecords() || this.moveBlocks()) this.schedule();
+    if (this.keyspace.freeDiscarded(VALUES_PER_SLICE) || this.moveRecords() || this.moveBlocks())
+      this.schedule();
     if (blockCounts.garbageBytes < MOST_GARBAGE_BYTES || this.regions === null) return;
     blockCounts.garbageBytes = 0;
     this.server.platform.memory.requestCollection();
@@ -105,28 +108,39 @@ export class Compaction {
   private moveBlocks(): boolean {
     const { regions, keyspace } = this;
     if (regions === null) return false;
-    if (this.unmoved === null) {
-      if (this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
-      dropKeptBlocks();
-      // The blocks of a table that is being loaded, or that only a snapshot reads, would stay where they are.
-      const mayMove = this.server.persistenceStatus.loading === null && !keyspace.hasDiscarded;
-      if (!mayMove) return false;
-      const hasRetired = regions.retire(this.allowedBytes(regions), regions.usedBytes * MOVED_SHARE + MIB);
-      this.checksWithHoles = PATIENT_CHECKS - 1;
-      this.isPurging = false;
-      if (!hasRetired) return false;
-      this.unmoved = keyspace.databases.map(({ table }) => table);
-    }
+    if (this.unmoved === null && !this.beginMoving(regions)) return false;
+    const unmoved = (this.unmoved ??= keyspace.databases.map(({ table }) => table));
     blockCounts.movableBytes = MOVED_BYTES_PER_SLICE;
-    while (this.unmoved.at(-1)?.relocate(VALUES_PER_SLICE) === true) this.unmoved.pop();
-    if (this.unmoved.length > 0) return true;
+    while (unmoved.at(-1)?.relocate(VALUES_PER_SLICE) === true) unmoved.pop();
+    if (unmoved.length > 0) return true;
     this.unmoved = null;
+    regions.endDraining();
+    regions.unfittingBytes = 0;
+    if (!this.hasRetired) return false;
     keyspace.clearEntries();
     blockCounts.garbageBytes = Infinity;
     return false;
   }
 
+  /** Drains windows if the process grows in spite of holes, and retires regions if the holes last. */
+  private beginMoving(regions: Regions): boolean {
+    const { unfittingBytes, touchedBytes, usedBytes } = regions;
+    regions.unfittingBytes = 0;
+    // The blocks of a table that is being loaded, or that only a snapshot reads, would stay where they are.
+    if (this.server.persistenceStatus.loading !== null || this.keyspace.hasDiscarded) return false;
+    const drains = unfittingBytes > 0 && touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
+    if (!drains && this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
+    dropKeptBlocks();
+    if (drains) regions.beginDraining(unfittingBytes);
+    this.hasRetired = !drains && regions.retire(this.allowedBytes(regions), usedBytes * MOVED_SHARE + MIB);
+    this.checksWithHoles = drains ? 0 : PATIENT_CHECKS - 1;
+    this.isPurging = false;
+    return drains || this.hasRetired;
+  }
+
   private allowedBytes({ usedBytes }: Regions): number {
-    return this.isPurging ? MIB + (usedBytes * ALLOWED_HOLE_SHARE) / 4 : ALLOWED_HOLE_BYTES + usedBytes * ALLOWED_HOLE_SHARE;
+    return this.isPurging
+      ? MIB + (usedBytes * ALLOWED_HOLE_SHARE) / 4
+      : ALLOWED_HOLE_BYTES + usedBytes * ALLOWED_HOLE_SHARE;
   }
 }

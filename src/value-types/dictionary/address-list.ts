@@ -3,7 +3,13 @@
  *
  * A frozen list shares the chunks. A chunk is copied before its first change after that.
  */
-import { allocateBlock, freeBlock, relocateBlock, wordsOf } from '../../keyspace/store/blocks.js';
+import {
+  allocateBlock,
+  freeBlock,
+  freeSharedBlock,
+  relocateBlock,
+  wordsOf,
+} from '../../keyspace/store/blocks.js';
 
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
@@ -97,5 +103,6 @@ export class AddressList {
 
   private freeChunk(chunk: number): void {
     if (this.generations[chunk] === this.generation) freeBlock(this.blocks[chunk]);
+    else freeSharedBlock(this.blocks[chunk]);
   }
 }

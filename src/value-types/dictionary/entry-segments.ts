@@ -8,7 +8,14 @@
  *
  * A frozen value shares the segments. A segment is copied before its first change in place after that.
  */
-import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock, relocateBlock, wordsOf } from '../../keyspace/store/blocks.js';
+import {
+  allocateBlock,
+  BLOCK_OVERHEAD_BYTES,
+  freeBlock,
+  freeSharedBlock,
+  relocateBlock,
+  wordsOf,
+} from '../../keyspace/store/blocks.js';
 import { copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { touchWords } from '../../keyspace/store/prefetchable.js';
@@ -239,6 +246,7 @@ export class EntrySegments {
     const bytes = this.bytes[segment];
     if (bytes.length > 0) this.sizeBytes -= bytes.length + BLOCK_OVERHEAD_BYTES;
     if (this.generations[segment] === this.generation) freeBlock(bytes);
+    else freeSharedBlock(bytes);
   }
 
   private setSegment(segment: number, bytes: Buffer): void {
