@@ -44,7 +44,13 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
   const service = member.dataService;
   if (service === null || service.server.persistenceStatus.loading !== null) return false;
   const { group, role } = service.replication;
-  if (!group.isEnabled) return role?.link.isUp ?? true;
+  // Before its start a replica has no role. A plain server beside durable ones is no member, whatever data it has.
+  if (!group.hasStarted) return false;
+  if (!group.isEnabled)
+    return (
+      (role?.link.isUp ?? true) &&
+      serversIn(scene, groupOf(name)).every((each) => acknowledgementsAt(each) === 0)
+    );
   // The last record of a change may be on the master alone. Then only the master can lead the group.
   if (group.record?.former !== null || !group.isMember) return false;
   const record = latestRecord(scene, service);
