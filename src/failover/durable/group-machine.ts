@@ -232,13 +232,13 @@ export class GroupMachine {
   #acceptLoss(step: Step): void {
     const { member } = this;
     this.#endCandidacy(step);
-    if (!this.#isEnabled || member.record === null) return;
+    if (!this.#isEnabled) return;
     const term = termAfter(member.presentId, [member.promised]);
     member.promise(term);
     const victory: Victory = {
       kind: 'won',
       term,
-      record: member.record,
+      record: member.record ?? foundingRecord(member, step.facts),
       manner: 'alone',
       voters: [],
       ownAddresses: [],
@@ -337,10 +337,12 @@ export class GroupMachine {
     const hasOtherData =
       other !== null &&
       (membershipsOf(other).some(isFormed) || (step.facts.isEmpty && !hasLedAlone(replica)));
-    if (hasOtherData && (own === null || !membershipsOf(own).some(isFormed))) {
+    // The operator has chosen this server's data, for example over those of a replica that has missed the end of its group.
+    const isChosen = 'isForced' in this.#role && this.#role.isForced && !step.facts.isEmpty;
+    if (hasOtherData && !isChosen && (own === null || !membershipsOf(own).some(isFormed))) {
       this.#standAside(step);
-    } else if (leader !== null && compareTerms(replica.promised, member.promised) > 0) {
-      // The replica ignores this master until it has a later term. Its next visits must not delay the campaign.
+    } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
+      // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
       if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs();
     }
   }
@@ -349,7 +351,10 @@ export class GroupMachine {
   #standAside(step: Step): void {
     if (this.leader !== null) {
       this.refusal = 'a replica has the data of a durable group, and this server has not';
-      const text = `This server does not lead: ${this.refusal}. Make a replica the master.`;
+      const otherwise = step.facts.isEmpty
+        ? ''
+        : ', or use ACCEPT-LOSS here if this server has the later data';
+      const text = `This server does not lead: ${this.refusal}. Make a replica the master${otherwise}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
     }
     this.#endCandidacy(step);

@@ -96,3 +96,27 @@ it.each([0, 1])(
     group.untilWrites('a');
   },
 );
+
+it('a forced master with data does not yield to a member of a group that has ended without it', () => {
+  const group = new Group(NAMES);
+  group.kill('c');
+  for (const name of ['a', 'b']) set(group, name, 0);
+  group.call('b', 'REPLICAOF', 'NO', 'ONE');
+  group.point('a', 'b');
+  expect(group.call('b', 'SET', 'key', 'value')).toBe('OK');
+  for (const name of ['a', 'b']) set(group, name, 2);
+  // Only the former master could tell c that its group has ended.
+  group.virtualWorld.network.partition(['a'], ['c']);
+  group.restart('c');
+  group.advance(100);
+  group.point('c', 'b');
+  group.advance(3000);
+  expect(group.info('b').durable_state).toBe('not-leading');
+
+  expect(group.call('b', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
+  group.advance(3000);
+  expect(group.info('b').durable_state).toBe('leading');
+  for (const value of [0, 2]) set(group, 'c', value);
+  group.untilWrites('b');
+  expect(group.call('c', 'GET', 'key')).toBe('value');
+});
