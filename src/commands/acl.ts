@@ -6,7 +6,8 @@ import { requestOf } from '../resp/command-writer.js';
 import { writeBulks } from '../resp/reply-sink.js';
 import type { Request } from '../resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
-import { hasBlanks, type Selector } from '../server/acl/selector.js';
+import { hasBlanks } from '../server/acl/rule-words.js';
+import type { Selector } from '../server/acl/selector.js';
 import type { Client } from '../server/clients/client.js';
 import {
   ACL_CATEGORIES,
@@ -67,7 +68,7 @@ function deleteUsers(client: Client, request: Request): void {
     client.reply.error("ERR The 'default' user cannot be removed");
     return;
   }
-  client.reply.integer(names.filter((name) => acl.deleteUser(name, client)).length);
+  client.reply.integer(acl.deleteUsers(names, client));
 }
 
 function getUser(client: Client, request: Request): void {

@@ -3,6 +3,7 @@
  * the subscriptions and delivers messages. In cluster mode the cluster's gate checks the slots of shard
  * channels.
  */
+import type { BytesMap } from '../resp/bytes-map.js';
 import { matchesGlob } from '../resp/glob.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
@@ -60,17 +61,13 @@ function forwardMessage(client: Client, args: string[], sharded: boolean): void 
  * PUBSUB CHANNELS and SHARDCHANNELS: the channels with subscribers, optionally only those that match a
  * pattern.
  */
-function writeChannels(client: Client, args: string[], channels: ReadonlyMap<string, unknown>): void {
+function writeChannels(client: Client, args: string[], channels: BytesMap<unknown>): void {
   const names = [...channels.keys()].filter((name) => args.length < 3 || matchesGlob(args[2], name));
   client.reply.arrayHeader(names.length);
   for (const name of names) client.reply.bulk(name);
 }
 
-function writeCounts(
-  client: Client,
-  args: string[],
-  channels: ReadonlyMap<string, ReadonlySet<Client>>,
-): void {
+function writeCounts(client: Client, args: string[], channels: BytesMap<ReadonlySet<Client>>): void {
   client.reply.arrayHeader((args.length - 2) * 2);
   for (let i = 2; i < args.length; i++) {
     client.reply.bulk(args[i]);

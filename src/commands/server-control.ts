@@ -1,5 +1,6 @@
 /** Commands about the server as a whole: SHUTDOWN, MONITOR, TIME, LOLWUT. */
 import { REDIS_VERSION, VEDETTE_VERSION } from '../config/version.js';
+import { BytesSet } from '../resp/bytes-map.js';
 import type { Request } from '../resp/request.js';
 import { isWord } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
@@ -10,7 +11,7 @@ import { SYNTAX_ERROR } from './error-texts.js';
 
 /** The options of SHUTDOWN; null when they are invalid. */
 function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null {
-  const words = new Set<string>();
+  const words = new BytesSet();
   for (const arg of args.slice(1)) {
     const word = ['nosave', 'save', 'now', 'force', 'abort'].find((known) => isWord(arg, known));
     if (word === undefined) return null;

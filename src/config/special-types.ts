@@ -3,7 +3,7 @@
  * limits, percentiles, signal options, OOM scores, the working directory.
  */
 
-import { isWord, quoteBytes } from '../resp/ascii.js';
+import { asWord, isWord, quoteBytes } from '../resp/ascii.js';
 import { parseDouble } from '../resp/numbers.js';
 import { accepted, refused } from './directive.js';
 import type { Directive, ParseContext, Parsed, RewriteLine, Traits } from './directive.js';
@@ -88,10 +88,12 @@ export function bindAddresses(
     defaultValue,
     type: {
       severalWords: true,
-      parse: (words) =>
-        words.length > MOST_BIND_ADDRESSES
-          ? refused('Too many bind addresses specified.')
-          : accepted([...withoutEmpty(words)]),
+      parse: (words) => {
+        if (words.length > MOST_BIND_ADDRESSES) return refused('Too many bind addresses specified.');
+        // A single word of a file is split again, so quotes would not keep such an address together.
+        if (words.some((word) => /[\0- "']/.test(word))) return refused('Invalid bind address');
+        return accepted([...withoutEmpty(words)]);
+      },
       format: (addresses) => addresses.join(' '),
       equals: equalLists,
       clearingWords: defaultValue.join(' '),
@@ -130,7 +132,8 @@ export function masterAddress(traits: Traits = {}): Directive<MasterAddress | nu
       format,
       equals: (a, b) => format(a) === format(b),
       clearingWords: 'no one',
-      rewrite: (address) => (address === null ? [] : [{ text: format(address), force: true }]),
+      rewrite: (address) =>
+        address === null ? [] : [{ text: `${asWord(address.host)} ${address.port}`, force: true }],
     },
   };
 }

@@ -9,9 +9,13 @@ import type { Platform } from '../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../resp/ascii.js';
 import { LogDestination, type LogFormat, type RoleCharacter } from './destination.js';
 import { LEVEL_NUMBERS, type LineLevel, type LogLevel } from './levels.js';
+import { oneLine } from './one-line.js';
 
 export type { LogFormat, RoleCharacter } from './destination.js';
 export type { LineLevel, LogLevel } from './levels.js';
+
+/** A longer text is cut, because it may quote megabytes that a peer has sent. */
+const LONGEST_TEXT = 16 * 1024;
 
 /** Additional data of a line. It appears only with `log-format json`. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
@@ -109,10 +113,11 @@ export class ServerLog implements Logger {
     return this.pino.isLevelEnabled(level);
   }
 
-  /** Redis's format keeps the bytes. JSON needs Unicode text. */
-  private message(text: string): string {
+  /** Redis's format keeps the bytes, except for control characters. JSON needs Unicode text. */
+  private message(whole: string): string {
+    const text = whole.length > LONGEST_TEXT ? `${whole.slice(0, LONGEST_TEXT)}...` : whole;
     const bytes = hasOnlyBytes(text) ? text : bytesFromText(text);
-    return this.destination.format === 'json' ? textFromBytes(bytes) : bytes;
+    return this.destination.format === 'json' ? textFromBytes(bytes) : oneLine(bytes);
   }
 }
 

@@ -6,6 +6,7 @@
  * cannot block there.
  */
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
+import { BytesSet } from '../resp/bytes-map.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 import { migrateCommand } from './command.js';
@@ -94,7 +95,7 @@ export class Migration {
       reply.error(CANNOT_WAIT);
       return;
     }
-    const keys = [...new Set(request.keys)];
+    const keys = [...new BytesSet(request.keys)];
     const copies = request.copies ? null : server.targetCopies;
     // The search stops at the first existing key. The transfer looks up the others when it sends them.
     const first = keys.findIndex(

@@ -5,6 +5,8 @@
 
 const IPV4_PART = '(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
 const IPV4 = new RegExp(`^${IPV4_PART}(?:\\.${IPV4_PART}){3}$`);
+/** The name or number of an interface. Addresses are written into files and replies without quotes. */
+const IPV6_ZONE = /^[\w.:-]{1,32}$/;
 const IPV6_GROUP = /^[0-9a-fA-F]{1,4}$/;
 
 /** 4 or 6 for a numeric address, 0 for anything else. */
@@ -19,7 +21,7 @@ export function isNumericAddress(host: string): boolean {
 
 function isIpv6(host: string): boolean {
   const zoneAt = host.indexOf('%');
-  if (zoneAt === host.length - 1) return false;
+  if (zoneAt >= 0 && !IPV6_ZONE.test(host.slice(zoneAt + 1))) return false;
   const address = zoneAt < 0 ? host : host.slice(0, zoneAt);
   const halves = address.split('::');
   if (halves.length > 2) return false;

@@ -1,4 +1,5 @@
 /** The scripts that servers have accepted through this proxy. A new master gets them, so that EVALSHA goes on working. */
+import { BytesSet } from '../resp/bytes-map.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 /** A program that makes a new script for each call must not delay a failover. */
@@ -7,8 +8,8 @@ const MAX_LOADED_SCRIPTS = 5000;
 
 export class ScriptStore {
   /** Sources, oldest first. Those of EVAL are apart, so that they cannot push out those of SCRIPT LOAD. */
-  private readonly loaded = new Set<string>();
-  private readonly evaluated = new Set<string>();
+  private readonly loaded = new BytesSet();
+  private readonly evaluated = new BytesSet();
   private totalBytes = 0;
 
   get sources(): readonly string[] {
@@ -30,7 +31,7 @@ export class ScriptStore {
     this.totalBytes = 0;
   }
 
-  private shrink(sources: Set<string>, maxCount: number): void {
+  private shrink(sources: BytesSet, maxCount: number): void {
     for (const source of sources) {
       if (sources.size <= maxCount && this.totalBytes <= MAX_TOTAL_BYTES) return;
       sources.delete(source);

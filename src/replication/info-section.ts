@@ -1,5 +1,5 @@
 /** The replication section of INFO, with the fields of Redis 7.2 in the same order. */
-import type { InfoSection, InfoWriter } from '../server/info.js';
+import { listedValue, type InfoSection, type InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
 import { writeGroupFields } from './group/group-section.js';
 import { NO_REPLICATION_ID } from './identity.js';
@@ -87,12 +87,12 @@ function writeReplicas(info: InfoWriter, server: Server, replication: Replicatio
     const lag = session.isOnline ? lagSeconds(session, server.steadyNowMs) : 0;
     info.field(
       `slave${index++}`,
-      `ip=${session.address},port=${session.port},state=${session.stateName},` +
+      `ip=${listedValue(session.address)},port=${session.port},state=${session.stateName},` +
         `offset=${session.ackOffset},lag=${lag}`,
     );
   }
   for (const { address, port } of replication.origins.refusingReplicas()) {
-    info.field(`slave${index++}`, `ip=${address},port=${port},state=refusing,offset=0,lag=0`);
+    info.field(`slave${index++}`, `ip=${listedValue(address)},port=${port},state=refusing,offset=0,lag=0`);
   }
 }
 

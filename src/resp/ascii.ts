@@ -93,6 +93,11 @@ export function quoteBytes(bytes: string): string {
   return out + '"';
 }
 
+/** The bytes as one word for {@link splitWords}. They are quoted unless they are printable and have no blank or quote. */
+export function asWord(bytes: string): string {
+  return /^[!#-&(-~]+$/.test(bytes) ? bytes : quoteBytes(bytes);
+}
+
 /** Uses a buffer, because joining millions of short strings takes seconds and gigabytes. */
 function quoteLongBytes(bytes: string): string {
   const target = Buffer.allocUnsafeSlow(bytes.length * LONGEST_QUOTED_BYTE + 2);

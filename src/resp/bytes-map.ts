@@ -33,7 +33,7 @@ export function aliasOf(key: string): string {
 /** Keys are byte strings. */
 export class BytesMap<V> implements Iterable<[string, V]> {
   /** The values by key or alias. New entries go into the last segment. */
-  private segments = [new Map<string, V>()];
+  private readonly segments = [new Map<string, V>()];
   /** The keys by their aliases. */
   private originals: BytesMap<string> | null = null;
 
@@ -62,7 +62,7 @@ export class BytesMap<V> implements Iterable<[string, V]> {
     let segment = this.segmentOf(name);
     if (segment.size >= ENTRIES_PER_SEGMENT && !segment.has(name)) {
       segment = new Map();
-      this.segments = [...this.segments.filter(({ size }) => size > 0), segment];
+      this.segments.push(segment);
     }
     segment.set(name, value);
     if (name !== key) (this.originals ??= new BytesMap()).set(name, key);

@@ -30,6 +30,8 @@ export const enum Decoded {
 }
 
 const INLINE_LIMIT_BYTES = 64 * 1024;
+/** A line of short words grows to more than three times its size. An idle client must not hold that. */
+const LARGEST_KEPT_INLINE_BYTES = 4096;
 const MOST_ARGUMENTS_UNAUTHENTICATED = 10;
 const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
 /** The most that one read adds. */
@@ -108,6 +110,8 @@ export class RequestDecoder {
 
   /** Copies the rest of the chunk, so that the caller can reuse it. All returned requests become invalid. */
   retain(): void {
+    if (this.inlineWriter !== null && this.inlineWriter.buffer.length > LARGEST_KEPT_INLINE_BYTES)
+      this.inlineWriter = null;
     const restBytes = this.end - this.position;
     if (restBytes === 0) {
       this.replaceBuffer(NO_BYTES, 'caller', 0);

@@ -28,6 +28,8 @@ export interface Hello {
 }
 
 const FIELD_COUNT = 8;
+/** A host or an id. It appears in events, whose readers split them at blanks. */
+const NAME_FORM = /^[^\0- \x7f]{1,255}$/;
 
 export function formatHello(hello: Hello): string {
   return [
@@ -43,7 +45,7 @@ export function formatHello(hello: Hello): string {
 }
 
 /**
- * Reads a hello; null if it is malformed. An empty host is refused, because it would replace a valid address.
+ * Reads a hello; null if it is malformed. An empty host is refused too, because it would replace a valid address.
  */
 export function parseHello(payload: string): Hello | null {
   const fields = payload.split(',');
@@ -57,7 +59,7 @@ export function parseHello(payload: string): Hello | null {
   const currentEpoch = parseEpoch(currentText);
   const configEpoch = parseEpoch(configText);
   if (port === null || masterPort === null || currentEpoch === null || configEpoch === null) return null;
-  if (host === '' || runId === '' || masterHost === '') return null;
+  if (![host, runId, masterHost].every((name) => NAME_FORM.test(name))) return null;
   return {
     host,
     port,

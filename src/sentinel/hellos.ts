@@ -42,6 +42,9 @@ export type HelloContext = Pick<
   | 'store'
 >;
 
+/** Hellos are not authenticated, so they may name any number of addresses. */
+const MOST_LOGGED_DUPLICATES = 100;
+
 export class Hellos {
   /** The last malformed hello. Its repetitions are not logged. */
   #loggedRefusal = '';
@@ -263,6 +266,7 @@ export class Hellos {
   #logDuplicateId({ host, port }: Hello): void {
     const address = joinHostPort(host, port);
     if (port === this.sentinel.announcedPort || this.#loggedDuplicates.has(address)) return;
+    if (this.#loggedDuplicates.size >= MOST_LOGGED_DUPLICATES) return;
     this.#loggedDuplicates.add(address);
     this.sentinel.log.warning(
       `The sentinel at ${address} has the same id as this sentinel, ${this.sentinel.myId}: remove 'sentinel myid' from its configuration`,

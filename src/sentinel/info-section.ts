@@ -1,5 +1,5 @@
 /** The section `sentinel` of INFO. */
-import type { InfoSection } from '../server/info.js';
+import { listedValue, type InfoSection } from '../server/info.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Sentinel } from './sentinel.js';
 
@@ -30,9 +30,9 @@ export function sentinelInfoSection(sentinel: Sentinel): InfoSection {
 function masterLine(master: MonitoredMaster): string {
   const status = master.agreement.holds ? 'odown' : master.suspected ? 'sdown' : 'ok';
   return [
-    `name=${master.name}`,
+    `name=${listedValue(master.name)}`,
     `status=${status}`,
-    `address=${master.host}:${master.address.port}`,
+    `address=${listedValue(master.host)}:${master.address.port}`,
     `slaves=${master.replicas.size}`,
     `sentinels=${master.peers.size + 1}`,
   ].join(',');

@@ -1,11 +1,18 @@
 /** The sections of INFO. Each part of the server registers its own. */
+import { oneLine } from '../log/one-line.js';
+import { BytesSet } from '../resp/bytes-map.js';
 
-/** Collects the lines of one section. Every line ends with CRLF. */
+/** A text as one value of a list such as `name=a,status=ok`. Its commas are escaped, so that it cannot add values. */
+export function listedValue(text: string): string {
+  return text.replaceAll(',', '\\x2c');
+}
+
+/** Collects the lines of one section. Every line ends with CRLF, and has no other line break. */
 export class InfoWriter {
   private text = '';
 
   field(name: string, value: string | number | bigint | boolean): void {
-    this.text += `${name}:${typeof value === 'boolean' ? (value ? 1 : 0) : value}\r\n`;
+    this.text += `${oneLine(`${name}:${typeof value === 'boolean' ? Number(value) : value}`)}\r\n`;
   }
 
   toString(): string {
@@ -60,7 +67,7 @@ export class Info {
 
   /** The text of the named sections (lower case), or of the default ones if `names` is empty. */
   render(names: readonly string[]): string {
-    const wanted = new Set(names.length === 0 ? ['default'] : names);
+    const wanted = new BytesSet(names.length === 0 ? ['default'] : names);
     const texts: string[] = [];
     for (const { section } of this.sections) {
       const selected =

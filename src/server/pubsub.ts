@@ -1,9 +1,11 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
+import { BytesMap, type BytesSet } from '../resp/bytes-map.js';
 import { matchesGlob } from '../resp/glob.js';
-import { Subscriptions, type Client } from './clients/client.js';
+import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
+import { Subscriptions } from './clients/subscriptions.js';
 
-type SubscriberMap = Map<string, Set<Client>>;
+type SubscriberMap = BytesMap<Set<Client>>;
 
 /** The three kinds of subscription. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
@@ -17,9 +19,9 @@ const WORDS = {
 const NO_CLIENTS: ReadonlySet<Client> = new Set();
 
 export class PubSub {
-  readonly channels: SubscriberMap = new Map();
-  readonly patterns: SubscriberMap = new Map();
-  readonly shardChannels: SubscriberMap = new Map();
+  readonly channels: SubscriberMap = new BytesMap();
+  readonly patterns: SubscriberMap = new BytesMap();
+  readonly shardChannels: SubscriberMap = new BytesMap();
   /** Parts of this server that read the messages of a channel. */
   private readonly observers = new Map<string, (message: string) => void>();
 
@@ -155,7 +157,7 @@ function deliver(
   }
 }
 
-function ownSet(subscriptions: Subscriptions, kind: SubscriptionKind): Set<string> {
+function ownSet(subscriptions: Subscriptions, kind: SubscriptionKind): BytesSet {
   return kind === 'channel'
     ? subscriptions.channels
     : kind === 'pattern'

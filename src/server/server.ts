@@ -420,7 +420,7 @@ export class Server {
     const { nowMs } = this;
     this.statistics.sample(nowMs);
     this.memory.check();
-    this.tracking.forgetSurplus();
+    this.tracking.cron();
     if (this.expiryTimer === null) this.expireActively();
     if (this.cronRuns % 10 === 0) this.clients.cron();
     for (const task of this.cronTasks) task(nowMs);

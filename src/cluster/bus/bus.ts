@@ -11,6 +11,9 @@ import { BusLink, type BusLinkHandler } from './link.js';
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
 
+/** The limit of a link that a peer has opened. It carries only replies to PINGs, and anybody can send those. */
+const MOST_UNREAD_REPLY_BYTES = 4 * 1024 * 1024;
+
 export interface BusHandler {
   /** The link to a node is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
@@ -137,7 +140,9 @@ export class Bus implements BusLinkHandler {
     const limitBytes = this.parts.sendLimitBytes();
     for (const link of links) {
       link.flush();
-      if (limitBytes === 0 || link.bufferedBytes <= limitBytes) continue;
+      const isOverLimit = limitBytes > 0 && link.bufferedBytes > limitBytes;
+      if (!isOverLimit && (link.direction === 'to' || link.bufferedBytes <= MOST_UNREAD_REPLY_BYTES))
+        continue;
       this.linksOverLimit++;
       this.closeLink(link);
     }

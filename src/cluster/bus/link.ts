@@ -8,6 +8,7 @@
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { FrameReader } from './frame-reader.js';
+import { MAX_MESSAGE_BYTES } from './layout.js';
 
 export interface BusLinkHandler {
   /** A `to` link is connected. Its first message must be sent now. */
@@ -113,7 +114,9 @@ export class BusLink implements ConnectionHandler {
       this.handler.onMessage(this, bytes);
       return !this.isClosed;
     });
-    if (isStream || this.isClosed) return;
+    // Only a known node has a reason to send more: a published message.
+    const isTooLong = this.node === null && this.reader.heldBytes > MAX_MESSAGE_BYTES;
+    if ((isStream && !isTooLong) || this.isClosed) return;
     this.handler.onGarbage(this);
     this.lose();
   }

@@ -9,6 +9,7 @@
  * - `pinned key`, `unpinned key`: see target-copies.ts. The key is in hexadecimal.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
+import { BytesSet } from '../../resp/bytes-map.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
@@ -25,7 +26,7 @@ export class RecordedSlots implements RecordedState {
   /** No slot is in two groups, and no group is empty. */
   groups: readonly OpenSlotGroup[] = [];
   /** The pinned keys of migrating slots. */
-  readonly pinned = new Map<Slot, Set<string>>();
+  readonly pinned = new Map<Slot, BytesSet>();
   authorId = '';
 
   /** @param onGiven the master of this replica has given slots away */
@@ -95,7 +96,7 @@ export class RecordedSlots implements RecordedState {
 
   private setPinned(key: string, isPinned: boolean): void {
     const slot = keySlot(key) as Slot;
-    const keys = this.pinned.get(slot) ?? new Set();
+    const keys = this.pinned.get(slot) ?? new BytesSet();
     if (isPinned) keys.add(key);
     else keys.delete(key);
     if (keys.size > 0) this.pinned.set(slot, keys);

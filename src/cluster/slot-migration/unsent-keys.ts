@@ -5,6 +5,7 @@
  * A slot can have millions of keys, if they share a hash tag. So nothing here lists them all.
  */
 import type { SlotIndex } from '../../keyspace/slot-index.js';
+import { BytesSet } from '../../resp/bytes-map.js';
 
 /** How many large values are taken at a time, as long as that makes them fewer. */
 const SMALLEST_GROUP = 4;
@@ -54,9 +55,9 @@ export class UnsentKeys {
 }
 
 /** A queue that has each key at most once. */
-class KeyQueue extends Set<string> {
+class KeyQueue extends BytesSet {
   /** One iterator for all keys, because a new one would first pass the places of those that were taken. */
-  private readonly front = this.values();
+  private readonly front: Iterator<string, void> = this[Symbol.iterator]();
 
   take(): string | null {
     // An iterator that has reached the end does not see later keys.

@@ -1,5 +1,5 @@
 /** CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: a client's settings for client-side caching. */
-import { isWord } from '../../resp/ascii.js';
+import { compareBytes, isWord } from '../../resp/ascii.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { TrackingMode, TrackingState } from '../../server/keys/tracking.js';
@@ -101,25 +101,34 @@ function problemOf(wanted: Wanted, current: TrackingState | null): string | null
       'with a different mode.'
     );
   }
-  return broadcast ? problemOfPrefixes(prefixes, current?.prefixes ?? new Set()) : null;
+  return broadcast ? problemOfPrefixes(prefixes, [...(current?.prefixes ?? [])]) : null;
 }
 
 /** The prefixes of one client must not overlap, because the client would get several messages for one key. */
-function problemOfPrefixes(prefixes: readonly string[], existing: ReadonlySet<string>): string | null {
-  const rule = 'Prefixes for a single client must not overlap.';
-  for (const [index, prefix] of prefixes.entries()) {
-    for (const other of existing) {
-      if (overlap(prefix, other)) {
-        return `ERR Prefix '${prefix}' overlaps with an existing prefix '${other}'. ${rule}`;
-      }
-    }
-    for (const other of prefixes.slice(index + 1)) {
-      if (overlap(prefix, other)) {
-        return `ERR Prefix '${prefix}' overlaps with another provided prefix '${other}'. ${rule}`;
-      }
-    }
+function problemOfPrefixes(prefixes: readonly string[], existing: readonly string[]): string | null {
+  const index = firstOverlapping([...prefixes, ...existing]);
+  if (index >= prefixes.length) return null;
+  const prefix = prefixes[index];
+  const overlaps = (other: string): boolean => overlap(prefix, other);
+  const former = existing.find(overlaps);
+  const other =
+    former === undefined
+      ? `another provided prefix '${prefixes.slice(index + 1).find(overlaps)}'`
+      : `an existing prefix '${former}'`;
+  return `ERR Prefix '${prefix}' overlaps with ${other}. Prefixes for a single client must not overlap.`;
+}
+
+/** The index of the first text that overlaps with another one; Infinity if none does. */
+function firstOverlapping(texts: readonly string[]): number {
+  // In sorted order the texts that begin with a text follow it directly.
+  const sorted = texts.map((_, index) => index).sort((a, b) => compareBytes(texts[a], texts[b]));
+  let first = Infinity;
+  let shortest = sorted[0];
+  for (const index of sorted.slice(1)) {
+    if (texts[index].startsWith(texts[shortest])) first = Math.min(first, shortest, index);
+    else shortest = index;
   }
-  return null;
+  return first;
 }
 
 function overlap(a: string, b: string): boolean {

@@ -1,4 +1,5 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
+import { BytesSet } from '../../resp/bytes-map.js';
 import type { ProxyClient } from './proxy-client.js';
 import type { Transaction } from './transaction.js';
 
@@ -22,10 +23,10 @@ export class ConnectionState {
   tracking: Tracking | null = null;
   /** CLIENT CACHING, and the number of the command that it applies to. */
   caching: { readonly args: readonly string[]; readonly number: number } | null = null;
-  readonly subscriptions: Readonly<Record<SubscribeCommand, Set<string>>> = {
-    subscribe: new Set(),
-    psubscribe: new Set(),
-    ssubscribe: new Set(),
+  readonly subscriptions: Readonly<Record<SubscribeCommand, BytesSet>> = {
+    subscribe: new BytesSet(),
+    psubscribe: new BytesSet(),
+    ssubscribe: new BytesSet(),
   };
   isMonitor = false;
   /** The server always replies, because only a reply tells that a command has run. The proxy drops these replies. */

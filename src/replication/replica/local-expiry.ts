@@ -3,13 +3,14 @@
  * for them. All other keys of a replica are deleted by the master's DEL.
  */
 import type { Database } from '../../keyspace/database.js';
+import { BytesSet } from '../../resp/bytes-map.js';
 import type { Server } from '../../server/server.js';
 
 /** The most keys that are checked per database and tick, so that a tick is short. */
 const CHECKS_PER_TICK = 1000;
 
 export class LocalExpiry {
-  private readonly keys = new Map<Database, Set<string>>();
+  private readonly keys = new Map<Database, BytesSet>();
 
   constructor(private readonly server: Server) {}
 
@@ -42,7 +43,7 @@ export class LocalExpiry {
 
   private readonly note = (database: Database, key: string): void => {
     const keys = this.keys.get(database);
-    if (keys === undefined) this.keys.set(database, new Set([key]));
+    if (keys === undefined) this.keys.set(database, new BytesSet([key]));
     else keys.add(key);
   };
 }

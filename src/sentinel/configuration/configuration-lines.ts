@@ -3,7 +3,7 @@
  */
 import type { RewriteLine } from '../../config/directive.js';
 import type { OptionLines } from '../../config/rewriter.js';
-import { quoteBytes } from '../../resp/ascii.js';
+import { asWord } from '../../resp/ascii.js';
 import { defaultOptions, type MasterConfiguration, type SentinelConfiguration } from './configuration.js';
 import { MASTER_SETTINGS, RENAMED_COMMANDS } from './master-settings.js';
 
@@ -90,6 +90,5 @@ function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
 
 /** A value as one word of a line. */
 function word(value: string | number | bigint): string {
-  const text = String(value);
-  return /^[!#-&(-~]+$/.test(text) ? text : quoteBytes(text);
+  return asWord(String(value));
 }

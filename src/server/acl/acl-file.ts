@@ -8,15 +8,15 @@
  */
 import { NOT_UTF8, isUtf8 } from '../../config/file-text.js';
 import { splitWords } from '../../resp/ascii.js';
-import { joinSelectors, quotedIfNeeded } from './rule-words.js';
+import { BytesMap } from '../../resp/bytes-map.js';
+import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
 import { ruleProblemText } from './rule-error.js';
-import { hasBlanks } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
 export type AclFileContents =
   | {
       readonly kind: 'users';
-      readonly users: ReadonlyMap<string, User>;
+      readonly users: BytesMap<User>;
       /** Warnings about accepted lines that may have an unintended meaning. */
       readonly warnings: readonly string[];
     }
@@ -34,7 +34,7 @@ const NOTHING_CHANGED =
 
 /** Reads the text of an ACL file. `name` is the name of the file in error texts. */
 export function readAclFile(text: string, name: string, context: RuleContext): AclFileContents {
-  const users = new Map<string, User>();
+  const users = new BytesMap<User>();
   const warnings: string[] = [];
   let errors = '';
   text.split('\n').forEach((rawLine, index) => {

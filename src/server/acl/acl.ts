@@ -8,6 +8,7 @@
 import { ConfigFileError, type ConfigLine } from '../../config/errors.js';
 import { textOfFile } from '../../config/file-text.js';
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
+import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
@@ -17,8 +18,8 @@ import type { Server } from '../server.js';
 import { readAclFile, writeAclFile } from './acl-file.js';
 import { AclLog, type DenialContext } from './acl-log.js';
 import { ruleProblemText } from './rule-error.js';
-import { joinSelectors, quotedIfNeeded } from './rule-words.js';
-import { hasBlanks, type Denial } from './selector.js';
+import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
+import type { Denial } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
 const DEFAULT_USER = 'default';
@@ -33,7 +34,7 @@ export class Acl {
   readonly log = new AclLog();
   /** This object is changed but never replaced, because clients without authentication refer to it. */
   readonly defaultUser = User.createOpen(DEFAULT_USER);
-  private readonly users = new Map<string, User>([[DEFAULT_USER, this.defaultUser]]);
+  private readonly users = new BytesMap<User>([[DEFAULT_USER, this.defaultUser]]);
 
   constructor(private readonly server: Server) {
     const { config } = server;
@@ -108,13 +109,16 @@ export class Acl {
     return null;
   }
 
-  /** ACL DELUSER: false if there is no such user. The user's clients are disconnected. */
-  deleteUser(name: string, requester: Client): boolean {
-    const user = this.users.get(name);
-    if (user === undefined) return false;
-    this.users.delete(name);
-    this.disconnectClientsOf(user, requester);
-    return true;
+  /** ACL DELUSER: returns the number of deleted users. Their clients are disconnected. */
+  deleteUsers(names: readonly string[], requester: Client): number {
+    const deleted = new Set<User>();
+    for (const name of names) {
+      const user = this.users.get(name);
+      if (user !== undefined) deleted.add(user);
+      this.users.delete(name);
+    }
+    this.disconnectClientsOf(deleted, requester);
+    return deleted.size;
   }
 
   /**
@@ -192,6 +196,12 @@ export class Acl {
   /** ACL SAVE. False if the file could not be written; the reason is in the log. */
   saveFile(): boolean {
     const { aclfile } = this.server.config.values;
+    if (this.users.has('')) {
+      this.server.log.warning(
+        'Writing ACL file for ACL SAVE: the file has no form for a user with an empty name',
+      );
+      return false;
+    }
     try {
       const bytes = Buffer.from(writeAclFile(this.all()), 'latin1');
       this.server.platform.disk.replaceFileSync(textFromBytes(aclfile), bytes, ACL_FILE_MODE);
@@ -205,7 +215,7 @@ export class Acl {
   private loadConfiguredUsers(lines: readonly ConfigLine[]): void {
     const context = this.ruleContext();
     /** The included file in which each user was declared; null for the main one. */
-    const seen = new Map<string, string | null>();
+    const seen = new BytesMap<string | null>();
     for (const line of lines) {
       const [, name = '', ...words] = line.words;
       const refuse = (offender: string, text: string): never => {
@@ -238,18 +248,18 @@ export class Acl {
     this.defaultUser.apply(password === '' ? 'nopass' : `>${password}`, context);
   }
 
-  private replaceUsers(users: ReadonlyMap<string, User>, requester: Client | null): void {
+  private replaceUsers(users: BytesMap<User>, requester: Client | null): void {
     const replaced = [...this.users.values()].filter((user) => user !== this.defaultUser);
     this.users.clear();
     this.defaultUser.copyFrom(users.get(DEFAULT_USER) ?? User.createOpen(DEFAULT_USER));
     for (const user of users.values()) this.users.set(user.name, user);
     this.users.set(DEFAULT_USER, this.defaultUser);
-    for (const user of replaced) this.disconnectClientsOf(user, requester);
+    this.disconnectClientsOf(new Set(replaced), requester);
   }
 
-  private disconnectClientsOf(user: User, requester: Client | null): void {
+  private disconnectClientsOf(users: ReadonlySet<User>, requester: Client | null): void {
     for (const client of [...this.server.clients.all()]) {
-      if (client.user !== user) continue;
+      if (!users.has(client.user)) continue;
       client.forgetAuthentication();
       if (client === requester) client.closeAfterReply = true;
       else client.close();
@@ -259,13 +269,14 @@ export class Acl {
   /** Disconnects clients of a user that are subscribed to a channel which the user may no longer use. */
   private disconnectRevokedSubscribers(before: User, after: User): void {
     if (after.selectors.some((selector) => selector.allowsAllChannels)) return;
-    const kept = new Set(after.selectors.flatMap((selector) => selector.channels));
+    const kept = new BytesSet(after.selectors.flatMap((selector) => selector.channels));
     const keepsAll = before.selectors.every(
       (selector) => !selector.allowsAllChannels && selector.channels.every((channel) => kept.has(channel)),
     );
     if (keepsAll) return;
+    const { selectors } = after;
     const mayUse = (channel: string, isPattern: boolean): boolean =>
-      after.selectors.some((selector) => selector.allowsChannel(channel, isPattern));
+      selectors.some((selector) => selector.allowsChannel(channel, isPattern));
     for (const client of [...this.server.clients.all()]) {
       const { subscriptions } = client;
       if (client.user !== before || subscriptions === null) continue;

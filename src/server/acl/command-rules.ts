@@ -5,17 +5,13 @@
  * that differs from it. Commands that are registered later have the baseline, as in Redis. The text keeps every
  * rule that may affect commands of future releases, so it is shortened only where that loses no information.
  */
+import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import type { CommandTable } from '../dispatch/command-table.js';
 import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
 import type { RuleProblem } from './rule-error.js';
-
-interface Rule {
-  readonly sign: '+' | '-';
-  /** Lower case: `get`, `config|set`, `@string`, `select|0`. */
-  readonly name: string;
-}
+import { hasBlanks } from './rule-words.js';
 
 export class CommandRules {
   private baseline = false;
@@ -27,8 +23,11 @@ export class CommandRules {
    */
   private narrowed = false;
   /** The deprecated `+command|argument`: allowed first arguments of commands that are otherwise denied. */
-  private firstArguments = new Map<number, string[]>();
-  private rules: Rule[] = [];
+  private firstArguments = new Map<number, BytesSet>();
+  /** The sign of each rule in the text, by its lower-case name: `get`, `config|set`, `@string`, `select|0`. */
+  private rules = new BytesMap<'+' | '-'>();
+  /** The names with a bar among these rules, by the command before the bar. */
+  private narrowRules = new Map<string, BytesSet>();
 
   /** Allows every command, also those registered later. */
   get allowsAll(): boolean {
@@ -38,12 +37,12 @@ export class CommandRules {
   allows(command: Command, request: Request): boolean {
     if (command.needsNoAuth || this.baseline !== this.isException(command.id)) return true;
     const allowed = this.firstArguments.get(command.id);
-    return allowed !== undefined && request.count > 1 && allowed.includes(toLowerAscii(request.text(1)));
+    return allowed !== undefined && request.count > 1 && allowed.has(toLowerAscii(request.text(1)));
   }
 
   /** The text of the rules, such as `-@all +get +@hash`. */
   describe(): string {
-    const rules = this.rules.map(({ sign, name }) => ` ${sign}${name}`).join('');
+    const rules = Array.from(this.rules, ([name, sign]) => ` ${sign}${name}`).join('');
     return `${this.baseline ? '+' : '-'}@all${rules}`;
   }
 
@@ -69,8 +68,9 @@ export class CommandRules {
     this.baseline = other.baseline;
     this.exceptions = other.exceptions.slice();
     this.narrowed = other.narrowed;
-    this.firstArguments = new Map([...other.firstArguments].map(([id, words]) => [id, [...words]]));
-    this.rules = [...other.rules];
+    this.firstArguments = copyOfSets(other.firstArguments);
+    this.rules = new BytesMap(other.rules);
+    this.narrowRules = copyOfSets(other.narrowRules);
   }
 
   private restart(baseline: boolean): void {
@@ -78,7 +78,8 @@ export class CommandRules {
     this.exceptions = new Uint32Array(0);
     this.narrowed = false;
     this.firstArguments.clear();
-    this.rules = [];
+    this.rules.clear();
+    this.narrowRules.clear();
   }
 
   private applyCategory(name: string, allow: boolean, table: CommandTable): RuleProblem | null {
@@ -112,18 +113,22 @@ export class CommandRules {
     if (command === undefined) return 'unknown-command';
     if (command.parent !== null) return 'first-argument-of-subcommand';
     const argument = name.slice(bar + 1);
-    if (argument === '') return 'syntax';
+    if (argument === '' || hasBlanks(argument)) return 'syntax';
     if (command.subcommands !== null) return 'unknown-command';
-    const allowed = this.firstArguments.get(command.id) ?? [];
-    if (!allowed.includes(argument)) this.firstArguments.set(command.id, [...allowed, argument]);
+    addToSet(this.firstArguments, command.id, argument);
     this.record(true, name);
     return null;
   }
 
   /** Adds a rule to the text. It replaces earlier rules for the same command or its subcommands. */
   private record(allow: boolean, name: string): void {
-    this.rules = this.rules.filter((rule) => rule.name !== name && !rule.name.startsWith(`${name}|`));
-    this.rules.push({ sign: allow ? '+' : '-', name });
+    const bar = name.indexOf('|');
+    if (bar === -1) {
+      for (const narrow of this.narrowRules.get(name) ?? []) this.rules.delete(narrow);
+      this.narrowRules.delete(name);
+    } else addToSet(this.narrowRules, name.slice(0, bar), name);
+    this.rules.delete(name);
+    this.rules.set(name, allow ? '+' : '-');
   }
 
   private isException(id: number): boolean {
@@ -144,4 +149,12 @@ export class CommandRules {
     this.exceptions[index] = value ? word | mask : word & ~mask;
     if (value && this.baseline) this.narrowed = true;
   }
+}
+
+function addToSet<Key>(sets: Map<Key, BytesSet>, key: Key, member: string): void {
+  sets.set(key, (sets.get(key) ?? new BytesSet()).add(member));
+}
+
+function copyOfSets<Key>(sets: ReadonlyMap<Key, BytesSet>): Map<Key, BytesSet> {
+  return new Map([...sets].map(([key, set]) => [key, new BytesSet(set)]));
 }

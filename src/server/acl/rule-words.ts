@@ -28,7 +28,17 @@ export function joinSelectors(words: readonly string[]): JoinedRules {
   return open === null ? { kind: 'rules', rules } : { kind: 'unmatched', opening };
 }
 
-/** Quotes a word for redis.conf or for a selector if it contains quotes, because quotes are syntax there. */
+/** Quotes a word for redis.conf or for a selector if it is empty or contains quotes, because quotes are syntax there. */
 export function quotedIfNeeded(word: string): string {
-  return /["']/.test(word) ? quoteBytes(word) : word;
+  return word === '' || /["']/.test(word) ? quoteBytes(word) : word;
+}
+
+/** A rule as a word between the parentheses of a selector. A parenthesis at its end would close the selector. */
+export function selectorWord(rule: string): string {
+  return rule.endsWith(')') ? quoteBytes(rule) : quotedIfNeeded(rule);
+}
+
+/** Whether a text contains a blank or NUL. Names and rules must not, because files store them unquoted between blanks. */
+export function hasBlanks(text: string): boolean {
+  return /[\t-\r \0]/.test(text);
 }

@@ -2,6 +2,7 @@
  * A selector is one set of permissions for commands, keys and channels. A user has a root selector and any number
  * of further ones. A command is allowed if one of them allows all of it.
  */
+import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
 import { matchesGlob, rangeMatchesGlob } from '../../resp/glob.js';
@@ -9,6 +10,7 @@ import type { CommandTable } from '../dispatch/command-table.js';
 import type { Command, KeySpecFlag } from '../dispatch/command.js';
 import { CommandRules } from './command-rules.js';
 import type { RuleProblem } from './rule-error.js';
+import { hasBlanks } from './rule-words.js';
 
 interface KeyPattern {
   readonly text: string;
@@ -32,9 +34,12 @@ export class Selector {
   allowsAllKeys = false;
   allowsAllChannels = false;
   private keyPatterns: KeyPattern[] = [];
+  /** The position of each key pattern, by its text. */
+  private keyPositions = new BytesMap<number>();
   /** Some pattern may allow only reading or only writing. */
   private hasPartialKeyPatterns = false;
   private channelPatterns: string[] = [];
+  private channelSet = new BytesSet();
 
   get allowsEverything(): boolean {
     return this.allowsAllKeys && this.allowsAllChannels && this.commands.allowsAll;
@@ -51,26 +56,10 @@ export class Selector {
 
   /** Applies a rule about keys, channels or commands. */
   apply(rule: string, table: CommandTable): RuleProblem | null {
-    if (isWord(rule, 'allkeys') || rule === '~*') {
-      this.allowsAllKeys = true;
-      this.keyPatterns = [];
-      return null;
-    }
-    if (isWord(rule, 'resetkeys')) {
-      this.allowsAllKeys = false;
-      this.keyPatterns = [];
-      return null;
-    }
-    if (isWord(rule, 'allchannels') || rule === '&*') {
-      this.allowsAllChannels = true;
-      this.channelPatterns = [];
-      return null;
-    }
-    if (isWord(rule, 'resetchannels')) {
-      this.allowsAllChannels = false;
-      this.channelPatterns = [];
-      return null;
-    }
+    if (isWord(rule, 'allkeys') || rule === '~*') return this.restartKeys(true);
+    if (isWord(rule, 'resetkeys')) return this.restartKeys(false);
+    if (isWord(rule, 'allchannels') || rule === '&*') return this.restartChannels(true);
+    if (isWord(rule, 'resetchannels')) return this.restartChannels(false);
     if (isWord(rule, 'allcommands')) return this.commands.apply('+@all', table);
     if (isWord(rule, 'nocommands')) return this.commands.apply('-@all', table);
     switch (rule.charAt(0)) {
@@ -128,9 +117,9 @@ export class Selector {
    */
   allowsChannel(channel: string, isPattern: boolean): boolean {
     if (this.allowsAllChannels) return true;
-    return this.channelPatterns.some((pattern) =>
-      isPattern ? pattern === channel : matchesGlob(pattern, channel),
-    );
+    return isPattern
+      ? this.channelSet.has(channel)
+      : this.channelPatterns.some((pattern) => matchesGlob(pattern, channel));
   }
 
   /** The key patterns in the form of ACL GETUSER, such as `~key %R~key2`; empty if no key is allowed. */
@@ -159,8 +148,24 @@ export class Selector {
     this.allowsAllKeys = other.allowsAllKeys;
     this.allowsAllChannels = other.allowsAllChannels;
     this.keyPatterns = [...other.keyPatterns];
+    this.keyPositions = new BytesMap(other.keyPositions);
     this.hasPartialKeyPatterns = other.hasPartialKeyPatterns;
     this.channelPatterns = [...other.channelPatterns];
+    this.channelSet = new BytesSet(other.channelPatterns);
+  }
+
+  private restartKeys(allowsAll: boolean): null {
+    this.allowsAllKeys = allowsAll;
+    this.keyPatterns = [];
+    this.keyPositions.clear();
+    return null;
+  }
+
+  private restartChannels(allowsAll: boolean): null {
+    this.allowsAllChannels = allowsAll;
+    this.channelPatterns = [];
+    this.channelSet.clear();
+    return null;
   }
 
   private addPartialKeyPattern(rule: string): RuleProblem | null {
@@ -182,10 +187,11 @@ export class Selector {
     if (this.allowsAllKeys) return 'pattern-after-all-keys';
     if (hasBlanks(added.text)) return 'syntax';
     if (added.read !== added.write) this.hasPartialKeyPatterns = true;
-    const index = this.keyPatterns.findIndex((pattern) => pattern.text === added.text);
+    const index = this.keyPositions.get(added.text) ?? this.keyPatterns.length;
     const existing = this.keyPatterns[index];
     if (existing === undefined) {
       this.keyPatterns.push(added);
+      this.keyPositions.set(added.text, index);
     } else {
       this.keyPatterns[index] = {
         text: added.text,
@@ -199,15 +205,8 @@ export class Selector {
   private addChannelPattern(pattern: string): RuleProblem | null {
     if (this.allowsAllChannels) return 'pattern-after-all-channels';
     if (hasBlanks(pattern)) return 'syntax';
-    if (!this.channelPatterns.includes(pattern)) this.channelPatterns.push(pattern);
+    if (!this.channelSet.has(pattern)) this.channelPatterns.push(pattern);
+    this.channelSet.add(pattern);
     return null;
   }
-}
-
-/**
- * Whether a text contains a blank or NUL. Names and patterns must not, because files store them unquoted between
- * blanks.
- */
-export function hasBlanks(text: string): boolean {
-  return /[\t-\r \0]/.test(text);
 }

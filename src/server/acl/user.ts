@@ -5,7 +5,7 @@ import { isWord, splitWords } from '../../resp/ascii.js';
 import type { CommandTable } from '../dispatch/command-table.js';
 import type { Command } from '../dispatch/command.js';
 import type { RuleProblem } from './rule-error.js';
-import { quotedIfNeeded } from './rule-words.js';
+import { selectorWord } from './rule-words.js';
 import { Selector, type Denial } from './selector.js';
 
 const HASH_FORM = /^[0-9a-f]{64}$/;
@@ -26,9 +26,11 @@ export class User {
   /** Fast path: the user may use every command, key and channel. Each change of the selectors updates it. */
   allowsEverything = false;
   /** SHA-256 of each password, hexadecimal. */
-  private passwordHashes: string[] = [];
+  private passwordHashes = new Set<string>();
   private root = new Selector();
   private others: Selector[] = [];
+  /** One of the other selectors allows everything. */
+  private hasOpenOther = false;
 
   constructor(readonly name: string) {}
 
@@ -57,7 +59,7 @@ export class User {
   }
 
   get passwords(): readonly string[] {
-    return this.passwordHashes;
+    return [...this.passwordHashes];
   }
 
   /** All selectors, the root selector first. */
@@ -66,13 +68,13 @@ export class User {
   }
 
   acceptsPassword(hash: string): boolean {
-    return this.enabled && (this.noPassword || this.passwordHashes.includes(hash));
+    return this.enabled && (this.noPassword || this.passwordHashes.has(hash));
   }
 
   /** Applies one rule. A refused rule may leave a part of its changes, so callers apply rules to a copy. */
   apply(rule: string, context: RuleContext): RuleProblem | null {
     const problem = this.applyRule(rule, context);
-    this.allowsEverything = this.selectors.some((selector) => selector.allowsEverything);
+    this.allowsEverything = this.root.allowsEverything || this.hasOpenOther;
     return problem;
   }
 
@@ -105,7 +107,7 @@ export class User {
   /** The same rules as the words of a file. ACL SETUSER produces this user from them. */
   rules(): string[] {
     const selectors = this.others.map((selector) => {
-      const words = selector.describe().split(' ').map(quotedIfNeeded);
+      const words = selector.describe().split(' ').map(selectorWord);
       return `(${words.join(' ')})`;
     });
     return [...this.rootRules(), ...selectors].flatMap((rule) => rule.split(' '));
@@ -116,13 +118,14 @@ export class User {
     this.noPassword = other.noPassword;
     this.sanitizesPayload = other.sanitizesPayload;
     this.allowsEverything = other.allowsEverything;
-    this.passwordHashes = [...other.passwordHashes];
+    this.passwordHashes = new Set(other.passwordHashes);
     this.root = copyOf(other.root);
     this.others = other.others.map(copyOf);
+    this.hasOpenOther = other.hasOpenOther;
   }
 
   private rootRules(): string[] {
-    const hashes = this.passwordHashes.map((hash) => `#${hash}`);
+    const hashes = this.passwords.map((hash) => `#${hash}`);
     return [...this.describeFlags(), ...hashes, this.root.describe()];
   }
 
@@ -131,14 +134,16 @@ export class User {
     else if (isWord(rule, 'off')) this.enabled = false;
     else if (isWord(rule, 'nopass')) {
       this.noPassword = true;
-      this.passwordHashes = [];
+      this.passwordHashes.clear();
     } else if (isWord(rule, 'resetpass')) {
       this.noPassword = false;
-      this.passwordHashes = [];
+      this.passwordHashes.clear();
     } else if (isWord(rule, 'sanitize-payload')) this.sanitizesPayload = true;
     else if (isWord(rule, 'skip-sanitize-payload')) this.sanitizesPayload = false;
-    else if (isWord(rule, 'clearselectors')) this.others = [];
-    else if (isWord(rule, 'reset')) this.copyFrom(User.create(this.name, context));
+    else if (isWord(rule, 'clearselectors')) {
+      this.others = [];
+      this.hasOpenOther = false;
+    } else if (isWord(rule, 'reset')) this.copyFrom(User.create(this.name, context));
     else return this.applyOtherRule(rule, context);
     return null;
   }
@@ -162,15 +167,13 @@ export class User {
   }
 
   private addPassword(hash: string): null {
-    if (!this.passwordHashes.includes(hash)) this.passwordHashes.push(hash);
+    this.passwordHashes.add(hash);
     this.noPassword = false;
     return null;
   }
 
   private removePassword(hash: string): RuleProblem | null {
-    if (!this.passwordHashes.includes(hash)) return 'no-such-password';
-    this.passwordHashes = this.passwordHashes.filter((other) => other !== hash);
-    return null;
+    return this.passwordHashes.delete(hash) ? null : 'no-such-password';
   }
 
   private addSelector(rules: string, context: RuleContext): RuleProblem | null {
@@ -183,6 +186,7 @@ export class User {
       if (problem !== null) return problem;
     }
     this.others.push(selector);
+    this.hasOpenOther ||= selector.allowsEverything;
     return null;
   }
 }

@@ -1,11 +1,8 @@
 /** The memory of a client in bytes, for CLIENT LIST and `maxmemory-clients`. */
-import { stringMemory } from '../../keyspace/values/memory-estimate.js';
 import type { Client } from './client.js';
 
 /** The objects of a client and its connection. */
 const CLIENT_BYTES = 2048;
-const SUBSCRIPTION_BYTES = 64;
-const WATCHED_KEY_BYTES = 64;
 
 export interface ClientMemory {
   /** Unexecuted input. */
@@ -27,16 +24,15 @@ export function memoryOfClient(client: Client): ClientMemory {
   // Complete arguments of an incomplete command.
   const partialBytes = Math.max(0, client.decoder.unreturnedBytes - queryBytes);
   const argumentBytes = ((client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0) + partialBytes;
-  const transactionBytes =
-    (transaction?.queuedBytes ?? 0) + client.server.watching.watchedKeyCount(client) * WATCHED_KEY_BYTES;
+  const transactionBytes = (transaction?.queuedBytes ?? 0) + client.server.watching.memoryBytesOf(client);
   const outputBytes = client.kind === 'replica' ? 0 : client.pendingOutputBytes;
-  let ownBytes = CLIENT_BYTES + client.name.length;
-  if (subscriptions !== null) {
-    for (const set of [subscriptions.channels, subscriptions.patterns, subscriptions.shardChannels]) {
-      for (const name of set) ownBytes += SUBSCRIPTION_BYTES + stringMemory(name);
-    }
-  }
-  for (const prefix of tracking?.prefixes ?? []) ownBytes += SUBSCRIPTION_BYTES + stringMemory(prefix);
+  const ownBytes =
+    CLIENT_BYTES +
+    client.name.length +
+    client.libraryName.length +
+    client.libraryVersion.length +
+    (subscriptions?.memoryBytes ?? 0) +
+    (tracking?.prefixes.memoryBytes ?? 0);
   return {
     queryBytes,
     spareQueryBytes,

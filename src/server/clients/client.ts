@@ -19,6 +19,7 @@ import type { ClientSession } from './client-session.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
 import type { Transaction } from '../dispatch/transaction.js';
+import type { Subscriptions } from './subscriptions.js';
 
 /** The kind of a client. Its output limits and the `type` filter of CLIENT LIST depend on it. */
 export type ClientKind = 'normal' | 'replica' | 'pubsub' | 'master';
@@ -37,21 +38,6 @@ const EARLY_FLUSH_BYTES = 64 * 1024;
 
 /** The server stops reading from a waiting client above this amount of unexecuted input. */
 const READ_AHEAD_BYTES = 1024 * 1024;
-
-/** Subscriptions of one client. Created by its first SUBSCRIBE. */
-export class Subscriptions {
-  readonly channels = new Set<string>();
-  readonly patterns = new Set<string>();
-  readonly shardChannels = new Set<string>();
-
-  get count(): number {
-    return this.channels.size + this.patterns.size;
-  }
-
-  get isEmpty(): boolean {
-    return this.channels.size + this.patterns.size + this.shardChannels.size === 0;
-  }
-}
 
 export class Client implements ConnectionHandler {
   readonly reply: OutputBuffer;
@@ -184,6 +170,11 @@ export class Client implements ConnectionHandler {
     this.user = user;
     this.authenticated = true;
     this.decoder.authenticated = true;
+  }
+
+  /** Whether the client has to give a password before other commands. */
+  get needsAuthentication(): boolean {
+    return !this.authenticated && !this.server.acl.defaultUser.isOpen;
   }
 
   get replyMode(): ReplyMode {

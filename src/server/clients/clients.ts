@@ -8,6 +8,8 @@ import type { Server } from '../server.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
+/** The unread replies of a client without the password. It is above the size at which a pipeline's replies are written. */
+const MOST_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
 /** After this idle time a client's free input buffer is released. */
 const IDLE_INPUT_MS = 2000;
 
@@ -332,6 +334,7 @@ export class Clients {
 
   private exceedsLimit(client: Client, bytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
+    if (bytes > MOST_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];
     const limit =

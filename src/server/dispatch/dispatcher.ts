@@ -274,7 +274,8 @@ export class Dispatcher {
     // Errors of commands inside EXEC do not count as errors of EXEC.
     if (errorCount !== errorsBefore && errorCount !== this.accountedErrors) {
       command.failedCalls++;
-      if (!this.isErrorCounted) statistics.countError(client.reply.lastError);
+      if (!this.isErrorCounted)
+        statistics.countError(client.reply.lastError, command.spec.group === 'scripting');
       this.isErrorCounted = false;
       this.accountedErrors = errorCount;
       client.replay?.noteError(command, client.reply.lastError);
@@ -354,7 +355,7 @@ export class Dispatcher {
   /** The checks before execution, in the order in which their errors take precedence. */
   private mayRun(client: Client, command: Command, request: Request): boolean {
     const { server } = this;
-    if (!client.authenticated && !command.needsNoAuth && !server.acl.defaultUser.isOpen) {
+    if (client.needsAuthentication && !command.needsNoAuth) {
       return this.reject(client, command, 'NOAUTH Authentication required.');
     }
     if (client.transaction !== null && command.deniedInMulti) {

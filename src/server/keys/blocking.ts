@@ -8,6 +8,7 @@
  */
 import type { Database } from '../../keyspace/database.js';
 import { typeOf, type Value, type ValueType } from '../../keyspace/values/value.js';
+import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
@@ -55,9 +56,9 @@ export interface BlockOnKeysOptions {
 
 export class Blocking {
   /** Waiting clients by database and key, in the order in which they blocked. */
-  private readonly waiting = new Map<Database, Map<string, Set<Client>>>();
+  private readonly waiting = new Map<Database, BytesMap<Set<Client>>>();
   private readyKeys: { database: Database; key: string }[] = [];
-  private readonly readySet = new Map<Database, Set<string>>();
+  private readonly readySet = new Map<Database, BytesSet>();
   private serving = false;
   blockedClients = 0;
   /** Set when a command that was executed again stays blocked. */
@@ -116,7 +117,7 @@ export class Blocking {
       errorsBefore: client.reply.errorCount,
     };
     this.blockedClients++;
-    const byKey = this.waiting.get(client.database) ?? new Map<string, Set<Client>>();
+    const byKey = this.waiting.get(client.database) ?? new BytesMap<Set<Client>>();
     this.waiting.set(client.database, byKey);
     for (const key of options.keys) {
       const clients = byKey.get(key);
@@ -201,7 +202,7 @@ export class Blocking {
   keyReady(database: Database, key: string): void {
     if (this.blockedClients === 0) return;
     if (this.waiting.get(database)?.has(key) !== true) return;
-    const ready = this.readySet.get(database) ?? new Set<string>();
+    const ready = this.readySet.get(database) ?? new BytesSet();
     this.readySet.set(database, ready);
     if (ready.has(key)) return;
     ready.add(key);

@@ -7,6 +7,7 @@
  * expiry, eviction, or changes by a replication stream. It only records them.
  */
 import type { Database } from '../../keyspace/database.js';
+import { BytesMap } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
@@ -35,7 +36,7 @@ export class KeyHolds {
    * Holds by the name of the key, without the database, because commands like COPY and MOVE write to other
    * databases than their client's.
    */
-  private readonly held = new Map<string, KeyHold>();
+  private readonly held = new BytesMap<KeyHold>();
   /**
    * Clients whose commands wait until all holds have ended. New holds are deferred until these commands have been
    * executed.

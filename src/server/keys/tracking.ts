@@ -4,9 +4,11 @@
  * commands/client/tracking.ts.
  */
 import type { ObservedKeys } from '../../keyspace/observed-keys.js';
+import { BytesMap } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import { writeInvalidation, writeRedirectionBroken } from '../clients/message.js';
+import { SubscribedNames } from '../clients/subscriptions.js';
 import type { Command } from '../dispatch/command.js';
 import { GateRank, type Gate, type Gates } from '../dispatch/gates.js';
 
@@ -29,7 +31,7 @@ export class TrackingState {
   /** Set by CLIENT CACHING: the next command is the exception to the opt-in or opt-out. */
   caching = false;
   redirectionBroken = false;
-  readonly prefixes = new Set<string>();
+  readonly prefixes = new SubscribedNames();
 
   constructor(public options: TrackingOptions) {}
 }
@@ -40,7 +42,7 @@ export class TrackingState {
  */
 interface Prefix {
   readonly clients: Set<Client>;
-  readonly changed: Map<string, Client | null>;
+  readonly changed: BytesMap<Client | null>;
 }
 
 /** The parts of the server that tracking uses. */
@@ -62,11 +64,13 @@ export class Tracking implements Gate {
   readonly rank = GateRank.Cluster;
   clientCount = 0;
   /** The ids of the clients that read each key. The entries of a closed client are removed when the keys change. */
-  private readonly readers = new Map<string, Set<number>>();
-  private readonly prefixes = new Map<string, Prefix>();
+  private readonly readers = new BytesMap<Set<number>>();
+  private readonly prefixes = new BytesMap<Prefix>();
   private readerCount = 0;
   private hasChangedPrefixes = false;
   private roundsAboveLimit = 0;
+  /** Yields the oldest keys. A new iterator for each command would first pass the places of all removed keys. */
+  private oldestKeys: Iterator<string, void> | null = null;
   /** The tracking client whose command is running. */
   private running: Client | null = null;
 
@@ -105,7 +109,7 @@ export class Tracking implements Gate {
       client.tracking.prefixes.add(prefix);
       const listeners = this.prefixes.get(prefix);
       if (listeners === undefined)
-        this.prefixes.set(prefix, { clients: new Set([client]), changed: new Map() });
+        this.prefixes.set(prefix, { clients: new Set([client]), changed: new BytesMap() });
       else listeners.clients.add(client);
     }
   }
@@ -208,6 +212,7 @@ export class Tracking implements Gate {
     }
     for (const key of this.readers.keys()) this.server.observed.remove(key);
     this.readers.clear();
+    this.oldestKeys = null;
     this.readerCount = 0;
   }
 
@@ -236,17 +241,22 @@ export class Tracking implements Gate {
     return null;
   }
 
-  forgetSurplus(): void {
+  /** Periodic work. It drops the iterator, because an idle one keeps every former table of its Map alive. */
+  cron(): void {
+    this.forgetSurplus();
+    this.oldestKeys = null;
+  }
+
+  private forgetSurplus(): void {
     const maxKeys = this.server.maxKeys();
     let effort = FORGOTTEN_AT_ONCE * (this.roundsAboveLimit + 1);
     if (maxKeys === 0 || this.readers.size <= maxKeys) {
       this.roundsAboveLimit = 0;
       return;
     }
-    for (const key of this.readers.keys()) {
-      if (this.readers.size <= maxKeys || effort-- === 0) break;
-      this.invalidateReaders(key, null);
-    }
+    const oldestKeys = (this.oldestKeys ??= this.readers.keys());
+    while (this.readers.size > maxKeys && effort-- > 0)
+      this.invalidateReaders(oldestKeys.next().value!, null);
     this.roundsAboveLimit = this.readers.size > maxKeys ? this.roundsAboveLimit + 1 : 0;
   }
 

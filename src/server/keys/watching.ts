@@ -1,5 +1,6 @@
 /** WATCH: the watched keys of each client, and whether one of them has changed. */
 import type { Database, KeyWatcher } from '../../keyspace/database.js';
+import { BytesSet } from '../../resp/bytes-map.js';
 import type { Client } from '../clients/client.js';
 
 /**
@@ -32,30 +33,47 @@ class WatchedKey implements KeyWatcher {
   }
 }
 
+/** The memory of a watched key without its name. */
+const WATCHED_KEY_BYTES = 64;
+
+/** The watched keys of one client. */
+class WatchList {
+  readonly keys: WatchedKey[] = [];
+  readonly names = new Map<Database, BytesSet>();
+  memoryBytes = 0;
+}
+
 export class Watching {
-  private readonly keys = new Map<Client, WatchedKey[]>();
+  private readonly lists = new Map<Client, WatchList>();
 
   watch(client: Client, key: string): void {
     const { database } = client;
-    const own = this.keys.get(client) ?? [];
-    if (own.some((watched) => watched.database === database && watched.key === key)) return;
-    this.keys.set(client, own);
+    const list = this.lists.get(client) ?? new WatchList();
+    const names = list.names.get(database) ?? new BytesSet();
+    if (names.has(key)) return;
+    this.lists.set(client, list);
+    list.names.set(database, names.add(key));
     const watched = new WatchedKey(database, key);
-    own.push(watched);
+    list.keys.push(watched);
+    list.memoryBytes += WATCHED_KEY_BYTES + key.length;
     database.watch(key, watched);
   }
 
   /** Whether a watched key of the client has changed. */
   isDirty(client: Client): boolean {
-    return this.keys.get(client)?.some((watched) => watched.hasChanged) ?? false;
+    return this.lists.get(client)?.keys.some((watched) => watched.hasChanged) ?? false;
   }
 
   watchedKeyCount(client: Client): number {
-    return this.keys.get(client)?.length ?? 0;
+    return this.lists.get(client)?.keys.length ?? 0;
+  }
+
+  memoryBytesOf(client: Client): number {
+    return this.lists.get(client)?.memoryBytes ?? 0;
   }
 
   unwatchAll(client: Client): void {
-    for (const watched of this.keys.get(client) ?? []) watched.database.unwatch(watched.key, watched);
-    this.keys.delete(client);
+    for (const watched of this.lists.get(client)?.keys ?? []) watched.database.unwatch(watched.key, watched);
+    this.lists.delete(client);
   }
 }

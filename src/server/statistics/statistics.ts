@@ -31,6 +31,19 @@ export class SampledRate {
   }
 }
 
+/** As in Redis: a longer first word is no code. */
+const LONGEST_ERROR_CODE = 31;
+/** As in Valkey: beyond this number the new codes of scripts are counted together. */
+const MOST_ERROR_CODES = 128;
+const FURTHER_ERROR_CODES = 'ERRORSTATS_OVERFLOW';
+
+/** The first word of an error, without the characters that have a meaning in INFO. */
+function errorCodeOf(text: string): string {
+  const blank = text.indexOf(' ');
+  const length = blank === -1 ? text.length : blank;
+  return length > LONGEST_ERROR_CODE ? 'ERR' : text.slice(0, length).replace(/[#:\r\n]/g, '_');
+}
+
 export class Statistics {
   startedAtMs = 0;
   totalConnectionsReceived = 0;
@@ -91,11 +104,15 @@ export class Statistics {
     if (commands > this.mostCommandsPerTurn) this.mostCommandsPerTurn = commands;
   }
 
-  /** Counts an error reply by its code, for `errorstat_CODE`. */
-  countError(text: string): void {
+  /**
+   * Counts an error reply by its code, for `errorstat_CODE`.
+   * @param isFromScript a script may make up any number of codes
+   */
+  countError(text: string, isFromScript = false): void {
     this.totalErrorReplies++;
-    const blank = text.indexOf(' ');
-    const code = blank === -1 ? text : text.slice(0, blank);
+    let code = errorCodeOf(text);
+    if (isFromScript && this.errorCounts.size >= MOST_ERROR_CODES && !this.errorCounts.has(code))
+      code = FURTHER_ERROR_CODES;
     this.errorCounts.set(code, (this.errorCounts.get(code) ?? 0) + 1);
   }
 

@@ -38,6 +38,10 @@ class Intruder {
     cluster.advance(5);
   }
 
+  stopReading(): void {
+    this.connection.pause();
+  }
+
   send(bytes: Buffer): this {
     this.connection.write(bytes);
     this.cluster.advance(5);
@@ -238,5 +242,30 @@ describe('a message of a newer release', () => {
     for (let i = 0; i < 3; i++) expect(new Intruder(cluster, 'm1').send(light).isClosed).toBe(true);
     expect(cluster.linesOf('m1').filter((line) => line.includes('Bad message length')).length).toBe(1);
     expect(knowledge(cluster)).toBe(before);
+  });
+});
+
+describe('the memory that a stranger can take', () => {
+  const linkBytes = (cluster: ClusterWorld): number =>
+    Number(/mem_cluster_links:(\d+)/.exec(String(cluster.call('m1', 'INFO', 'memory')))![1]);
+
+  it('is limited for replies that it does not read', () => {
+    const cluster = ClusterWorld.of(1, 0);
+    const intruder = new Intruder(cluster, 'm1');
+    intruder.stopReading();
+    const extensions = { hostname: '', humanName: '', shardId: null, forgotten: [] };
+    const pings = Buffer.concat(Array<Buffer>(500).fill(message({ type: 'ping', gossip: [], extensions })));
+    for (let round = 0; round < 20; round++) intruder.send(pings);
+    expect(cluster.call('m1', 'CLUSTER', 'INFO')).toContain('total_cluster_links_buffer_limit_exceeded:1');
+    expect(linkBytes(cluster)).toBe(0);
+  });
+
+  it('is limited for a message that never ends', () => {
+    const cluster = ClusterWorld.of(1, 0);
+    const head = message({ type: 'publish', channel: 'c', message: 'm' });
+    head.writeUInt32BE(2 ** 29, 4);
+    const intruder = new Intruder(cluster, 'm1').send(head).send(Buffer.alloc(9 * 1024 * 1024));
+    cluster.until(() => intruder.isClosed);
+    expect(linkBytes(cluster)).toBe(0);
   });
 });

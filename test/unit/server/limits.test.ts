@@ -97,6 +97,16 @@ describe('output that a client does not read', () => {
     }
   });
 
+  test('a client without the password is closed when it leaves its errors unread, and served while it reads', () => {
+    const server = new TestServer();
+    server.connect().call('config', 'set', 'requirepass', 'secret');
+    const [reader, other] = [server.connect(), server.connect()];
+    other.stall();
+    for (const client of [reader, other]) client.sendBytes('a\n'.repeat(10_000));
+    expect([reader.isOpen, reader.replies().length, other.isOpen]).toEqual([true, 10_000, false]);
+    expect(other.bufferedBytes).toBeLessThan(MB / 8);
+  });
+
   test('unread output of one client does not delay other clients', () => {
     const { server, publisher, subscriber } = subscribed('pubsub 0 0 0');
     const reader = server.connect();
