@@ -203,7 +203,8 @@ function portNumber(text: string): number {
 }
 
 function timeoutMsOf(text: string): number | null {
-  if (!/^([0-9]+\.?[0-9]*|\.[0-9]+)$/.test(text)) throw new CliError('Invalid connection timeout for -t.');
+  if (!/^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)$/.test(text))
+    throw new CliError('Invalid connection timeout for -t.');
   const seconds = Number(text);
   return seconds === 0 ? null : Math.min(Math.max(1, Math.round(seconds * 1000)), LONGEST_TIMEOUT_MS);
 }

@@ -51,7 +51,7 @@ function statistics(client: Client): (readonly [string, Statistic])[] {
   const used = memory.read();
   const resident = platform.memory.residentBytes();
   const keyCount = keyspace.size;
-  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes);
+  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes + client.server.scriptBytes());
   const dataset = used - overhead;
   const net = Math.max(1, used - memory.startupBytes);
   const integer = (value: number): Statistic => ({ integer: value });

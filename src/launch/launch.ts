@@ -26,7 +26,7 @@ import { reportFatalSignals, reportUnexpectedErrors } from './bug-report.js';
 import { parseCommandLine } from './command-line.js';
 import type { StartRequest } from './command-line.js';
 import { OomScore } from './oom-score.js';
-import { limitClients } from './open-files.js';
+import { firstSpareDescriptor, limitClients } from './open-files.js';
 import { PidFile } from './pid-file.js';
 import { keepTitle } from './process-title.js';
 import { READY, type Compose, type Service } from './service.js';
@@ -193,6 +193,7 @@ class Launch {
     this.pidFile = pidFile;
     const listener: StartListener<Service> = {
       onComposed: ({ server, runningMode }) => {
+        server.clients.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
         pidFile.write(host.daemonStarter !== null);
         keepTitle(host, config, runningMode);
         this.showLogo(runningMode);

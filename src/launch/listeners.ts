@@ -60,7 +60,7 @@ export interface ListenersParts {
   /** The settings for the next connection to the TLS port. */
   readonly tlsSettings: () => TlsServerSettings;
   /** Whether the next connection to the TLS port may begin its handshake. */
-  readonly admitsHandshake: () => boolean;
+  readonly admitsHandshake: (descriptor: number) => boolean;
 }
 
 export class Listeners {

@@ -7,8 +7,17 @@ import type { ServerConfig } from '../config/server-config.js';
 import type { Logger } from '../log/logger.js';
 import type { Disk } from '../platform/platform.js';
 
-/** Descriptors reserved for files, links to other servers and Node itself. Redis reserves the same number. */
-const RESERVED_DESCRIPTORS = 32;
+/** Redis reserves this number of descriptors. It is the least reserve here, too. */
+const LEAST_RESERVED_DESCRIPTORS = 32;
+/**
+ * No client gets one of the last descriptors. They are for what may be open at one time: a snapshot, a rewrite of the log and
+ * the configuration file with their directories, the log's files, the transfer from a master, and the pipes of a child process.
+ */
+const SPARE_DESCRIPTORS = 20;
+/** Open for good besides the listeners: the append-only log, the link to a master, and Node's own for signals and errors. */
+const LASTING_DESCRIPTORS = 6;
+
+type ProcessFiles = Pick<Disk, 'readFileSync' | 'listDirectorySync'>;
 
 /** The number of files that this process may have open, or null if the system does not say. */
 export function openFilesLimit(disk: Pick<Disk, 'readFileSync'>): number | null {
@@ -21,11 +30,36 @@ export function openFilesLimit(disk: Pick<Disk, 'readFileSync'>): number | null 
   }
 }
 
+/** The number of open descriptors, or null if the system does not say. Node's own differ from release to release. */
+function openDescriptors(disk: ProcessFiles): number | null {
+  try {
+    return disk.listDirectorySync('/proc/self/fd').length;
+  } catch {
+    return null;
+  }
+}
+
+/** The descriptors that the server needs besides those of its clients. Called before it listens. */
+function reservedDescriptors({ values }: ServerConfig, disk: ProcessFiles): number {
+  const open = openDescriptors(disk);
+  if (open === null) return LEAST_RESERVED_DESCRIPTORS;
+  const ports = [values.port > 0, values['tls-port'] > 0, values['cluster-enabled']].filter(Boolean).length;
+  const listeners = ports * values.bind.length + (values.unixsocket === '' ? 0 : 1);
+  return Math.max(LEAST_RESERVED_DESCRIPTORS, open + listeners + LASTING_DESCRIPTORS + SPARE_DESCRIPTORS);
+}
+
+/** The lowest descriptor that no client may have. It keeps the spare ones free when links to other servers take more than the reserve. */
+export function firstSpareDescriptor(disk: ProcessFiles): number {
+  const limit = openFilesLimit(disk) ?? Infinity;
+  // With a very low limit there must still be room for the operator.
+  return limit - Math.min(SPARE_DESCRIPTORS, Math.floor((limit - (openDescriptors(disk) ?? 0)) / 3));
+}
+
 /** Lowers `maxclients` to the possible value with a warning, and refuses CONFIG SET of a higher one. */
-export function limitClients(config: ServerConfig, disk: Pick<Disk, 'readFileSync'>, log: Logger): void {
+export function limitClients(config: ServerConfig, disk: ProcessFiles, log: Logger): void {
   const limit = openFilesLimit(disk);
   if (limit === null) return;
-  const possible = Math.max(1, limit - RESERVED_DESCRIPTORS);
+  const possible = Math.max(1, limit - reservedDescriptors(config, disk));
   const wanted = config.values.maxclients;
   if (wanted > possible) {
     log.warning(

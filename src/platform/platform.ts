@@ -138,7 +138,7 @@ export interface TlsListenOptions {
   /** Called for each connection, so that the next one has a renewed certificate. Null: that connection is plain. */
   readonly settings: () => TlsServerSettings | null;
   /** Whether the next connection may begin its handshake. Otherwise it is closed. All may if absent. */
-  readonly admits?: () => boolean;
+  readonly admits?: (descriptor: number) => boolean;
   /** Called when a handshake has failed. */
   readonly onFailure: (error: TlsError, peer: { readonly host: string; readonly port: number }) => void;
 }
@@ -370,6 +370,10 @@ export interface MemoryReadings {
   heapLimitBytes(): number;
   /** The machine's memory in bytes. */
   machineBytes(): number;
+  /** The memory at which the system ends the process: the limit of its container, or else the machine's memory. */
+  limitBytes(): number;
+  /** Frees what the process cannot reach any more. It blocks for some milliseconds. */
+  collectGarbage(): void;
 }
 
 /** A destination of log lines. Lines are written synchronously, so that they are not lost when the process ends. */

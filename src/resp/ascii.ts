@@ -5,6 +5,7 @@
  * 0xDF or 0xA0. Bytes from clients must therefore use only the functions of this file and of numbers.ts.
  */
 import { encodeUnescaping } from '../platform/escaped-bytes.js';
+import { StringBuilder } from './string-builder.js';
 
 const UPPER_A = 65;
 const UPPER_Z = 90;
@@ -56,6 +57,12 @@ export function isWord(text: string, lowerCaseWord: string): boolean {
     if (code !== lowerCaseWord.charCodeAt(i)) return false;
   }
   return true;
+}
+
+/** Replaces line breaks by blanks, for a reply of one line. */
+export function withoutLineBreaks(text: string): string {
+  if (!/[\r\n]/.test(text)) return text;
+  return new StringBuilder().addReplaced(text, /[\r\n]/g, () => ' ').finish();
 }
 
 /** Orders two byte strings as memcmp does. */
@@ -170,14 +177,14 @@ export function splitWords(line: string): string[] | null {
   for (;;) {
     while (i < line.length && (isBlank(line.charCodeAt(i)) || line.charCodeAt(i) === 0)) i++;
     if (i >= line.length) return words;
-    let word = '';
+    const word = new StringBuilder();
     let quote = 0;
     for (;;) {
       const code = i < line.length ? line.charCodeAt(i) : -1;
       if (quote === 0) {
         if (code === -1 || endsWord(code)) break;
         if (code === 0x22 || code === 0x27) quote = code;
-        else word += line[i];
+        else word.add(line[i]);
         i++;
         continue;
       }
@@ -190,32 +197,32 @@ export function splitWords(line: string): string[] | null {
         break;
       }
       if (code !== 0x5c) {
-        word += line[i++];
+        word.add(line[i++]);
         continue;
       }
       const escaped = i + 1 < line.length ? line.charCodeAt(i + 1) : -1;
       if (quote === 0x27) {
         if (escaped === 0x27) {
-          word += "'";
+          word.add("'");
           i += 2;
         } else {
-          word += line[i++];
+          word.add(line[i++]);
         }
         continue;
       }
       const high = escaped === 0x78 ? hexDigit(line.charCodeAt(i + 2)) : -1;
       const low = high >= 0 ? hexDigit(line.charCodeAt(i + 3)) : -1;
       if (low >= 0) {
-        word += String.fromCharCode(high * 16 + low);
+        word.add(String.fromCharCode(high * 16 + low));
         i += 4;
       } else if (escaped === -1) {
         return null;
       } else {
-        word += unescape(escaped);
+        word.add(unescape(escaped));
         i += 2;
       }
     }
-    words.push(word);
+    words.push(word.finish());
   }
 }
 

@@ -25,8 +25,9 @@ export function hasWeakHash(key: string): boolean {
   return first > 0x30 && first <= 0x39;
 }
 
-/** A string that stands for the key alone, and that V8 hashes with its secret seed. */
-export function aliasOf(key: string): string {
+/** A string that stands for the key alone, and that V8 hashes with its secret seed: the key itself, or an alias. */
+export function safeKeyOf(key: string): string {
+  if (!hasWeakHash(key)) return key;
   return ALIAS_MARK + (key.length > LONGEST_HASHED_KEY ? hashing.sha256Hex(key) : key);
 }
 
@@ -48,17 +49,17 @@ export class BytesMap<V> implements Iterable<[string, V]> {
   }
 
   has(key: string): boolean {
-    const name = nameOf(key);
+    const name = safeKeyOf(key);
     return this.segmentOf(name).has(name);
   }
 
   get(key: string): V | undefined {
-    const name = nameOf(key);
+    const name = safeKeyOf(key);
     return this.segmentOf(name).get(name);
   }
 
   set(key: string, value: V): this {
-    const name = nameOf(key);
+    const name = safeKeyOf(key);
     let segment = this.segmentOf(name);
     if (segment.size >= ENTRIES_PER_SEGMENT && !segment.has(name)) {
       segment = new Map();
@@ -70,7 +71,7 @@ export class BytesMap<V> implements Iterable<[string, V]> {
   }
 
   delete(key: string): boolean {
-    const name = nameOf(key);
+    const name = safeKeyOf(key);
     if (name !== key) this.originals?.delete(name);
     return this.segmentOf(name).delete(name);
   }
@@ -107,10 +108,6 @@ export class BytesMap<V> implements Iterable<[string, V]> {
   private keyOf(name: string): string {
     return this.originals?.get(name) ?? name;
   }
-}
-
-function nameOf(key: string): string {
-  return hasWeakHash(key) ? aliasOf(key) : key;
 }
 
 /** Members are byte strings. */

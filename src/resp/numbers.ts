@@ -90,7 +90,7 @@ export function parseDouble(text: string): number {
 }
 
 function isDecimalForm(text: string): boolean {
-  return /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text);
+  return /^[+-]?(\d+(?:\.\d*)?|\.\d+)([eE][+-]?\d+)?$/.test(text);
 }
 
 function hasNonZeroMantissa(text: string): boolean {

@@ -3,6 +3,7 @@
  * the chunk has room.
  */
 import type { Connection } from '../platform/platform.js';
+import { withoutLineBreaks } from './ascii.js';
 import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './byte-ranges.js';
 import {
   integerLength,
@@ -28,6 +29,9 @@ const DOLLAR = 36;
 /** `+OK\r` as a little-endian word. */
 const OK = 0x0d4b4f2b;
 const LINE_FEED = 10;
+
+/** Stops a command whose reply has reached {@link OutputBuffer.limit}. */
+export class ReplyTooLarge extends Error {}
 
 /** The free chunks of one server. A client holds chunks only from writing a reply until its flush. */
 export class ChunkPool {
@@ -55,6 +59,8 @@ export class OutputBuffer implements ReplySink {
   lastError = '';
   /** Replies are dropped, but errors are still counted. Used for CLIENT REPLY and closed clients. */
   isMuted = false;
+  /** Set while a command writes its reply. It is asked only when the output grows by a chunk. */
+  limit: { readonly replyLimitBytes: number } | null = null;
 
   private chunk = NO_BYTES;
   /** The length of the chunk. Reading it from a Buffer takes longer. */
@@ -90,7 +96,7 @@ export class OutputBuffer implements ReplySink {
   error(text: string): void {
     this.errorCount++;
     this.lastError = text;
-    this.line(45, text.replace(/[\r\n]/g, ' '));
+    this.line(45, withoutLineBreaks(text));
   }
 
   integer(value: number): void {
@@ -208,6 +214,7 @@ export class OutputBuffer implements ReplySink {
   /** Appends encoded RESP. The buffer must not change afterwards. */
   append(bytes: Buffer): void {
     if (this.isMuted) return;
+    this.checkLimit(bytes.length);
     this.closeChunk();
     this.addPiece(bytes, null);
   }
@@ -216,6 +223,18 @@ export class OutputBuffer implements ReplySink {
     this.pool.release(this.chunk);
     this.forgetChunk();
     this.clearPieces();
+  }
+
+  /** Takes back what was written since {@link pendingBytes} had this value. */
+  truncate(length: number): void {
+    if (length >= this.pendingBytes) return;
+    this.closeChunk();
+    while (this.pieceBytes > length) {
+      const piece = this.pieces.pop()!;
+      const chunk = this.pieceChunks.pop()!;
+      this.pieceBytes -= piece.length;
+      if (this.pieceBytes < length) this.addPiece(piece.subarray(0, length - this.pieceBytes), chunk);
+    }
   }
 
   /** Copies the last bytes that were written and not yet flushed. */
@@ -284,10 +303,16 @@ export class OutputBuffer implements ReplySink {
       copyBytes(chunk, 0, this.chunk, 0, this.used);
       pool.release(chunk);
     } else {
+      this.checkLimit(0);
       this.closeChunk();
       this.chunk = this.pieces.length === 0 && !this.wasLarge ? pool.take() : pool.takeLarge();
     }
     this.chunkBytes = this.chunk.length;
+  }
+
+  private checkLimit(addedBytes: number): void {
+    if (this.limit !== null && this.pendingBytes + addedBytes > this.limit.replyLimitBytes)
+      throw new ReplyTooLarge();
   }
 
   private closeChunk(): void {
@@ -304,6 +329,7 @@ export class OutputBuffer implements ReplySink {
   /** The bytes are copied, because a value may change in place before the socket has sent it. */
   private rawRange(bytes: Buffer, start: number, end: number): void {
     if (end - start > OWN_BUFFER_LENGTH && !this.isMuted) {
+      this.checkLimit(end - start);
       this.append(Buffer.from(bytes.subarray(start, end)));
       return;
     }

@@ -1,5 +1,6 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
 import { REDIS_VERSION } from '../config/version.js';
+import { withoutLineBreaks } from '../resp/ascii.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
@@ -122,7 +123,10 @@ function callForReply(
       return errorTable(machine, 'ERR Lua redis lib command arguments must be strings or integers');
     }
   }
-  return running.call(values, from, count);
+  machine.checkAllocations();
+  const reply = running.call(values, from, count);
+  machine.checkAllocations();
+  return reply;
 }
 
 function errorText(text: string): string {
@@ -142,7 +146,7 @@ function singleField(
     return errorTable(machine, 'ERR wrong number or type of arguments');
   }
   const table = new LuaTable(machine.heap);
-  table.set(field, shape(text.replace(/[\r\n]/g, ' ')));
+  table.set(field, shape(withoutLineBreaks(text)));
   return table;
 }
 

@@ -2,12 +2,14 @@
  * Turns the reply of a command that a script calls into Lua values. The command's handler writes to this buffer as to
  * that of a connection, but no RESP is encoded. The form of the values depends on the protocol that the script chose.
  */
+import { withoutLineBreaks } from '../resp/ascii.js';
 import { OutputBuffer, type ChunkPool } from '../resp/output-buffer.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { formatDouble } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../resp/string-limits.js';
 import type { Heap } from './lua/heap.js';
+import { STRING_BYTES } from './lua/strings.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 
@@ -56,7 +58,7 @@ export class ReplyCollector extends OutputBuffer {
   override error(text: string): void {
     this.errorCount++;
     this.lastError = text;
-    const table = this.wrapped('err', text.replace(/[\r\n]/g, ' '));
+    const table = this.wrapped('err', withoutLineBreaks(text));
     table.set('ignore_error_stats_update', true);
     this.put(table);
   }
@@ -70,7 +72,7 @@ export class ReplyCollector extends OutputBuffer {
   }
 
   override bulk(bytes: string): void {
-    this.heap.allocatedBytes += bytes.length;
+    this.heap.allocatedBytes += STRING_BYTES + bytes.length;
     this.put(bytes);
   }
 
@@ -178,6 +180,7 @@ export class ReplyCollector extends OutputBuffer {
   }
 
   private open(kind: Container['kind'], table: LuaTable, result: LuaTable, missing: number): void {
+    if (this.heap.isExhausted) return;
     if (missing > 0) {
       this.containers.push({ table, kind, missing, key: undefined, hasKey: false, result });
     } else if (kind !== 'attribute') this.put(result);
@@ -186,6 +189,8 @@ export class ReplyCollector extends OutputBuffer {
   /** Adds a complete element to the innermost container. Without a container the element is the reply. */
   private put(element: LuaValue): void {
     const { containers } = this;
+    // The command runs to its end, so that its changes are whole. The script gets an error instead of the reply.
+    if (this.heap.isExhausted) return;
     if (containers.length === 0) {
       this.value = element;
       return;

@@ -1,4 +1,5 @@
 /** Writes the value that a script returned as the reply to its client. */
+import { withoutLineBreaks } from '../resp/ascii.js';
 import type { ReplySink, ProtocolVersion } from '../resp/reply-sink.js';
 import { toInt64 } from './lua/library/format.js';
 import { formatGeneral } from './lua/numbers.js';
@@ -56,7 +57,7 @@ function writeTable(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolV
   const status = table.getString('ok');
   if (typeof status === 'string') {
     if (status === 'OK') reply.ok();
-    else reply.simple(status.replace(/[\r\n]/g, ' '));
+    else reply.simple(withoutLineBreaks(status));
     return;
   }
   const double = table.getString('double');
@@ -81,7 +82,7 @@ function writeTable(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolV
   }
   const bigNumber = table.getString('big_number');
   if (typeof bigNumber === 'string') {
-    reply.bigNumber(bigNumber.replace(/[\r\n]/g, ' '));
+    reply.bigNumber(withoutLineBreaks(bigNumber));
     return;
   }
   if (!writeVerbatim(reply, table.getString('verbatim_string'))) {

@@ -1,6 +1,8 @@
 /** The scripts of EVAL and SCRIPT LOAD by their SHA-1. SCRIPT FLUSH removes them. */
 import { toLowerAscii } from '../resp/ascii.js';
+import { BytesMap } from '../resp/bytes-map.js';
 import type { Request } from '../resp/request.js';
+import { PROCESS_IS_FULL } from '../server/memory/memory-usage.js';
 import type { Closure } from './lua/function.js';
 import { LuaSyntaxError } from './lua/error.js';
 import { RecentScripts } from './recent-scripts.js';
@@ -15,24 +17,21 @@ export interface CachedScript {
   readonly source: string;
 }
 
-/** The estimated memory of a cached script without its source. */
+/** The estimated memory of a cached script without its source and its code. */
 const SCRIPT_OVERHEAD_BYTES = 200;
 
 export class ScriptCache {
-  private readonly scripts = new Map<string, CachedScript>();
+  private readonly scripts = new BytesMap<CachedScript>();
   private readonly recentBySha = new RecentScripts<CachedScript>();
   private readonly recentBySource = new RecentScripts<CachedScript>();
   private createdEngine: ScriptEngine | null = null;
-  private sourceBytes = 0;
+  /** The estimated memory of the sources and of the compiled code. */
+  bytes = 0;
 
   constructor(private readonly scripting: Scripting) {}
 
   get size(): number {
     return this.scripts.size;
-  }
-
-  get bytes(): number {
-    return this.sourceBytes + this.scripts.size * SCRIPT_OVERHEAD_BYTES;
   }
 
   get machineBytes(): number {
@@ -72,13 +71,16 @@ export class ScriptCache {
     const sha = this.scripting.sha1Hex(source);
     const known = this.scripts.get(sha);
     if (known !== undefined) return known;
+    // A master's scripts must run, whatever the memory.
+    const { memory, role } = this.scripting.server;
+    if (memory.process.isFull && role === 'master') return PROCESS_IS_FULL;
     const declaration = readDeclaration(source);
     if (declaration.kind === 'invalid') return declaration.text;
     try {
       const closure = this.engine.compile(declaration.source, '@user_script');
       const script: CachedScript = { sha, flags: declaration.flags, closure, source };
       this.scripts.set(sha, script);
-      this.sourceBytes += source.length;
+      this.bytes += SCRIPT_OVERHEAD_BYTES + source.length + closure.prototype.memoryBytes;
       return script;
     } catch (error) {
       if (error instanceof LuaSyntaxError) {
@@ -93,7 +95,7 @@ export class ScriptCache {
     this.scripts.clear();
     this.recentBySha.clear();
     this.recentBySource.clear();
-    this.sourceBytes = 0;
+    this.bytes = 0;
     this.createdEngine = null;
   }
 }

@@ -4,9 +4,9 @@
  */
 import { Request } from '../resp/request.js';
 import { CommandWriter } from '../resp/command-writer.js';
-import { isError } from '../platform/is-error.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
+import { CommandFailure } from '../server/dispatch/command-failure.js';
 import type { Command } from '../server/dispatch/command.js';
 import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
@@ -17,16 +17,6 @@ import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
-
-/** The handler of a command has thrown. This is no error of Lua, so the script cannot catch it and go on. */
-export class CommandFailure extends Error {
-  constructor(commandName: string, options: { cause: unknown }) {
-    super(
-      `'${commandName}' failed in a script: ${isError(options.cause) ? options.cause.stack : String(options.cause)}`,
-      options,
-    );
-  }
-}
 
 export class ScriptClient {
   private readonly client: Client;

@@ -69,7 +69,9 @@ export class ScriptEngine {
 
   /** @throws LuaSyntaxError */
   compile(source: string, chunkName: string): Closure {
-    return new Closure(compile(source, chunkName), []);
+    const { heap } = this.machine;
+    heap.beginScript();
+    return new Closure(compile(source, chunkName, heap.limitBytes), []);
   }
 
   /** Sets a global, also when the globals are read-only for scripts. */
@@ -85,7 +87,7 @@ export class ScriptEngine {
   /** The memory that the machine holds between two scripts. */
   get usedBytes(): number {
     const { globals, roots, heap } = this.machine;
-    return measureReachableBytes([globals, ...roots], heap.limitBytes);
+    return measureReachableBytes([globals, ...roots()], heap.limitBytes);
   }
 }
 

@@ -40,6 +40,9 @@ export class ScriptFlags {
   }
 }
 
+/** The first line of a script or library. Its words take many times its size. */
+export const LONGEST_SHEBANG_BYTES = 1024 * 1024;
+
 const UNDECLARED = new ScriptFlags([], true);
 
 export function parseFlag(name: string): ScriptFlag | null {
@@ -54,7 +57,7 @@ export type Declaration =
 export function readDeclaration(source: string): Declaration {
   if (!source.startsWith('#!')) return { kind: 'declared', flags: UNDECLARED, source };
   const end = source.indexOf('\n');
-  if (end === -1) return invalid('Invalid script shebang');
+  if (end === -1 || end > LONGEST_SHEBANG_BYTES) return invalid('Invalid script shebang');
   const words = splitWords(source.slice(0, end));
   if (words === null || words.length === 0) return invalid('Invalid engine in script shebang');
   if (words[0] !== '#!lua') return invalid(`Unexpected engine in script shebang: ${words[0]}`);
@@ -65,7 +68,7 @@ export function readDeclaration(source: string): Declaration {
       if (name === '') continue;
       const flag = parseFlag(name);
       if (flag === null) return invalid(`Unexpected flag in script shebang: ${name}`);
-      flags.push(flag);
+      if (!flags.includes(flag)) flags.push(flag);
     }
   }
   return { kind: 'declared', flags: new ScriptFlags(flags, false), source: source.slice(end) };

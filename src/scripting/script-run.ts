@@ -142,12 +142,17 @@ export class ScriptRun implements ScriptSlots {
 
   /** Like {@link advance}, where no dispatcher is on the stack to handle an exception. */
   private advanceSuspended(): boolean {
+    const { client } = this;
+    const { server, reply } = client;
+    const { pendingBytes } = reply;
+    reply.limit = server.memory.process;
     try {
       return this.advance();
     } catch (error) {
-      const { client } = this;
-      client.server.dispatcher.reportUnexpectedError(client, client.command!, error);
+      server.dispatcher.handleException(client, client.command!, error, pendingBytes);
       return true;
+    } finally {
+      reply.limit = null;
     }
   }
 
@@ -161,7 +166,10 @@ export class ScriptRun implements ScriptSlots {
   private writeResult(result: LuaValue): void {
     const isCounted = result instanceof LuaTable && result.getString('ignore_error_stats_update') === true;
     this.client.server.dispatcher.attributeErrors(isCounted);
-    writeResult(this.client.reply, result, this.protocol);
+    const { reply } = this.client;
+    // Nested tables can have an endless reply, and muted output never reaches its limit. An error must still be counted.
+    if (reply.isMuted && result instanceof LuaTable && typeof result.getString('err') !== 'string') return;
+    writeResult(reply, result, this.protocol);
   }
 
   private writeError(error: LuaError): void {

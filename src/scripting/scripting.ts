@@ -22,9 +22,6 @@ import { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
 import { ScriptRun } from './script-run.js';
 
-/** The share of V8's heap limit, or of the machine's memory if that is less, that one script may hold. */
-const SCRIPT_HEAP_SHARE = 0.25;
-
 const BUSY_SCRIPT = 'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.';
 const BUSY_FUNCTION =
   'BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.';
@@ -64,6 +61,7 @@ export class Scripting implements ScriptHost {
     this.functions = new FunctionStore(this);
     server.functions = this.functions;
     server.scriptMemory = () => this.memory();
+    server.scriptBytes = () => this.cache.bytes + this.functions.bytes;
     server.commands.register([...evalCommands(this), scriptCommand(this), ...functionCommands(this)]);
     server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, request) => {
       this.allowsDeniedCommands = request.text(2) === '1';
@@ -74,8 +72,8 @@ export class Scripting implements ScriptHost {
   /** Creates an engine with the table `redis`. The caller adds its own globals and then makes them read-only. */
   createEngine(): ScriptEngine {
     const { server } = this;
-    const { memory, processes, random } = server.platform;
-    const heap = new Heap(Math.min(memory.heapLimitBytes(), memory.machineBytes()) * SCRIPT_HEAP_SHARE);
+    const { processes, random } = server.platform;
+    const heap = new Heap(() => server.memory.process.scriptLimitBytes);
     const engine = new ScriptEngine(
       heap,
       new ScriptClient(server, () => this.allowsDeniedCommands, heap),

@@ -28,6 +28,7 @@ export interface Hello {
 }
 
 const FIELD_COUNT = 8;
+const LONGEST_HELLO_BYTES = 64 * 1024;
 /** A host or an id. It appears in events, whose readers split them at blanks. */
 const NAME_FORM = /^[^\0- \x7f]{1,255}$/;
 
@@ -48,6 +49,7 @@ export function formatHello(hello: Hello): string {
  * Reads a hello; null if it is malformed. An empty host is refused too, because it would replace a valid address.
  */
 export function parseHello(payload: string): Hello | null {
+  if (payload.length > LONGEST_HELLO_BYTES) return null;
   const fields = payload.split(',');
   if (fields.length < FIELD_COUNT) return null;
   const [host, portText, runId, currentText] = fields;

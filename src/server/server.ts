@@ -140,6 +140,8 @@ export class Server {
   /** Set by persistence. */
   functionPayloads: FunctionPayloads | null = null;
   scriptMemory: () => ScriptMemory = () => NO_SCRIPT_MEMORY;
+  /** The memory of cached scripts and of functions. Unlike {@link scriptMemory}, it is cheap enough for every command. */
+  scriptBytes: () => number = () => 0;
   /** Set in cluster mode. */
   slotRules: SlotRules | null = null;
   /** Null outside cluster mode. */
@@ -256,6 +258,8 @@ export class Server {
 
   /** Starts periodic work. Listening is separate, so that a server can load its data first. */
   start(): void {
+    this.memory.process.checkMaxmemory(this.config.values.maxmemory);
+    this.memory.check();
     this.cronTimer = this.platform.timers.every(100, () => this.cron());
   }
 

@@ -23,7 +23,7 @@ function writeMemory(server: Server, info: InfoWriter): void {
   const used = memory.read();
   const resident = platform.memory.residentBytes();
   const machine = platform.memory.machineBytes();
-  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes);
+  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes + server.scriptBytes());
   const { backlogBytes, beyondBacklogBytes } = server.replicationMemory();
   info.field('used_memory', used);
   info.field('used_memory_human', humanBytes(used));

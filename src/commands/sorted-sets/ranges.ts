@@ -20,7 +20,7 @@ export type Range =
   | { readonly kind: 'score'; readonly low: ScoreBound; readonly high: ScoreBound }
   | { readonly kind: 'member'; readonly low: MemberBound; readonly high: MemberBound };
 
-const UNROUNDED = /^[+-]?(\d+\.?\d*|\.\d+)[eE][+-]?\d+$/;
+const UNROUNDED = /^[+-]?(\d+(?:\.\d*)?|\.\d+)[eE][+-]?\d+$/;
 
 /** Ranks from `start` up to but not including `end`; empty when `start` is not below `end`. */
 export interface RankInterval {

@@ -179,7 +179,7 @@ export class NodeConnection implements Connection {
   }
 
   get descriptor(): number {
-    return (this.socket as unknown as SocketInternals)._handle?.fd ?? -1;
+    return descriptorOf(this.socket);
   }
 
   get bufferedBytes(): number {
@@ -286,4 +286,9 @@ function withReason(error: Error): Error {
     error.message = (error as AggregateError).errors.map((each: Error) => each.message).join(', ');
   }
   return error;
+}
+
+/** The number of a socket's file descriptor; -1 if it has none. */
+export function descriptorOf(socket: Socket): number {
+  return (socket as unknown as SocketInternals)._handle?.fd ?? -1;
 }

@@ -1,13 +1,22 @@
 /** The memory figures of this process and this machine. */
 import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
+import { performance } from 'node:perf_hooks';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { MemoryReadings } from '../platform.js';
+import { controlGroupLimitBytes } from './control-group.js';
+
+/** The limit of a running container can be changed, so it is read again after this time. */
+const LIMIT_VALID_MS = 5000;
 
 export class NodeMemory implements MemoryReadings {
   /** Read once, because the server asks ten times a second and the system calculates a whole table for it. */
   private readonly machine = totalmem();
   /** V8 sets it when the process starts. */
   private readonly heapLimit = getHeapStatistics().heap_size_limit;
+  private limit = 0;
+  private limitReadAtMs = -Infinity;
+  private collect: (() => void) | null = null;
 
   residentBytes(): number {
     return process.memoryUsage.rss();
@@ -23,5 +32,23 @@ export class NodeMemory implements MemoryReadings {
 
   machineBytes(): number {
     return this.machine;
+  }
+
+  limitBytes(): number {
+    const nowMs = performance.now();
+    if (nowMs - this.limitReadAtMs > LIMIT_VALID_MS) {
+      this.limit = Math.min(this.machine, controlGroupLimitBytes());
+      this.limitReadAtMs = nowMs;
+    }
+    return this.limit;
+  }
+
+  collectGarbage(): void {
+    if (this.collect === null) {
+      // V8 gives the function to the contexts that are created while the flag is set.
+      setFlagsFromString('--expose-gc');
+      this.collect = runInNewContext('gc') as () => void;
+    }
+    this.collect();
   }
 }

@@ -16,7 +16,7 @@ import type {
   Resolution,
   ResolveCallback,
 } from '../platform.js';
-import { acceptConnection, openConnection } from './connection.js';
+import { acceptConnection, descriptorOf, openConnection } from './connection.js';
 import { soon } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
 import { SocketLookUp } from './socket-look-up.js';
@@ -70,7 +70,7 @@ export class NodeNetwork implements Network {
       const settings = options.tls?.settings() ?? null;
       if (options.tls === undefined || settings === null) {
         onConnection(acceptConnection(socket, this.readBuffer(), localPath));
-      } else if (options.tls.admits?.() === false) {
+      } else if (options.tls.admits?.(descriptorOf(socket)) === false) {
         socket.destroy();
       } else {
         const { onFailure } = options.tls;

@@ -51,6 +51,7 @@ export interface MemoryFigures {
   heapUsedBytes: number;
   heapLimitBytes: number;
   machineBytes: number;
+  containerBytes: number;
 }
 
 /** Whether a process runs, or how it ended. */
@@ -66,6 +67,7 @@ const DEFAULT_MEMORY: MemoryFigures = {
   heapUsedBytes: 16 * MEGABYTE,
   heapLimitBytes: 4096 * MEGABYTE,
   machineBytes: 8192 * MEGABYTE,
+  containerBytes: Infinity,
 };
 /** 0, 1 and 2 are the standard streams. */
 const FIRST_DESCRIPTOR = 3;
@@ -130,6 +132,8 @@ export class VirtualProcess implements Platform, DiskOwner {
       heapUsedBytes: () => this.memoryFigures.heapUsedBytes,
       heapLimitBytes: () => this.memoryFigures.heapLimitBytes,
       machineBytes: () => this.memoryFigures.machineBytes,
+      limitBytes: () => Math.min(this.memoryFigures.machineBytes, this.memoryFigures.containerBytes),
+      collectGarbage: () => undefined,
     };
     this.logs = new ProcessLogs(this);
   }

@@ -1,4 +1,5 @@
 /** A library of functions: reads its metadata and runs its source, which registers the functions. */
+import { BytesMap } from '../../resp/bytes-map.js';
 import { LuaError, LuaSyntaxError } from '../lua/error.js';
 import { CallbackFunction, Closure, NativeFunction, type LuaFunction } from '../lua/function.js';
 import { addFunctions } from '../lua/library/arguments.js';
@@ -9,7 +10,7 @@ import type { LuaValue } from '../lua/value.js';
 import type { ScriptEngine } from '../script-engine.js';
 import { argumentBytes } from '../result-writer.js';
 import { API_NAMES, fail, libraryWithoutCalls, type ScriptHost } from '../redis-api.js';
-import { parseFlag, ScriptFlags, type ScriptFlag } from '../script-flags.js';
+import { LONGEST_SHEBANG_BYTES, parseFlag, ScriptFlags, type ScriptFlag } from '../script-flags.js';
 import { splitWords, toLowerAscii } from '../../resp/ascii.js';
 
 export interface LibraryFunction {
@@ -24,7 +25,9 @@ export interface Library {
   readonly name: string;
   readonly source: string;
   /** The functions by their names in lower case. */
-  readonly functions: Map<string, LibraryFunction>;
+  readonly functions: BytesMap<LibraryFunction>;
+  /** The estimated memory of the source and of the compiled code. */
+  readonly memoryBytes: number;
 }
 
 export type Metadata =
@@ -51,7 +54,7 @@ const LOAD_WORK = 12_000_000;
 export function readMetadata(source: string): Metadata {
   const end = source.indexOf('\n');
   if (!source.startsWith('#!')) return invalid('Missing library metadata');
-  const words = end === -1 ? null : splitWords(source.slice(0, end));
+  const words = end === -1 || end > LONGEST_SHEBANG_BYTES ? null : splitWords(source.slice(0, end));
   if (words === null || words.length === 0) return invalid('Invalid library metadata');
   const engine = words[0].slice(2);
   let name: string | null = null;
@@ -78,7 +81,6 @@ export function loadLibrary(
   { name, code }: Extract<Metadata, { kind: 'valid' }>,
 ): Library | string {
   const { machine } = engine;
-  const library: Library = { name, source, functions: new Map() };
   let closure: Closure;
   try {
     closure = engine.compile(code, '@user_function');
@@ -86,6 +88,8 @@ export function loadLibrary(
     if (error instanceof LuaSyntaxError) return `ERR Error compiling function: ${error.message}`;
     throw error;
   }
+  const memoryBytes = source.length + closure.prototype.memoryBytes;
+  const library: Library = { name, source, functions: new BytesMap(), memoryBytes };
   const registrar: Registrar = { library, isOpen: true };
   const savedGlobals = [...HIDDEN_WHILE_LOADING, ...API_NAMES].map(
     (name) => [name, machine.globals.getString(name)] as const,
@@ -141,7 +145,13 @@ function register(machine: Machine, { library, isOpen }: Registrar, args: LuaVal
   if (!VALID_NAME.test(name)) fail(machine, `ERR Library names ${NAME_RULE}`);
   const key = toLowerAscii(name);
   if (library.functions.has(key)) fail(machine, 'ERR Function already exists in the library');
-  library.functions.set(key, { name, description, flags: new ScriptFlags(flags, false), callback, library });
+  library.functions.set(key, {
+    name,
+    description,
+    flags: new ScriptFlags([...new Set(flags)], false),
+    callback,
+    library,
+  });
   return [];
 }
 

@@ -1,5 +1,6 @@
 /** The loaded libraries of a server, and their functions by name. */
 import { toLowerAscii } from '../../resp/ascii.js';
+import { BytesMap } from '../../resp/bytes-map.js';
 import type { FunctionLibraries, RestorePolicy } from '../../server/function-libraries.js';
 import type { ScriptEngine } from '../script-engine.js';
 import type { Scripting } from '../scripting.js';
@@ -12,9 +13,10 @@ export type LoadOutcome =
 const FUNCTION_OVERHEAD_BYTES = 150;
 
 export class FunctionStore implements FunctionLibraries {
-  private libraries = new Map<string, Library>();
+  private libraries = new BytesMap<Library>();
   /** The keys are in lower case, because the names of functions are case-insensitive. */
-  private byName = new Map<string, LibraryFunction>();
+  private byName = new BytesMap<LibraryFunction>();
+  private libraryBytes = 0;
   private createdEngine: ScriptEngine | null = null;
 
   constructor(private readonly scripting: Scripting) {}
@@ -24,6 +26,7 @@ export class FunctionStore implements FunctionLibraries {
     if (this.createdEngine !== null) return this.createdEngine;
     const engine = this.scripting.createEngine();
     engine.makeReadOnly();
+    engine.machine.roots = () => Array.from(this.byName.values(), ({ callback }) => callback);
     this.createdEngine = engine;
     return engine;
   }
@@ -37,9 +40,7 @@ export class FunctionStore implements FunctionLibraries {
   }
 
   get bytes(): number {
-    let bytes = this.byName.size * FUNCTION_OVERHEAD_BYTES;
-    for (const { source } of this.libraries.values()) bytes += source.length;
-    return bytes;
+    return this.libraryBytes + this.byName.size * FUNCTION_OVERHEAD_BYTES;
   }
 
   get machineBytes(): number {
@@ -78,10 +79,8 @@ export class FunctionStore implements FunctionLibraries {
     }
     if (existing !== undefined) this.remove(existing);
     this.libraries.set(library.name, library);
-    for (const [name, registered] of library.functions) {
-      this.byName.set(name, registered);
-      this.engine.machine.roots.push(registered.callback);
-    }
+    this.libraryBytes += library.memoryBytes;
+    for (const [name, registered] of library.functions) this.byName.set(name, registered);
     return { kind: 'loaded', name: library.name };
   }
 
@@ -93,21 +92,24 @@ export class FunctionStore implements FunctionLibraries {
   }
 
   clear(): void {
-    this.libraries = new Map();
-    this.byName = new Map();
+    this.libraries = new BytesMap();
+    this.byName = new BytesMap();
+    this.libraryBytes = 0;
     this.createdEngine = null;
   }
 
   /** Loads all of the libraries or, after an error, none. Returns the text of the error, or null. */
   restore(sources: readonly string[], policy: RestorePolicy): string | null {
-    const previous = { libraries: this.libraries, byName: this.byName };
-    this.libraries = policy === 'flush' ? new Map() : new Map(previous.libraries);
-    this.byName = policy === 'flush' ? new Map() : new Map(previous.byName);
+    const previous = { libraries: this.libraries, byName: this.byName, libraryBytes: this.libraryBytes };
+    if (policy === 'flush') this.libraryBytes = 0;
+    this.libraries = policy === 'flush' ? new BytesMap() : new BytesMap(previous.libraries);
+    this.byName = policy === 'flush' ? new BytesMap() : new BytesMap(previous.byName);
     for (const source of sources) {
       const outcome = this.add(source, policy === 'replace', false);
       if (outcome.kind === 'loaded') continue;
       this.libraries = previous.libraries;
       this.byName = previous.byName;
+      this.libraryBytes = previous.libraryBytes;
       return outcome.text;
     }
     return null;
@@ -119,11 +121,8 @@ export class FunctionStore implements FunctionLibraries {
 
   private remove(library: Library): void {
     this.libraries.delete(library.name);
-    const { roots } = this.engine.machine;
-    for (const [name, { callback }] of library.functions) {
-      this.byName.delete(name);
-      roots.splice(roots.indexOf(callback), 1);
-    }
+    this.libraryBytes -= library.memoryBytes;
+    for (const name of library.functions.keys()) this.byName.delete(name);
   }
 }
 

@@ -1,9 +1,9 @@
 /** `cmsgpack`: packs and unpacks MessagePack. */
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
-import { addFunctions, checkString, optionalInteger } from '../lua/library/arguments.js';
+import { addFunctions, checkString, MOST_RESULTS, optionalInteger } from '../lua/library/arguments.js';
 import type { Machine } from '../lua/machine.js';
-import { checkStringLength } from '../lua/operations.js';
-import { StringBuilder } from '../lua/string-builder.js';
+import type { StringBuilder } from '../../resp/string-builder.js';
+import { STRING_BYTES, builderFor, finishFor, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
@@ -22,10 +22,9 @@ export function openMessagePack(machine: Machine): void {
   addFunctions(library, {
     pack: (args, owner) => {
       if (args.length === 0) throw new BadArgument(0, 'MessagePack pack needs input.');
-      const packer = new Packer(owner);
+      const packer = new Packer(builderFor(owner));
       for (const value of args) packer.pack(value, 0);
-      owner.account(packer.output.length);
-      return [packer.output.finish()];
+      return [finishFor(owner, packer.output)];
     },
     unpack: (args, owner) => unpack(owner, checkString(args, 0), UNPACK_ALL, 0, false),
     unpack_one: (args, owner) => unpack(owner, checkString(args, 0), 1, optionalInteger(args, 1, 0), true),
@@ -53,15 +52,19 @@ function unpack(
   }
   const unpacker = new Unpacker(machine, data, offset);
   const values: LuaValue[] = [];
-  while (!unpacker.isAtEnd && (limit === UNPACK_ALL || values.length < limit)) values.push(unpacker.next());
+  while (!unpacker.isAtEnd && (limit === UNPACK_ALL || values.length < limit)) {
+    if (values.push(unpacker.next()) > MOST_RESULTS) {
+      throw new LuaRuntimeError(
+        'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)',
+      );
+    }
+  }
   if (!tellsOffset) return values;
   return [unpacker.isAtEnd ? -1 : unpacker.offset, ...values];
 }
 
 class Packer {
-  readonly output = new StringBuilder();
-
-  constructor(private readonly machine: Machine) {}
+  constructor(readonly output: StringBuilder) {}
 
   pack(value: LuaValue, level: number): void {
     const { output } = this;
@@ -72,7 +75,6 @@ class Packer {
     else if (typeof value === 'number') output.add(this.number(value));
     else if (value instanceof LuaTable && level < MAX_NESTING) this.table(value, level);
     else output.add('\xc0');
-    checkStringLength(this.machine, output.length);
   }
 
   private table(table: LuaTable, level: number): void {
@@ -172,6 +174,7 @@ class Unpacker {
 
   next(level = 0): LuaValue {
     if (level > 1000) throw new LuaRuntimeError('Bad data format in input.');
+    this.machine.checkAllocations();
     const code = this.data.charCodeAt(this.take(1));
     if (code <= 0x7f) return code;
     if (code >= 0xe0) return code - 0x100;
@@ -229,8 +232,8 @@ class Unpacker {
 
   private string(length: number): string {
     const from = this.take(length);
-    this.machine.account(length);
-    return this.data.slice(from, from + length);
+    this.machine.account(STRING_BYTES);
+    return substring(this.machine, this.data, from, from + length);
   }
 
   private array(count: number, level: number): LuaTable {

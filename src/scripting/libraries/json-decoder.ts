@@ -4,14 +4,14 @@ import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { digitsValue, hexNumber } from '../lua/numbers.js';
 import { isStackOverflow } from '../lua/stack-overflow.js';
-import { StringBuilder } from '../lua/string-builder.js';
+import { STRING_BYTES, builderFor, finishFor, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue, Userdata } from '../lua/value.js';
 import type { JsonSettings } from './json-settings.js';
 
 const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
-  /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
+  /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
 const QUOTE = 34;
 const BACKSLASH = 92;
 const ESCAPES: Readonly<Record<string, string | undefined>> = {
@@ -71,6 +71,7 @@ export class JsonDecoder {
 
   /** Reads the value that begins with the current token. */
   private readValue(): LuaValue {
+    this.machine.checkAllocations();
     switch (this.token) {
       case 'T_STRING':
       case 'T_NUMBER':
@@ -218,7 +219,7 @@ export class JsonDecoder {
     this.position++;
     let bytes = this.readPlainRun();
     if (this.text[this.position] === '\\') {
-      const builder = new StringBuilder();
+      const builder = builderFor(this.machine);
       builder.add(bytes);
       while (this.text[this.position] === '\\') {
         const escaped = this.readEscape();
@@ -226,14 +227,14 @@ export class JsonDecoder {
         builder.add(escaped);
         builder.add(this.readPlainRun());
       }
-      bytes = builder.finish();
+      bytes = finishFor(this.machine, builder);
     }
     if (this.position === this.text.length) {
       this.setProblem('unexpected end of string');
       return;
     }
     this.position++;
-    this.machine.account(bytes.length);
+    this.machine.account(STRING_BYTES);
     this.setValue('T_STRING', bytes);
   }
 
@@ -246,7 +247,7 @@ export class JsonDecoder {
       if (code === QUOTE || code === BACKSLASH) break;
     }
     this.position = end;
-    return text.slice(position, end);
+    return substring(this.machine, text, position, end);
   }
 
   /** Reads an escape sequence. Returns its bytes, or null when it is invalid. */

@@ -2,9 +2,9 @@
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { formatGeneral } from '../lua/numbers.js';
-import { checkStringLength } from '../lua/operations.js';
 import { isStackOverflow } from '../lua/stack-overflow.js';
-import { StringBuilder } from '../lua/string-builder.js';
+import type { StringBuilder } from '../../resp/string-builder.js';
+import { builderFor, finishFor } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import { typeName, Userdata, type LuaValue } from '../lua/value.js';
 import type { JsonSettings } from './json-settings.js';
@@ -24,12 +24,14 @@ const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
 
 export class JsonEncoder {
   private depth = 0;
-  private readonly output = new StringBuilder();
+  private readonly output: StringBuilder;
 
   constructor(
     private readonly machine: Machine,
     private readonly settings: JsonSettings,
-  ) {}
+  ) {
+    this.output = builderFor(machine);
+  }
 
   encode(value: LuaValue): string {
     try {
@@ -37,15 +39,13 @@ export class JsonEncoder {
     } catch (error) {
       throw isStackOverflow(error) ? this.depthError() : error;
     }
-    this.machine.account(this.output.length);
-    return this.output.finish();
+    return finishFor(this.machine, this.output);
   }
 
   /** Writes a value after its comma or its key. */
   private write(prefix: string, value: LuaValue): void {
     if (value instanceof LuaTable) this.table(prefix, value);
     else this.output.add(prefix + this.scalar(value));
-    checkStringLength(this.machine, this.output.length);
   }
 
   private scalar(value: LuaValue): string {
@@ -57,11 +57,16 @@ export class JsonEncoder {
       case 'number':
         return this.number(value);
       case 'string':
-        return encodeString(value);
+        return this.string(value);
       default:
         if (value instanceof Userdata) return 'null';
         throw new LuaRuntimeError(`Cannot serialise ${typeName(value)}: type not supported`);
     }
+  }
+
+  private string(text: string): string {
+    if (!NEEDS_ESCAPE.test(text)) return `"${text}"`;
+    return `"${builderFor(this.machine).addReplaced(text, ESCAPED, escapeOf).finish()}"`;
   }
 
   private number(value: number): string {
@@ -127,15 +132,11 @@ export class JsonEncoder {
 
   private key(key: LuaValue): string {
     if (typeof key === 'number') return `"${this.number(key)}"`;
-    if (typeof key === 'string') return encodeString(key);
+    if (typeof key === 'string') return this.string(key);
     throw new LuaRuntimeError(`Cannot serialise ${typeName(key)}: table key must be a number or string`);
   }
 }
 
-function encodeString(text: string): string {
-  if (!NEEDS_ESCAPE.test(text)) return `"${text}"`;
-  return `"${text.replace(
-    ESCAPED,
-    (character) => SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )}"`;
+function escapeOf(character: string): string {
+  return SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -1,9 +1,15 @@
 /** `struct`: packs numbers and strings in the layout of C structures. */
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
-import { addFunctions, checkNumber, checkString, optionalInteger } from '../lua/library/arguments.js';
+import {
+  addFunctions,
+  checkNumber,
+  checkString,
+  MOST_RESULTS,
+  optionalInteger,
+} from '../lua/library/arguments.js';
 import { toInt64 } from '../lua/library/format.js';
-import { StringBuilder } from '../lua/string-builder.js';
+import { builderFor, finishFor, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
@@ -129,7 +135,7 @@ function sizeOf(item: Item): number {
 
 function pack(args: LuaValue[], machine: Machine): LuaValue[] {
   const reader = new FormatReader(checkString(args, 0));
-  const packed = new StringBuilder();
+  const packed = builderFor(machine);
   let argument = 1;
   while (!reader.isAtEnd) {
     const item = reader.next();
@@ -157,13 +163,11 @@ function pack(args: LuaValue[], machine: Machine): LuaValue[] {
         argument++;
       }
     }
-    machine.account(8);
   }
-  machine.account(packed.length);
-  return [packed.finish()];
+  return [finishFor(machine, packed)];
 }
 
-function unpack(args: LuaValue[]): LuaValue[] {
+function unpack(args: LuaValue[], machine: Machine): LuaValue[] {
   const reader = new FormatReader(checkString(args, 0));
   const data = checkString(args, 1);
   let position = optionalInteger(args, 2, 1) - 1;
@@ -172,6 +176,7 @@ function unpack(args: LuaValue[]): LuaValue[] {
   while (!reader.isAtEnd) {
     const item = reader.next();
     if (item === null) continue;
+    if (values.length >= MOST_RESULTS) throw new LuaRuntimeError('stack overflow (too many results)');
     position += reader.paddingBefore(item, position);
     let size = sizeOf(item);
     if (item.kind === 'characters' && item.bytes === 0) {
@@ -182,7 +187,7 @@ function unpack(args: LuaValue[]): LuaValue[] {
     if (size > data.length || position > data.length - size || size < 0) {
       throw new BadArgument(2, 'data string too short');
     }
-    const bytes = data.slice(position, position + size);
+    const bytes = substring(machine, data, position, position + size);
     position += size;
     switch (item.kind) {
       case 'integer':
@@ -197,7 +202,7 @@ function unpack(args: LuaValue[]): LuaValue[] {
       case 'string': {
         const end = data.indexOf('\0', position);
         if (end === -1) throw new LuaRuntimeError('unfinished string in data');
-        values.push(data.slice(position, end));
+        values.push(substring(machine, data, position, end));
         position = end + 1;
         break;
       }

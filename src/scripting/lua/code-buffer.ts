@@ -1,8 +1,14 @@
 /** Collects the instructions of one function, with its constants, its registers and the operand names for errors. */
+import { hasWeakHash, safeKeyOf } from '../../resp/bytes-map.js';
 import type { OperandName, Prototype, UpvalueSource } from './function.js';
 import type { Op } from './interpreter.js';
 import { INSTRUCTION_SIZE } from './interpreter.js';
 import type { LuaValue } from './value.js';
+
+const PROTOTYPE_BYTES = 1000;
+const INSTRUCTION_BYTES = 24;
+const OPERAND_NAMES_BYTES = 140;
+const CONSTANT_BYTES = 32;
 
 export class CodeBuffer {
   readonly prototypes: Prototype[] = [];
@@ -43,7 +49,11 @@ export class CodeBuffer {
 
   /** The operand for a constant, which is added if it is new. */
   constant(value: LuaValue): number {
-    const key = Object.is(value, -0) ? '\0negative zero' : typeof value === 'string' ? `s${value}` : value;
+    const key = Object.is(value, -0)
+      ? '\0negative zero'
+      : typeof value === 'string'
+        ? safeKeyOf(`s${value}`)
+        : value;
     let index = this.constantIndexes.get(key);
     if (index === undefined) {
       index = this.constants.push(typeof value === 'string' ? interned(value) : value) - 1;
@@ -77,11 +87,21 @@ export class CodeBuffer {
       prototypes: this.prototypes,
       registerCount: this.registerCount,
       operandNames: this.names,
+      memoryBytes: this.memoryBytes(),
     };
+  }
+
+  private memoryBytes(): number {
+    let bytes =
+      PROTOTYPE_BYTES + this.lines.length * INSTRUCTION_BYTES + this.names.size * OPERAND_NAMES_BYTES;
+    for (const constant of this.constants)
+      bytes += CONSTANT_BYTES + (typeof constant === 'string' ? constant.length : 0);
+    for (const inner of this.prototypes) bytes += inner.memoryBytes;
+    return bytes;
   }
 }
 
 /** V8 keeps one copy of each property name, and compares two such strings by their addresses. */
 function interned(text: string): string {
-  return Object.keys({ [text]: true })[0];
+  return hasWeakHash(text) ? text : Object.keys({ [text]: true })[0];
 }

@@ -9,10 +9,20 @@ import { parse } from './parser.js';
 import { isStackOverflow } from './stack-overflow.js';
 import type { Assignable, Block, Expression, FunctionBody, LocalVariable, Statement } from './syntax.js';
 
-/** Compiles a chunk of source. @throws LuaSyntaxError */
-export function compile(source: string, chunkName: string): Prototype {
+/** The memory that a token takes while it is compiled, in the tree and as instructions. */
+const TOKEN_BYTES = 200;
+/** The instructions of more tokens could exceed V8's longest array. */
+const MOST_TOKENS = 2 ** 23;
+
+/**
+ * Compiles a chunk of source.
+ * @param limitBytes the memory that the compiler may take
+ * @throws LuaSyntaxError
+ */
+export function compile(source: string, chunkName: string, limitBytes = Infinity): Prototype {
+  const mostTokens = Math.min(MOST_TOKENS, limitBytes / TOKEN_BYTES);
   try {
-    return compileFunction(parse(source, chunkName), chunkName);
+    return compileFunction(parse(source, chunkName, mostTokens), chunkName);
   } catch (error) {
     // The parser limits brackets, but not chains such as `a.b.c` and `f()()`.
     if (isStackOverflow(error))

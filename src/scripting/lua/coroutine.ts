@@ -1,5 +1,6 @@
 /** Coroutines. Each has its own stack of frames. The script itself also runs in a coroutine. */
 import type { Callback, Closure, LuaFunction } from './function.js';
+import type { Heap } from './heap.js';
 import type { LuaValue } from './value.js';
 
 /** A running Lua function. */
@@ -26,6 +27,8 @@ export class CallbackFrame {
     readonly results: ResultTarget,
     /** The first stack position for the functions that it calls. */
     readonly stackFrom: number,
+    /** They count as memory of the script while the function runs. */
+    readonly args: readonly LuaValue[],
   ) {}
 }
 
@@ -47,6 +50,11 @@ export interface ResultTarget {
 export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
 const LARGEST_KEPT_STACK = 256;
+/** A value in a list of arguments. */
+export const VALUE_BYTES = 8;
+const COROUTINE_BYTES = 600;
+/** A place on the stack, with its share of the frames. */
+const STACK_PLACE_BYTES = 48;
 
 export class Coroutine {
   readonly typeName = 'thread';
@@ -57,9 +65,28 @@ export class Coroutine {
   resumer: Coroutine | null = null;
 
   constructor(
+    private readonly heap: Heap,
     /** The function that the coroutine runs; null after the start. */
     public body: LuaFunction | null,
-  ) {}
+  ) {
+    heap.allocatedBytes += COROUTINE_BYTES;
+  }
+
+  /** The estimated memory without that of the values. */
+  get ownBytes(): number {
+    let bytes = COROUTINE_BYTES + this.stack.length * STACK_PLACE_BYTES;
+    for (const frame of this.frames) bytes += (frame.isLua ? frame.varargs : frame.args).length * VALUE_BYTES;
+    return bytes;
+  }
+
+  /** Gives the stack at least this many places. */
+  reserve(length: number): void {
+    const { stack } = this;
+    while (stack.length < length) {
+      stack.push(undefined);
+      this.heap.allocatedBytes += STACK_PLACE_BYTES;
+    }
+  }
 
   /** Drops all frames and values, so that the next script can use the stack. */
   clear(): void {

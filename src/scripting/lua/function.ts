@@ -29,6 +29,8 @@ export interface Prototype {
   readonly parameterCount: number;
   readonly isVararg: boolean;
   readonly registerCount: number;
+  /** The estimated memory, with that of the constants and of the inner functions. */
+  readonly memoryBytes: number;
   /** The line of each instruction. */
   readonly lines: Int32Array;
   /** By the index of the instruction: the names of its operands `a`, `b` and `c`, or null for an operand without one. */
@@ -75,7 +77,11 @@ export type Callback = Generator<MachineRequest, LuaValue[], LuaValue[]>;
 /** A function written in TypeScript that does not call functions of the script. */
 export class NativeFunction {
   readonly typeName = 'function';
-  constructor(readonly run: (args: LuaValue[], machine: Machine) => LuaValue[]) {}
+  constructor(
+    readonly run: (args: LuaValue[], machine: Machine) => LuaValue[],
+    /** The values that `run` keeps alive. They count as memory of the script. */
+    readonly held: readonly LuaValue[] = [],
+  ) {}
 }
 
 /**
@@ -95,7 +101,11 @@ export class InPlaceFunction {
  */
 export class CallbackFunction {
   readonly typeName = 'function';
-  constructor(readonly start: (args: LuaValue[], machine: Machine) => Callback | LuaValue[]) {}
+  constructor(
+    readonly start: (args: LuaValue[], machine: Machine) => Callback | LuaValue[],
+    /** The values that `start` keeps alive. They count as memory of the script. */
+    readonly held: readonly LuaValue[] = [],
+  ) {}
 }
 
 export type LuaFunction = Closure | NativeFunction | InPlaceFunction | CallbackFunction;

@@ -15,10 +15,28 @@ export class Heap {
   private addresses = new WeakMap<object, number>();
   private lastAddress = 0x55d0_0000_0000;
 
-  constructor(readonly limitBytes: number) {}
+  /** The memory that a script may hold. It is constant while a script runs, because the script's own memory is not free. */
+  limitBytes: number;
+
+  /** @param limit in bytes; a function if it depends on the free memory */
+  constructor(private readonly limit: number | (() => number)) {
+    this.limitBytes = typeof limit === 'number' ? limit : limit();
+  }
+
+  /** Called before a script is compiled or started. */
+  beginScript(): void {
+    if (typeof this.limit !== 'number') this.limitBytes = this.limit();
+    // What an earlier script has allocated must not exhaust this one.
+    this.allocatedBytes = Math.min(this.allocatedBytes, this.limitBytes * MEASUREMENT_SHARE);
+  }
 
   get needsMeasurement(): boolean {
     return this.allocatedBytes > this.limitBytes * MEASUREMENT_SHARE;
+  }
+
+  /** One library function or command has allocated more than the limit, without a chance for a measurement. */
+  get isExhausted(): boolean {
+    return this.allocatedBytes > this.limitBytes * (1 + MEASUREMENT_SHARE);
   }
 
   /** The result of `collectgarbage('count')`. It includes all allocations since the last measurement. */

@@ -4,7 +4,7 @@
  *
  * The instruction set is declared in this file because the switch is only fast if the cases are literals.
  */
-import { LuaFrame, type Coroutine, type ResultTarget } from './coroutine.js';
+import { LuaFrame, VALUE_BYTES, type Coroutine, type ResultTarget } from './coroutine.js';
 import { Cell, Closure, InPlaceFunction, type Prototype } from './function.js';
 import type { Machine } from './machine.js';
 import {
@@ -100,6 +100,8 @@ export const enum Op {
 }
 
 export const INSTRUCTION_SIZE = 4;
+
+const CLOSURE_BYTES = 64;
 
 /** The maximum depth of nested calls. */
 const MAX_FRAMES = 20_000;
@@ -220,6 +222,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
             const from = base + a + 1;
             const to = b >= 0 ? from + b : frame.top;
             (stack[base + a] as LuaTable).setList(c, stack, from, to);
+            machine.noteAllocations();
             break;
           }
           case Op.Add: {
@@ -453,11 +456,14 @@ export function execute(machine: Machine, thread: Coroutine): void {
             const { varargs } = frame;
             const count = b >= 0 ? b : varargs.length;
             for (let i = 0; i < count; i++) stack[base + a + i] = varargs[i];
-            if (b < 0) frame.top = base + a + count;
+            if (b < 0) {
+              frame.top = base + a + count;
+              machine.account(count * VALUE_BYTES);
+            }
             break;
           }
           case Op.Closure: {
-            machine.account(64);
+            machine.account(CLOSURE_BYTES);
             stack[base + a] = closureOf(prototype.prototypes[b], stack, base, cells);
             break;
           }
@@ -556,11 +562,13 @@ function callOther(
     stack[at] = target.run(stack, at + 1, argumentCount, machine);
     for (let i = 1; i < wanted; i++) stack[at + i] = undefined;
     if (wanted < 0) frame.top = at + 1;
+    machine.noteAllocations();
     return;
   }
   const args = new Array<LuaValue>(argumentCount);
   for (let i = 0; i < argumentCount; i++) args[i] = stack[at + 1 + i];
   machine.invoke(target, args, { kind: 'registers', at, count: wanted });
+  machine.noteAllocations();
 }
 
 /** Adds a frame for a Lua function whose arguments are on the stack from `base` on. */
@@ -578,7 +586,7 @@ export function enter(
     isVararg && argumentCount > parameterCount
       ? stack.slice(base + parameterCount, base + argumentCount)
       : NO_VALUES;
-  while (stack.length < base + registerCount) stack.push(undefined);
+  thread.reserve(base + registerCount);
   for (let i = argumentCount; i < parameterCount; i++) stack[base + i] = undefined;
   const frame = new LuaFrame(closure, base, varargs, results);
   frames.push(frame);

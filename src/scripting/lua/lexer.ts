@@ -1,4 +1,5 @@
 /** Splits Lua source into tokens. Outside strings and comments only ASCII characters are valid. */
+import { StringBuilder } from '../../resp/string-builder.js';
 import { LuaSyntaxError } from './error.js';
 import { hexNumber } from './numbers.js';
 
@@ -61,7 +62,7 @@ export type TokenKind = Reserved | Punctuation | 'name' | 'string' | 'number' | 
 const RESERVED_WORDS: ReadonlySet<string> = new Set(RESERVED);
 const NAME = /[A-Za-z_][A-Za-z0-9_]*/y;
 const NUMERAL = /[0-9.](?:[eE][-+]|[A-Za-z0-9_.])*/y;
-const DECIMAL = /^(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?$/;
+const DECIMAL = /^(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?$/;
 const HEXADECIMAL = /^0[xX]([0-9a-fA-F]+)$/;
 const SYMBOLS: readonly Punctuation[] = ['...', '..', '==', '~=', '<=', '>='];
 const SINGLE_SYMBOLS = '+-*/%^#<>=(){}[];:,.';
@@ -94,9 +95,11 @@ export class Lexer {
   constructor(
     private readonly source: string,
     readonly chunkName: string,
+    private tokensLeft: number,
   ) {}
 
   next(): void {
+    if (--this.tokensLeft < 0) this.failWithoutToken('not enough memory');
     this.previousLine = this.line;
     const { peeked } = this;
     if (peeked !== null) {
@@ -219,7 +222,7 @@ export class Lexer {
 
   private scanString(quote: string): void {
     const { source } = this;
-    let bytes = '';
+    const bytes = new StringBuilder();
     let runFrom = ++this.position;
     for (;;) {
       const current = source[this.position];
@@ -232,12 +235,12 @@ export class Lexer {
         this.position++;
         continue;
       }
-      bytes += source.slice(runFrom, this.position);
+      bytes.add(source.slice(runFrom, this.position));
       this.position++;
-      bytes += this.scanEscape();
+      bytes.add(this.scanEscape());
       runFrom = this.position;
     }
-    this.text = bytes + source.slice(runFrom, this.position);
+    this.text = bytes.finish() + source.slice(runFrom, this.position);
     this.position++;
     this.kind = 'string';
   }
@@ -302,7 +305,7 @@ export class Lexer {
     if (code === 10 || code === 13) this.skipLineBreak();
     const end = source.indexOf(`]${'='.repeat(level)}]`, this.position);
     const stop = end === -1 ? source.length : end;
-    let bytes = '';
+    const bytes = new StringBuilder();
     let runFrom = this.position;
     while (this.position < stop) {
       const current = source.charCodeAt(this.position);
@@ -310,13 +313,13 @@ export class Lexer {
         this.position++;
         continue;
       }
-      bytes += `${source.slice(runFrom, this.position)}\n`;
+      bytes.add(`${source.slice(runFrom, this.position)}\n`);
       this.skipLineBreak();
       runFrom = this.position;
     }
     if (end === -1) this.failNear(`unfinished long ${what}`, '<eof>');
     this.position = end + level + 2;
-    return bytes + source.slice(runFrom, end);
+    return bytes.finish() + source.slice(runFrom, end);
   }
 
   /** A line break is CR, LF, or both in any order. */

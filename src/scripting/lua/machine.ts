@@ -4,6 +4,7 @@
  *
  * A call inside a script must never become a nested call in TypeScript, because the machine could not stop inside it.
  */
+import { isError } from '../../platform/is-error.js';
 import type { LuaFrame } from './coroutine.js';
 import { CallbackFrame, Coroutine, TO_CALLBACK, type ResultTarget } from './coroutine.js';
 import { measureReachableBytes } from './reachable-memory.js';
@@ -36,13 +37,13 @@ export class Machine {
   /** The function that `ipairs` returns. Loops with it skip the function call, too. */
   ipairsStep: LuaFunction | null = null;
   /** The running coroutine. */
-  current = new Coroutine(null);
+  current: Coroutine;
   /** The results of the script. Valid after {@link run} has returned true. */
   results: readonly LuaValue[] = [];
   /** Values that the server holds besides the globals. They count as memory of the scripts. */
-  readonly roots: LuaValue[] = [];
+  roots: () => Iterable<LuaValue> = () => [];
 
-  private readonly main = this.current;
+  private readonly main: Coroutine;
   private finished = true;
   /** The work that is left in this slice. A call or a step of a loop takes one unit. */
   private budget = 0;
@@ -52,6 +53,7 @@ export class Machine {
 
   constructor(readonly heap: Heap) {
     this.globals = new LuaTable(heap);
+    this.current = this.main = new Coroutine(heap, null);
   }
 
   /** Starts a function. {@link run} does the work. */
@@ -62,6 +64,7 @@ export class Machine {
     this.current = this.main;
     this.finished = false;
     this.killError = null;
+    this.heap.beginScript();
     try {
       this.invoke(target, args, TO_CALLBACK);
     } catch (error) {
@@ -112,6 +115,16 @@ export class Machine {
     }
   }
 
+  /** Ends the slice if objects that count themselves, such as tables, have made a measurement due. */
+  noteAllocations(): void {
+    if (this.heap.needsMeasurement) this.budget = 0;
+  }
+
+  /** For a library function that makes many values in one call. Raises an error if they exceed the script's memory. */
+  checkAllocations(): void {
+    if (this.heap.isExhausted) throw new LuaError(OUT_OF_MEMORY, this.position());
+  }
+
   /** Whether the machine has to go on with another frame than this one. */
   hasSwitchedFrom(frame: LuaFrame): boolean {
     const { frames } = this.current;
@@ -136,7 +149,7 @@ export class Machine {
     const thread = this.current;
     const stackFrom = this.stackEnd();
     if (target instanceof Closure) {
-      while (thread.stack.length < stackFrom + args.length) thread.stack.push(undefined);
+      thread.reserve(stackFrom + args.length);
       for (let i = 0; i < args.length; i++) thread.stack[stackFrom + i] = args[i];
       enter(thread, target, stackFrom, args.length, results);
     } else if (target instanceof CallbackFunction) {
@@ -146,7 +159,7 @@ export class Machine {
         return;
       }
       if (thread.frames.length > 20_000) throw new StackOverflow();
-      thread.frames.push(new CallbackFrame(callback, results, stackFrom));
+      thread.frames.push(new CallbackFrame(callback, results, stackFrom, args));
       this.callbackInput = [];
     } else {
       const handler = metamethod(this, target, '__call');
@@ -225,7 +238,7 @@ export class Machine {
     const coroutines = [this.current];
     for (let thread = this.current.resumer; thread !== null; thread = thread.resumer) coroutines.push(thread);
     heap.reachableBytes = measureReachableBytes(
-      [this.globals, ...this.roots, ...coroutines],
+      [this.globals, ...this.roots(), ...coroutines],
       heap.limitBytes,
     );
     heap.allocatedBytes = 0;
@@ -330,8 +343,8 @@ export class Machine {
     if (error instanceof StackOverflow) return new LuaError(`${this.where(1)}stack overflow`, position);
     if (error instanceof BadArgument) return new LuaError(this.where(1) + this.argumentText(error), position);
     if (error instanceof LuaRuntimeError) return new LuaError(this.where(1) + error.message, position);
-    // V8 throws a RangeError for a string that is too long.
-    if (error instanceof RangeError) return new LuaError(OUT_OF_MEMORY, position);
+    // V8 throws a RangeError for a string or a Map that is too large.
+    if (isError(error) && error.name === 'RangeError') return new LuaError(OUT_OF_MEMORY, position);
     throw error;
   }
 

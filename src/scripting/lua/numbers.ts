@@ -60,7 +60,7 @@ export function numberToString(value: number): string {
 }
 
 const NUMERAL =
-  /^[ \t-\r]*(?:([-+]?)(?:(0[xX])([0-9a-fA-F]+)|((?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)|(inf(?:inity)?|nan)))[ \t-\r]*$/;
+  /^[ \t-\r]*(?:([-+]?)(?:(0[xX])([0-9a-fA-F]+)|((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)|(inf(?:inity)?|nan)))[ \t-\r]*$/;
 const SPECIAL_WORD = /^[ \t-\r]*[-+]?(?:inf|nan)/i;
 
 /** A double holds every integer of this many digits exactly. */
@@ -94,5 +94,5 @@ export function stringToNumber(text: string): number | undefined {
 
 /** The value of any number of hexadecimal digits. */
 export function hexNumber(digits: string): number {
-  return digits.length <= 13 ? parseInt(digits, 16) : Number(BigInt(`0x${digits}`));
+  return Number(`0x${digits}`);
 }

@@ -37,8 +37,8 @@ const PRIORITY: Readonly<Partial<Record<TokenKind, readonly [number, number]>>> 
 const UNARY_PRIORITY = 8;
 
 /** Parses a chunk, which is a vararg function without parameters. @throws LuaSyntaxError */
-export function parse(source: string, chunkName: string): FunctionBody {
-  return new Parser(new Lexer(source, chunkName)).chunk();
+export function parse(source: string, chunkName: string, mostTokens: number): FunctionBody {
+  return new Parser(new Lexer(source, chunkName, mostTokens)).chunk();
 }
 
 class Parser {

@@ -1,6 +1,7 @@
 /** Measures the memory of a script. JavaScript does not report it, so the values that can be reached are counted. */
 import { Coroutine } from './coroutine.js';
-import { Cell, Closure } from './function.js';
+import { CallbackFunction, Cell, Closure, NativeFunction } from './function.js';
+import { STRING_BYTES, flatten } from './strings.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 
@@ -17,7 +18,8 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
   let bytes = 0;
   const visit = (value: unknown): void => {
     if (typeof value === 'string') {
-      bytes += value.length;
+      bytes += STRING_BYTES + value.length;
+      if (bytes <= limitBytes) flatten(value);
     } else if (typeof value === 'object' && value !== null && !seen.has(value)) {
       seen.add(value);
       unvisited.push(value);
@@ -35,10 +37,16 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
       });
     } else if (object instanceof Closure) {
       bytes += FUNCTION_BYTES;
+      if (!seen.has(object.prototype)) bytes += object.prototype.memoryBytes;
+      seen.add(object.prototype);
       for (const cell of object.cells) visit(cell);
+    } else if (object instanceof NativeFunction || object instanceof CallbackFunction) {
+      bytes += FUNCTION_BYTES;
+      for (const value of object.held) visit(value);
     } else if (object instanceof Cell) {
       visit(object.value);
     } else if (object instanceof Coroutine) {
+      bytes += object.ownBytes;
       visitCoroutine(object, visit);
     }
   }
@@ -48,7 +56,10 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
 function visitCoroutine(coroutine: Coroutine, visit: (value: unknown) => void): void {
   visit(coroutine.body);
   for (const frame of coroutine.frames) {
-    if (!frame.isLua) continue;
+    if (!frame.isLua) {
+      for (const value of frame.args) visit(value);
+      continue;
+    }
     visit(frame.closure);
     for (const value of frame.varargs) visit(value);
     const end = Math.max(frame.base + frame.closure.prototype.registerCount, frame.top);

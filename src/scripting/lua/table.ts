@@ -2,12 +2,15 @@
  * Lua tables. The elements 1..n are in a dense array, all others in a hash. A removed entry of the hash leaves an empty
  * slot, so that a traversal can go on. Empty slots are removed when the hash grows.
  */
+import { safeKeyOf } from '../../resp/bytes-map.js';
 import type { Heap } from './heap.js';
 import type { LuaValue } from './value.js';
 
 const TABLE_BYTES = 120;
 const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
+/** V8 ends the process when an array grows to about twice as many. */
+const MOST_ELEMENTS = 2 ** 26;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
 /** Up to this number of keys are searched one by one, which costs less than making a Map. */
@@ -91,8 +94,8 @@ export class LuaTable {
   /** Adds an element after the last one. */
   append(value: LuaValue): void {
     const { array } = this;
+    this.accountElements(1);
     array.push(value);
-    this.heap.allocatedBytes += ARRAY_ELEMENT_BYTES;
     if (this.keys.length === 0) return;
     this.setHashed(array.length, undefined);
     // Elements in the hash that now follow the array move into it.
@@ -104,14 +107,20 @@ export class LuaTable {
     }
   }
 
+  /** Puts an element, which is not nil, before the one at a position of the array. */
+  insert(position: number, value: LuaValue): void {
+    this.accountElements(1);
+    this.array.splice(position - 1, 0, value);
+  }
+
   /** Sets the elements of a constructor from index `from` on to `values[start]` up to `values[end - 1]`. Some may be nil. */
   setList(from: number, values: readonly LuaValue[], start: number, end: number): void {
     if (from !== this.array.length + 1) {
       for (let i = start; i < end; i++) this.set(from + i - start, values[i]);
       return;
     }
+    this.accountElements(end - start);
     for (let i = start; i < end; i++) this.array.push(values[i]);
-    this.heap.allocatedBytes += (end - start) * ARRAY_ELEMENT_BYTES;
     this.dropTail();
   }
 
@@ -171,9 +180,14 @@ export class LuaTable {
     return TABLE_BYTES + this.array.length * ARRAY_ELEMENT_BYTES + this.keys.length * HASH_ENTRY_BYTES;
   }
 
+  private accountElements(count: number): void {
+    if (this.array.length + count > MOST_ELEMENTS) throw new RangeError('table overflow');
+    this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES;
+  }
+
   private slotOf(key: LuaValue): number | undefined {
     const { slots, keys } = this;
-    if (slots !== null) return slots.get(key);
+    if (slots !== null) return slots.get(slotKeyOf(key));
     for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot;
     return undefined;
   }
@@ -194,12 +208,12 @@ export class LuaTable {
       return;
     }
     if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.keys.length / 2) this.compact();
-    this.slots?.set(key, this.keys.length);
+    this.slots?.set(slotKeyOf(key), this.keys.length);
     this.keys.push(key);
     this.values.push(value);
     if (this.slots === null && this.keys.length > MOST_UNINDEXED_KEYS) {
       this.slots = new Map();
-      for (let each = 0; each < this.keys.length; each++) this.slots.set(this.keys[each], each);
+      for (let each = 0; each < this.keys.length; each++) this.slots.set(slotKeyOf(this.keys[each]), each);
     }
   }
 
@@ -215,4 +229,8 @@ export class LuaTable {
     const { array } = this;
     while (array.length > 0 && array[array.length - 1] === undefined) array.pop();
   }
+}
+
+function slotKeyOf(key: LuaValue): LuaValue {
+  return typeof key === 'string' ? safeKeyOf(key) : key;
 }

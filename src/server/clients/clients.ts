@@ -32,6 +32,8 @@ export class Clients {
   memoryBytes = 0;
   /** True if a limit depends on the clients' memory. Each change of it is measured then. */
   measuresMemory = false;
+  /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
+  firstSpareDescriptor = Infinity;
   private nextId = 1;
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
   private readonly slowReaders = new Set<Client>();
@@ -42,7 +44,9 @@ export class Clients {
     return this.byId.size;
   }
 
-  private get isFull(): boolean {
+  /** @param descriptor that of the new connection */
+  private isFull(descriptor: number): boolean {
+    if (descriptor >= this.firstSpareDescriptor) return true;
     const { clusterUsage, config } = this.server;
     return this.byId.size + clusterUsage().connections >= config.values.maxclients;
   }
@@ -66,8 +70,8 @@ export class Clients {
    * Whether a connection may begin a TLS handshake. Otherwise it is closed, as by Redis: the error that other clients get
    * could only follow the handshake, which takes more time than most requests.
    */
-  readonly admitsHandshake = (): boolean => {
-    if (!this.isFull) return true;
+  readonly admitsHandshake = (descriptor = -1): boolean => {
+    if (!this.isFull(descriptor)) return true;
     this.server.statistics.rejectedConnections++;
     return false;
   };
@@ -75,7 +79,7 @@ export class Clients {
   /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
-    if (this.isFull) {
+    if (this.isFull(connection.descriptor)) {
       server.statistics.rejectedConnections++;
       const what = server.cluster === null ? 'clients' : 'clients + cluster connections';
       this.refuse(connection, `-ERR max number of ${what} reached\r\n`);

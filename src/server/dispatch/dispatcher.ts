@@ -4,7 +4,6 @@
  *
  * This is the hot path. It creates no closure, promise or object per command.
  */
-import { isError } from '../../platform/is-error.js';
 import { toUpperAscii } from '../../resp/ascii.js';
 import type { CommandWriter } from '../../resp/command-writer.js';
 import type { Request } from '../../resp/request.js';
@@ -12,6 +11,7 @@ import type { Client } from '../clients/client.js';
 import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
+import { memoryErrorOf, storyOf } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
@@ -210,14 +210,18 @@ export class Dispatcher {
     this.replaced = false;
     client.command = command;
     client.request = request;
+    const { reply } = client;
+    const { pendingBytes, limit } = reply;
+    reply.limit = server.memory.process;
 
     this.depth++;
     try {
       if (client.noTouch || client.tracking !== null) this.runTracked(client, command, request);
       else command.handler!(client, request);
     } catch (error) {
-      this.reportUnexpectedError(client, command, error);
+      this.handleException(client, command, error, pendingBytes);
     } finally {
+      reply.limit = limit;
       this.depth--;
     }
 
@@ -228,19 +232,27 @@ export class Dispatcher {
   }
 
   /**
-   * Handles an exception of a command handler: a bug, or a reply larger than V8's limit. Part of a reply may have
-   * been written, so the client is disconnected. All other clients are served as before. In a replication stream or
-   * a file that is being loaded the exception is thrown on, because the dataset would differ from its source.
-   * In a script it is thrown on too, and becomes an exception of the command that called the script.
+   * Handles an exception of a command handler. A lack of memory gets an error in the place of the reply. Anything else is a bug,
+   * and the client is disconnected. All other clients are served as before. In a replication stream or a file that is being loaded
+   * the exception is thrown on, because the dataset would differ from its source. In a script it is thrown on too, and becomes an
+   * exception of the command that called the script.
+   * @param replyStart the pending bytes of the client's output before the reply
    */
-  reportUnexpectedError(client: Client, command: Command, error: unknown): void {
+  handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
     if (client.isTrusted || client.isScript) throw error;
     const { log } = this.server;
-    const story = isError(error) ? (error.stack ?? String(error)) : String(error);
+    const text = memoryErrorOf(error);
+    if (text !== null && client.blocked?.kind !== 'keys') {
+      log.warning(`'${command.fullName}' has failed: ${text}`);
+      client.reply.limit = null;
+      client.reply.truncate(replyStart);
+      client.reply.error(text);
+      return;
+    }
     log.warning(
       `=== REDIS BUG REPORT START: '${command.fullName}' failed, its client is disconnected; please report it ===`,
     );
-    for (const line of story.split('\n')) log.warning(line);
+    for (const line of storyOf(error).split('\n')) log.warning(line);
     log.warning('=== REDIS BUG REPORT END ===');
     client.close();
   }

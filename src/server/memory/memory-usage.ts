@@ -1,27 +1,18 @@
 /**
  * Measures memory, and evicts keys or refuses commands when it is short.
  *
- * There are two limits. `maxmemory` is compared with the server's own count of its dataset, buffers and backlog,
- * because V8's figure covers the whole process and falls only after garbage collection. V8's heap limit is compared
- * with V8's figure, even without `maxmemory`, because a process that reaches the limit dies. The periodic work
- * reads that figure, since reading it for every command would be too expensive.
+ * `maxmemory` is compared with the server's own count of its dataset, buffers, scripts and backlog, because the system's figure
+ * covers the whole process and falls only after garbage collection. process-memory.ts watches that figure.
  */
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import { Eviction } from './eviction.js';
 import { GateRank, type Gate } from '../dispatch/gates.js';
 import type { Server } from '../server.js';
+import { ProcessMemory } from './process-memory.js';
 
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-/**
- * Usable shares of V8's heap limit and of the machine's memory. The rest is for the garbage collector and for other
- * processes.
- */
-const HEAP_SHARE = 0.92;
-const MACHINE_SHARE = 0.8;
-/** Below this share of the fatal size the heap cannot reach it within a second. */
-const SAFE_SHARE = 0.25;
-const CHECKS_PER_SECOND = 10;
+export const PROCESS_IS_FULL = 'OOM command not allowed when the process is near its memory limit.';
 /** Commands that may be sent inside MULTI while memory is short, because they end the transaction. */
 const ALWAYS_ALLOWED_IN_MULTI = new Set(['exec', 'discard', 'multi', 'quit', 'reset']);
 /** The counted memory of an empty server, about that of Redis. */
@@ -33,26 +24,20 @@ export class MemoryUsage implements Gate {
   readonly rank = GateRank.OutOfMemory;
   readonly startupBytes = STARTUP_BYTES;
   peakBytes = STARTUP_BYTES;
+  readonly process: ProcessMemory;
   private readonly eviction: Eviction;
-  private isHeapExhausted = false;
-  /** Number of checks until V8's heap size is read; 1: at the next one. */
-  private checksUntilHeapReading = 1;
   private isEvictionScheduled = false;
 
   constructor(private readonly server: Server) {
     this.eviction = new Eviction(server);
+    this.process = new ProcessMemory(server.platform.memory, server.log);
     const { config } = server;
-    config.onChange('maxmemory', () => {
+    config.onChange('maxmemory', (maxmemory) => {
+      this.process.checkMaxmemory(maxmemory);
       this.check();
       this.scheduleEviction();
     });
     config.onChange('maxmemory-clients', () => this.check());
-  }
-
-  /** At this size V8 aborts the process, or the system kills it. */
-  private get fatalBytes(): number {
-    const { memory } = this.server.platform;
-    return Math.min(memory.heapLimitBytes() * HEAP_SHARE, memory.machineBytes() * MACHINE_SHARE);
   }
 
   /** The used memory by the server's own count. */
@@ -63,6 +48,7 @@ export class MemoryUsage implements Gate {
       STARTUP_BYTES +
       keyspace.memoryBytes +
       clients.memoryBytes +
+      this.server.scriptBytes() +
       replication.backlogBytes +
       replication.beyondBacklogBytes +
       persistenceStatus.aofBufferedBytes;
@@ -86,28 +72,17 @@ export class MemoryUsage implements Gate {
     if (server.clients.measuresMemory) server.clients.measure();
     // Clients are evicted at the end of the turn, when the memory of this turn's clients is known.
     if (limitsClients) server.scheduleTurnEnd();
-    this.read();
-    this.checkHeap();
-    if (values.maxmemory > 0 || this.isHeapExhausted) server.gates.add(this);
+    this.process.check(this.read());
+    if (values.maxmemory > 0 || this.process.isNearLimit) server.gates.add(this);
     else server.gates.remove(this);
-  }
-
-  /**
-   * Reads V8's heap size. This costs more than the rest of a check, so while the heap is small only every tenth
-   * check does it.
-   */
-  private checkHeap(): void {
-    if (--this.checksUntilHeapReading > 0) return;
-    const usedBytes = this.server.platform.memory.heapUsedBytes();
-    const { fatalBytes: deadlyBytes } = this;
-    this.isHeapExhausted = usedBytes > deadlyBytes;
-    this.checksUntilHeapReading = usedBytes < deadlyBytes * SAFE_SHARE ? CHECKS_PER_SECOND : 1;
   }
 
   refusal(client: Client, command: Command): string | null {
     const { server } = this;
     if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
-    if (this.makeRoom() && !this.isHeapExhausted) return null;
+    const hasRoom = this.makeRoom();
+    if (this.process.isNearLimit) this.process.noteCount(this.read());
+    if (hasRoom && !this.process.isFull) return null;
     const { transaction } = client;
     const isRefused =
       command.deniedWhenOutOfMemory ||
@@ -115,7 +90,8 @@ export class MemoryUsage implements Gate {
         (command.name === 'exec'
           ? transaction.hasMemoryConsumers
           : !ALWAYS_ALLOWED_IN_MULTI.has(command.name)));
-    return isRefused ? OUT_OF_MEMORY : null;
+    if (!isRefused) return null;
+    return hasRoom ? PROCESS_IS_FULL : OUT_OF_MEMORY;
   }
 
   private isWithinLimit(): boolean {

@@ -75,6 +75,12 @@ describe('the source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it('has no pattern for numbers that tries every split of a long run of digits', () => {
+    const quadratic = /(\\d|\[0-9\])[+*]\\\.\?(\\d|\[0-9\])[+*]/;
+    const found = files.filter((file) => quadratic.test(readFileSync(file, 'utf8')));
+    expect(found.map((file) => relative(ROOT, file))).toEqual([]);
+  });
+
   it('has no promises on the server side', () => {
     const violations: string[] = [];
     for (const file of files) {

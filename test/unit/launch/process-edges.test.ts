@@ -191,6 +191,7 @@ describe('the limit of open files', () => {
   function limited(
     openFiles: number | null,
     maxclients = '10000',
+    openNow = 4,
   ): { config: ServerConfig; log: RecordingLog } {
     const config = new ServerConfig(new FakeProcess());
     config.configure('maxclients', [maxclients]);
@@ -201,7 +202,7 @@ describe('the limit of open files', () => {
         `Limit  Soft Limit\nMax open files            ${openFiles}     ${openFiles}      files\n`,
       );
     };
-    limitClients(config, { readFileSync }, log);
+    limitClients(config, { readFileSync, listDirectorySync: () => Array<string>(openNow).fill('') }, log);
     return { config, log };
   }
 
@@ -216,6 +217,10 @@ describe('the limit of open files', () => {
     const { config, log } = limited(1024);
     expect(config.values.maxclients).toBe(992);
     expect(log.lines).toEqual([expect.stringContaining('maxclients has been reduced from 10000 to 992')]);
+  });
+
+  it('the descriptors that Node has open count towards the reserve', () => {
+    expect(limited(1024, '10000', 25).config.values.maxclients).toBe(1024 - 25 - 2 - 26);
   });
 
   it('maxclients stays when the limit is high enough or unknown', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { aliasOf, BytesMap, BytesSet, hasWeakHash } from '../../../src/resp/bytes-map.js';
+import { BytesMap, BytesSet, hasWeakHash, safeKeyOf } from '../../../src/resp/bytes-map.js';
 
 const LONG = 'x'.repeat(16_383);
 const KEYS = ['', 'a', '123456', '1234567', '4294967294', '12345678901', LONG, `${LONG}a`, `${LONG}b`];
@@ -34,7 +34,7 @@ describe('BytesMap', () => {
   it('gives V8 no key whose hash a peer can predict', () => {
     const weak = KEYS.filter(hasWeakHash);
     expect(weak).toEqual(['1234567', '4294967294', `${LONG}a`, `${LONG}b`]);
-    const aliases = weak.map(aliasOf);
+    const aliases = weak.map(safeKeyOf);
     expect(aliases.filter(hasWeakHash)).toEqual([]);
     expect(new Set(aliases).size).toBe(weak.length);
   });

@@ -1,16 +1,18 @@
 /** The size of a script or of its values must not decide the depth of the stack, or multiply the memory of a string. */
 import { describe, expect, test } from 'vitest';
 import { openJson } from '../../../src/scripting/libraries/cjson.js';
+import { openMessagePack } from '../../../src/scripting/libraries/cmsgpack.js';
+import { openStruct } from '../../../src/scripting/libraries/struct.js';
 import { compile } from '../../../src/scripting/lua/compiler.js';
 import { LuaSyntaxError } from '../../../src/scripting/lua/error.js';
-import { StringBuilder } from '../../../src/scripting/lua/string-builder.js';
+import { StringBuilder } from '../../../src/resp/string-builder.js';
 import { LuaRunner } from '../../support/lua.js';
 
 const LONG = 20_000;
 
-function run(source: string): string {
-  const runner = new LuaRunner(1_000_000);
-  openJson(runner.machine);
+function run(source: string, limitBytes?: number): string {
+  const runner = new LuaRunner(1_000_000, limitBytes);
+  for (const open of [openJson, openMessagePack, openStruct]) open(runner.machine);
   return runner.run(source);
 }
 
@@ -68,4 +70,54 @@ describe('long strings', () => {
     expect(builder.finish()).toBe(pieces.join(''));
     expect(builder.length).toBe(pieces.join('').length);
   });
+});
+
+describe('the memory limit of 4 MB', () => {
+  const LIMIT_BYTES = 4 * 1024 * 1024;
+  const TREE = 'local t = {1} for i = 1, 15 do t = {t, t, t, t} end';
+
+  test.each([
+    ['tables of cjson.decode', 'cjson.decode("[" .. ("[],"):rep(1e6) .. "!")'],
+    ['tables of cmsgpack.unpack', String.raw`cmsgpack.unpack(("\144"):rep(1e6) .. "\193")`],
+    ['cjson.encode of shared tables', `${TREE} cjson.encode(t)`],
+    ['cmsgpack.pack of shared tables', `${TREE} cmsgpack.pack(t)`],
+    ['escapes of cjson.encode', String.raw`cjson.encode(("\1"):rep(1e6))`],
+    ['escapes of format', String.raw`return ("%q"):format(("\0"):rep(2e6))`],
+    ['captures of gsub', 'return ("x"):rep(1e6):gsub(".+", ("%0"):rep(100))'],
+    ['coroutines that resume each other', 'local function f() coroutine.wrap(f)() end f()'],
+    ['coroutines in a table', 'local t = {} for i = 1, 5e4 do t[i] = coroutine.wrap(next) end'],
+    ['subjects of gmatch', 'local t = {} for i = 1, 100 do t[i] = (("x"):rep(1e6) .. i):gmatch(".") end'],
+    ['loaded functions', 'local t = {} for i = 1, 100 do t[i] = loadstring(("f()"):rep(5000)) end'],
+    ['variable arguments', 'local function f(...) return 1 + f(1, ...) end f()'],
+    ['the tokens of a source', 'assert(loadstring(("f()"):rep(1e5)))'],
+  ])('holds for %s', (_name, source) => {
+    expect(run(source, LIMIT_BYTES)).toContain('not enough memory');
+  });
+});
+
+describe('an argument that is far out', () => {
+  test.each([
+    ['unpack', 'return select("#", unpack({}, 1e300, 1e300))', '1'],
+    ['concat', 'return table.concat({[2^53] = "a"}, "", 2^53, 2^53)', 'a'],
+    [
+      'insert',
+      'local t = {1, [0] = 0, [-5] = 5} table.insert(t, -1e15, 9) return t[2], t[1], t[0], t[-4], t[-5], t[-1e15]',
+      '1 0 nil 5 nil 9',
+    ],
+    ['tonumber', 'return tonumber(("1"):rep(1e6) .. "x"), tonumber("0x" .. ("f"):rep(1e6))', 'nil inf'],
+    [
+      'struct.unpack',
+      'local s = ("x"):rep(2e6) return pcall(struct.unpack, ("c"):rep(2e6), s)',
+      'false stack overflow (too many results)',
+    ],
+  ])('does not keep %s busy', (_name, source, result) => {
+    expect(run(source).replace('script:1: ', '')).toBe(result);
+  });
+});
+
+test('long and numeric strings are keys of a table like others', () => {
+  const source = `local t, long = {}, ("x"):rep(17000)
+    for i = 1, 20 do t[long .. i] = i t[tostring(1e8 + i)] = -i end
+    return t[long .. 7], t["100000007"], t[100000007], t[long], #next(t)`;
+  expect(run(source)).toBe('7 -7 nil nil 17001');
 });

@@ -216,6 +216,12 @@ describe('connections', () => {
     expect(statistics.rejectedConnections).toBe(1);
   });
 
+  test('no client gets one of the spare descriptors', () => {
+    const { clients } = new TestServer().server;
+    clients.firstSpareDescriptor = 100;
+    expect([clients.admitsHandshake(99), clients.admitsHandshake(100)]).toEqual([true, false]);
+  });
+
   test('connections beyond maxclients get an error and are closed', () => {
     const server = new TestServer({ maxclients: '2' });
     const first = server.connect();

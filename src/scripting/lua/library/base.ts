@@ -12,6 +12,7 @@ import {
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
 import { metamethod, toNumber } from '../operations.js';
+import { builderFor, finishFor } from '../strings.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';
 import {
@@ -182,15 +183,16 @@ function unpack(args: LuaValue[], machine: Machine): LuaValue[] {
   const to = optionalInteger(args, 2, table.length);
   if (to - from + 1 > MAX_UNPACKED) machine.fail('too many results to unpack');
   const values: LuaValue[] = [];
-  for (let i = from; i <= to; i++) values.push(table.get(i));
+  for (let count = 0; count <= to - from; count++) values.push(table.get(from + count));
   return values;
 }
 
 /** Compiles source. Returns the function, or nil and the error text. */
 function load(machine: Machine, source: string, chunkName: string): LuaValue[] {
   try {
-    machine.account(source.length);
-    return [new Closure(compile(source, chunkName), [])];
+    const prototype = compile(source, chunkName, machine.heap.limitBytes);
+    machine.account(prototype.memoryBytes);
+    return [new Closure(prototype, [])];
   } catch (error) {
     if (error instanceof LuaSyntaxError) return [undefined, error.message];
     throw error;
@@ -200,15 +202,14 @@ function load(machine: Machine, source: string, chunkName: string): LuaValue[] {
 function* loadFromFunction(args: LuaValue[], machine: Machine): Callback {
   const source = checkFunction(args, 0);
   const chunkName = optionalString(args, 1, CHUNK_FROM_FUNCTION);
-  let text = '';
+  const text = builderFor(machine);
   for (;;) {
     const [piece] = yield* call(source, []);
     if (piece === undefined || piece === '') break;
     if (typeof piece !== 'string') throw new LuaRuntimeError('reader function must return a string');
-    machine.account(piece.length);
-    text += piece;
+    text.add(piece);
   }
-  return load(machine, text, chunkName);
+  return load(machine, finishFor(machine, text), chunkName);
 }
 
 function collectGarbage(args: LuaValue[], machine: Machine): LuaValue[] {

@@ -11,12 +11,12 @@ import { caught } from './base.js';
 export function openCoroutines(machine: Machine): void {
   const library = new LuaTable(machine.heap);
   addFunctions(library, {
-    create: (args) => [new Coroutine(checkFunction(args, 0))],
+    create: (args) => [new Coroutine(machine.heap, checkFunction(args, 0))],
     status: (args) => [checkCoroutine(args).status],
     running: (_args, owner) => [owner.current.resumer === null ? undefined : owner.current],
     wrap: (args) => {
-      const coroutine = new Coroutine(checkFunction(args, 0));
-      return [new CallbackFunction((given, owner) => resumeWrapped(coroutine, given, owner))];
+      const coroutine = new Coroutine(machine.heap, checkFunction(args, 0));
+      return [new CallbackFunction((given, owner) => resumeWrapped(coroutine, given, owner), [coroutine])];
     },
   });
   library.set('resume', new CallbackFunction(resume));

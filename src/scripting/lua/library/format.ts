@@ -2,12 +2,14 @@
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
 import { exponential, exponentSuffix, fixed, formatGeneral } from '../numbers.js';
-import { StringBuilder } from '../string-builder.js';
+import type { StringBuilder } from '../../../resp/string-builder.js';
+import { builderFor, finishFor } from '../strings.js';
 import type { LuaValue } from '../value.js';
 import { checkNumber, checkString, type Args } from './arguments.js';
 
 const DIRECTIVE = /([-+ #0]*)(\d*)(?:(\.)(\d*))?/y;
 const MAX_FLAGS = 5;
+const QUOTED_CHARACTERS: Readonly<Record<string, string | undefined>> = { '\r': '\\r', '\0': '\\000' };
 
 interface Directive {
   readonly flags: string;
@@ -19,7 +21,7 @@ interface Directive {
 
 export function format(args: LuaValue[], machine: Machine): LuaValue[] {
   const template = checkString(args, 0);
-  const result = new StringBuilder();
+  const result = builderFor(machine);
   let argument = 0;
   let at = 0;
   for (;;) {
@@ -34,11 +36,11 @@ export function format(args: LuaValue[], machine: Machine): LuaValue[] {
     const directive = parseDirective(template, percent + 1);
     at = DIRECTIVE.lastIndex + 1;
     argument++;
-    result.add(formatOne(directive, args, argument));
+    if (directive.conversion === 'q') addQuoted(result, checkString(args, argument));
+    else result.add(formatOne(directive, args, argument));
   }
   result.add(template.slice(at));
-  machine.account(result.length);
-  return [result.finish()];
+  return [finishFor(machine, result)];
 }
 
 function parseDirective(template: string, from: number): Directive {
@@ -76,8 +78,6 @@ function formatOne(directive: Directive, args: Args, position: number): string {
     case 'g':
     case 'G':
       return floating(directive, checkNumber(args, position));
-    case 'q':
-      return quoted(checkString(args, position));
     case 's': {
       const text = checkString(args, position);
       return pad(directive, precision >= 0 ? text.slice(0, precision) : text, false);
@@ -150,16 +150,9 @@ function upper(text: string): string {
   return text.toUpperCase();
 }
 
-/** A string as a literal of Lua source. */
-function quoted(text: string): string {
-  return `"${text.replace(/["\\\n\r\0]/g, (character) => {
-    switch (character) {
-      case '\r':
-        return '\\r';
-      case '\0':
-        return '\\000';
-      default:
-        return `\\${character}`;
-    }
-  })}"`;
+/** Adds a string as a literal of Lua source. */
+function addQuoted(result: StringBuilder, text: string): void {
+  result.add('"');
+  result.addReplaced(text, /["\\\n\r\0]/g, (character) => QUOTED_CHARACTERS[character] ?? `\\${character}`);
+  result.add('"');
 }

@@ -1,5 +1,7 @@
 /** Matches Lua patterns: `%a`, `[set]`, `*+-?`, captures, `%b()`, `%f[set]`, `%1`. */
 import { LuaRuntimeError } from '../error.js';
+import type { Machine } from '../machine.js';
+import { substring } from '../strings.js';
 import type { LuaValue } from '../value.js';
 
 const MAX_CAPTURES = 32;
@@ -18,6 +20,7 @@ export class PatternMatch {
   private depth = 0;
 
   constructor(
+    readonly machine: Machine,
     private readonly subject: string,
     private readonly pattern: string,
   ) {}
@@ -41,11 +44,11 @@ export class PatternMatch {
   capture(number: number, start: number, end: number): LuaValue {
     if (number >= this.captures.length) {
       if (number !== 0) throw new LuaRuntimeError('invalid capture index');
-      return this.subject.slice(start, end);
+      return substring(this.machine, this.subject, start, end);
     }
     const { start: from, length } = this.captures[number];
     if (length === UNCLOSED) throw new LuaRuntimeError('unfinished capture');
-    return length === POSITION ? from + 1 : this.subject.slice(from, from + length);
+    return length === POSITION ? from + 1 : substring(this.machine, this.subject, from, from + length);
   }
 
   /** All captures, or the whole match for a pattern without captures. */

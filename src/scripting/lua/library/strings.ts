@@ -12,12 +12,14 @@ import {
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
 import { checkStringLength } from '../operations.js';
-import { StringBuilder } from '../string-builder.js';
+import { builderFor, finishFor, substring } from '../strings.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';
 import { addFunctions, checkFunction, checkInteger, checkString, optionalInteger } from './arguments.js';
 import { format } from './format.js';
 import { isPlain, PatternMatch } from './pattern.js';
+
+const ITERATOR_BYTES = 300;
 
 export function openStrings(machine: Machine): void {
   const library = new LuaTable(machine.heap);
@@ -31,10 +33,10 @@ export function openStrings(machine: Machine): void {
     lower: (args, owner) => [toLowerAscii(copiedText(args, owner))],
     upper: (args, owner) => [toUpperAscii(copiedText(args, owner))],
     reverse: (args, owner) => [Buffer.from(copiedText(args, owner), 'latin1').reverse().latin1Slice()],
-    sub: (args) => {
+    sub: (args, owner) => {
       const text = checkString(args, 0);
       const [from, to] = range(text.length, checkInteger(args, 1), optionalInteger(args, 2, -1));
-      return [from > to ? '' : text.slice(from - 1, to)];
+      return [from > to ? '' : substring(owner, text, from - 1, to)];
     },
     byte: (args) => {
       const text = checkString(args, 0);
@@ -46,14 +48,13 @@ export function openStrings(machine: Machine): void {
       return codes;
     },
     char: (args, owner) => {
-      const text = new StringBuilder();
+      const text = builderFor(owner);
       for (let i = 0; i < args.length; i++) {
         const code = checkInteger(args, i);
         if (code < 0 || code > 255) throw new BadArgument(i + 1, 'invalid value');
         text.add(String.fromCharCode(code));
       }
-      owner.account(text.length);
-      return [text.finish()];
+      return [finishFor(owner, text)];
     },
     rep: (args, owner) => {
       const text = checkString(args, 0);
@@ -63,8 +64,8 @@ export function openStrings(machine: Machine): void {
       owner.account(text.length * count);
       return [text.repeat(count)];
     },
-    find: (args) => find(args, true),
-    match: (args) => find(args, false),
+    find: (args, owner) => find(args, owner, true),
+    match: (args, owner) => find(args, owner, false),
     // The result is only the header of compiled code, because compiled code cannot be loaded.
     dump: (args) => {
       if (checkFunction(args, 0) instanceof Closure) return ['\x1bLua'];
@@ -91,7 +92,7 @@ function range(length: number, from: number, to: number): [number, number] {
   return [first, last];
 }
 
-function find(args: LuaValue[], wantsPositions: boolean): LuaValue[] {
+function find(args: LuaValue[], machine: Machine, wantsPositions: boolean): LuaValue[] {
   const subject = checkString(args, 0);
   const pattern = checkString(args, 1);
   let start = optionalInteger(args, 2, 1);
@@ -102,7 +103,7 @@ function find(args: LuaValue[], wantsPositions: boolean): LuaValue[] {
     return found === -1 ? [undefined] : [found + 1, found + pattern.length];
   }
   const isAnchored = pattern.startsWith('^');
-  const match = new PatternMatch(subject, pattern);
+  const match = new PatternMatch(machine, subject, pattern);
   for (let at = start; at <= subject.length; at++) {
     const end = match.at(at, isAnchored ? 1 : 0);
     if (end !== -1) {
@@ -114,9 +115,10 @@ function find(args: LuaValue[], wantsPositions: boolean): LuaValue[] {
   return [undefined];
 }
 
-function gmatchIterator(args: LuaValue[]): LuaValue[] {
+function gmatchIterator(args: LuaValue[], machine: Machine): LuaValue[] {
   const subject = checkString(args, 0);
-  const match = new PatternMatch(subject, checkString(args, 1));
+  const match = new PatternMatch(machine, subject, checkString(args, 1));
+  machine.account(ITERATOR_BYTES);
   let position = 0;
   return [
     new NativeFunction(() => {
@@ -128,7 +130,7 @@ function gmatchIterator(args: LuaValue[]): LuaValue[] {
         return match.allCaptures(at, end);
       }
       return [undefined];
-    }),
+    }, args),
   ];
 }
 
@@ -142,8 +144,8 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
   }
   const limit = optionalInteger(args, 3, subject.length + 1);
   const isAnchored = pattern.startsWith('^');
-  const match = new PatternMatch(subject, pattern);
-  const result = new StringBuilder();
+  const match = new PatternMatch(machine, subject, pattern);
+  const result = builderFor(machine);
   let copiedTo = 0;
   let position = 0;
   let count = 0;
@@ -157,7 +159,6 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
       machine.account(position - copiedTo + text.length);
       result.add(subject.slice(copiedTo, position));
       result.add(text);
-      checkStringLength(machine, result.length);
       copiedTo = end;
     }
     if (end !== -1 && end > position) position = end;
@@ -166,7 +167,7 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
     if (isAnchored) break;
   }
   result.add(subject.slice(copiedTo));
-  checkStringLength(machine, result.length);
+  machine.account(subject.length - copiedTo);
   return [result.finish(), count];
 }
 
@@ -191,7 +192,7 @@ function* replacementFor(
 /** Replaces `%0` to `%9` in a replacement text with the match and its captures. */
 function expand(template: string, match: PatternMatch, start: number, end: number): string {
   if (!template.includes('%')) return template;
-  const text = new StringBuilder();
+  const text = builderFor(match.machine);
   for (let i = 0; i < template.length; i++) {
     const character = template[i];
     if (character !== '%') {

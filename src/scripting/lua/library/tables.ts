@@ -3,7 +3,8 @@ import { BadArgument, LuaRuntimeError } from '../error.js';
 import { call, CallbackFunction, type Callback, type MachineRequest } from '../function.js';
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
-import { checkStringLength, comparisonHandler, incomparable } from '../operations.js';
+import { comparisonHandler, incomparable } from '../operations.js';
+import { builderFor, finishFor } from '../strings.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';
 import {
@@ -50,12 +51,26 @@ function insert(args: LuaValue[], machine: Machine): LuaValue[] {
   if (args.length !== 3) throw new LuaRuntimeError("wrong number of arguments to 'insert'");
   const position = checkInteger(args, 1);
   if (position >= 1 && position < end && args[2] !== undefined) {
-    table.array.splice(position - 1, 0, args[2]);
+    table.insert(position, args[2]);
     return [];
   }
-  for (let i = Math.max(position, end); i > position; i--) table.set(i, table.get(i - 1));
+  for (let i = end; i > Math.max(position, 1); i--) table.set(i, table.get(i - 1));
+  if (position < 1) moveUpBelowOne(table, position);
   table.set(position, args[2]);
   return [];
+}
+
+/** Moves the elements from a position up to 0 by one. It visits the keys, because the position may be far below 0. */
+function moveUpBelowOne(table: LuaTable, position: number): void {
+  const keys: number[] = [];
+  table.forEach((key) => {
+    if (typeof key === 'number' && Number.isInteger(key) && key >= position && key <= 0) keys.push(key);
+  });
+  table.set(1, undefined);
+  for (const key of keys.sort((a, b) => b - a)) {
+    table.set(key + 1, table.get(key));
+    table.set(key, undefined);
+  }
 }
 
 function remove(args: LuaValue[], machine: Machine): LuaValue[] {
@@ -80,20 +95,19 @@ function concat(args: LuaValue[], machine: Machine): LuaValue[] {
   const separator = optionalString(args, 1, '');
   const from = optionalInteger(args, 2, 1);
   const to = optionalInteger(args, 3, table.length);
-  const pieces: string[] = [];
-  let bytes = 0;
-  for (let i = from; i <= to; i++) {
+  const text = builderFor(machine);
+  // A count ends the loop, because adding 1 does not change a very large index.
+  for (let count = 0; count <= to - from; count++) {
+    const i = from + count;
     const value = table.get(i);
     const piece = typeof value === 'number' ? numberToString(value) : value;
     if (typeof piece !== 'string') {
       machine.fail(`invalid value (${typeName(value)}) at index ${i} in table for 'concat'`);
     }
-    pieces.push(piece);
-    bytes += piece.length + separator.length;
-    checkStringLength(machine, bytes);
+    if (count > 0 && separator !== '') text.add(separator);
+    text.add(piece);
   }
-  machine.account(bytes);
-  return [pieces.join(separator)];
+  return [finishFor(machine, text)];
 }
 
 /** Uses a merge sort, because it keeps the order of equal elements and ends also with an inconsistent comparison. */

@@ -1,0 +1,22 @@
+/** The exceptions of command handlers. */
+import { isError } from '../../platform/is-error.js';
+import { ReplyTooLarge } from '../../resp/output-buffer.js';
+
+/** The handler of a command in a script has thrown. This is no error of Lua, so the script cannot catch it and go on. */
+export class CommandFailure extends Error {
+  constructor(commandName: string, options: { cause: unknown }) {
+    super(`'${commandName}' failed in a script: ${storyOf(options.cause)}`, options);
+  }
+}
+
+/** The error reply for an exception that a lack of memory has caused. Null for any other exception, which is a bug. */
+export function memoryErrorOf(error: unknown): string | null {
+  if (error instanceof CommandFailure) return memoryErrorOf(error.cause);
+  if (error instanceof ReplyTooLarge) return "OOM the reply does not fit in the server's memory";
+  const isAllocation = isError(error) && /allocation failed|^Failed to allocate/.test(error.message);
+  return isAllocation ? 'OOM the system has refused memory, so the command was not completed' : null;
+}
+
+export function storyOf(error: unknown): string {
+  return isError(error) ? (error.stack ?? String(error)) : String(error);
+}
