@@ -8,6 +8,8 @@ import type { Server } from '../server.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
+/** The unread replies of a client without the password. It is above the size at which a pipeline's replies are written. */
+const MOST_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
 /** After this idle time a client's free input buffer is released. */
 const IDLE_INPUT_MS = 2000;
 
@@ -30,6 +32,8 @@ export class Clients {
   memoryBytes = 0;
   /** True if a limit depends on the clients' memory. Each change of it is measured then. */
   measuresMemory = false;
+  /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
+  firstSpareDescriptor = Infinity;
   private nextId = 1;
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
   private readonly slowReaders = new Set<Client>();
@@ -40,7 +44,9 @@ export class Clients {
     return this.byId.size;
   }
 
-  private get isFull(): boolean {
+  /** @param descriptor that of the new connection */
+  private isFull(descriptor: number): boolean {
+    if (descriptor >= this.firstSpareDescriptor) return true;
     const { clusterUsage, config } = this.server;
     return this.byId.size + clusterUsage().connections >= config.values.maxclients;
   }
@@ -64,8 +70,8 @@ export class Clients {
    * Whether a connection may begin a TLS handshake. Otherwise it is closed, as by Redis: the error that other clients get
    * could only follow the handshake, which takes more time than most requests.
    */
-  readonly admitsHandshake = (): boolean => {
-    if (!this.isFull) return true;
+  readonly admitsHandshake = (descriptor = -1): boolean => {
+    if (!this.isFull(descriptor)) return true;
     this.server.statistics.rejectedConnections++;
     return false;
   };
@@ -73,7 +79,7 @@ export class Clients {
   /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
-    if (this.isFull) {
+    if (this.isFull(connection.descriptor)) {
       server.statistics.rejectedConnections++;
       const what = server.cluster === null ? 'clients' : 'clients + cluster connections';
       this.refuse(connection, `-ERR max number of ${what} reached\r\n`);
@@ -332,6 +338,7 @@ export class Clients {
 
   private exceedsLimit(client: Client, bytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
+    if (bytes > MOST_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];
     const limit =

@@ -4,7 +4,6 @@
  *
  * This is the hot path. It creates no closure, promise or object per command.
  */
-import { isError } from '../../platform/is-error.js';
 import { toUpperAscii } from '../../resp/ascii.js';
 import type { CommandWriter } from '../../resp/command-writer.js';
 import type { Request } from '../../resp/request.js';
@@ -12,6 +11,7 @@ import type { Client } from '../clients/client.js';
 import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
+import { memoryErrorOf, storyOf } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
@@ -211,14 +211,18 @@ export class Dispatcher {
     client.command = command;
     client.request = request;
     keyspace.reuseEntries();
+    const { reply } = client;
+    const { pendingBytes, limit } = reply;
+    reply.limit = server.memory.process;
 
     this.depth++;
     try {
       if (client.noTouch || client.tracking !== null) this.runTracked(client, command, request);
       else command.handler!(client, request);
     } catch (error) {
-      this.reportUnexpectedError(client, command, error);
+      this.handleException(client, command, error, pendingBytes);
     } finally {
+      reply.limit = limit;
       this.depth--;
     }
 
@@ -229,19 +233,27 @@ export class Dispatcher {
   }
 
   /**
-   * Handles an exception of a command handler: a bug, or a reply larger than V8's limit. Part of a reply may have
-   * been written, so the client is disconnected. All other clients are served as before. In a replication stream or
-   * a file that is being loaded the exception is thrown on, because the dataset would differ from its source.
-   * In a script it is thrown on too, and becomes an exception of the command that called the script.
+   * Handles an exception of a command handler. A lack of memory gets an error in the place of the reply. Anything else is a bug,
+   * and the client is disconnected. All other clients are served as before. In a replication stream or a file that is being loaded
+   * the exception is thrown on, because the dataset would differ from its source. In a script it is thrown on too, and becomes an
+   * exception of the command that called the script.
+   * @param replyStart the pending bytes of the client's output before the reply
    */
-  reportUnexpectedError(client: Client, command: Command, error: unknown): void {
+  handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
     if (client.isTrusted || client.isScript) throw error;
     const { log } = this.server;
-    const story = isError(error) ? (error.stack ?? String(error)) : String(error);
+    const text = memoryErrorOf(error);
+    if (text !== null && client.blocked?.kind !== 'keys') {
+      log.warning(`'${command.fullName}' has failed: ${text}`);
+      client.reply.limit = null;
+      client.reply.truncate(replyStart);
+      client.reply.error(text);
+      return;
+    }
     log.warning(
       `=== REDIS BUG REPORT START: '${command.fullName}' failed, its client is disconnected; please report it ===`,
     );
-    for (const line of story.split('\n')) log.warning(line);
+    for (const line of storyOf(error).split('\n')) log.warning(line);
     log.warning('=== REDIS BUG REPORT END ===');
     client.close();
   }
@@ -275,7 +287,8 @@ export class Dispatcher {
     // Errors of commands inside EXEC do not count as errors of EXEC.
     if (errorCount !== errorsBefore && errorCount !== this.accountedErrors) {
       command.failedCalls++;
-      if (!this.isErrorCounted) statistics.countError(client.reply.lastError);
+      if (!this.isErrorCounted)
+        statistics.countError(client.reply.lastError, command.spec.group === 'scripting');
       this.isErrorCounted = false;
       this.accountedErrors = errorCount;
       client.replay?.noteError(command, client.reply.lastError);
@@ -355,7 +368,7 @@ export class Dispatcher {
   /** The checks before execution, in the order in which their errors take precedence. */
   private mayRun(client: Client, command: Command, request: Request): boolean {
     const { server } = this;
-    if (!client.authenticated && !command.needsNoAuth && !server.acl.defaultUser.isOpen) {
+    if (client.needsAuthentication && !command.needsNoAuth) {
       return this.reject(client, command, 'NOAUTH Authentication required.');
     }
     if (client.transaction !== null && command.deniedInMulti) {

@@ -33,8 +33,11 @@ class WatchedKey {
   }
 }
 
+/** The memory of a watched key without its name. */
+const WATCHED_KEY_BYTES = 64;
+
 export class Watching {
-  private readonly byClient = new Map<Client, WatchedKey[]>();
+  private readonly byClient = new Map<Client, { readonly keys: WatchedKey[]; memoryBytes: number }>();
   private readonly byKey = new Map<Database, BytesMap<Map<Client, WatchedKey>>>();
 
   watch(client: Client, key: string): void {
@@ -49,22 +52,27 @@ export class Watching {
     }
     const watched = new WatchedKey(database, key);
     watchers.set(client, watched);
-    const own = this.byClient.get(client);
-    if (own === undefined) this.byClient.set(client, [watched]);
-    else own.push(watched);
+    const own = this.byClient.get(client) ?? { keys: [], memoryBytes: 0 };
+    this.byClient.set(client, own);
+    own.keys.push(watched);
+    own.memoryBytes += WATCHED_KEY_BYTES + key.length;
   }
 
   /** Whether a watched key of the client has changed. */
   isDirty(client: Client): boolean {
-    return this.byClient.get(client)?.some((watched) => watched.hasChanged) ?? false;
+    return this.byClient.get(client)?.keys.some((watched) => watched.hasChanged) ?? false;
   }
 
   watchedKeyCount(client: Client): number {
-    return this.byClient.get(client)?.length ?? 0;
+    return this.byClient.get(client)?.keys.length ?? 0;
+  }
+
+  memoryBytesOf(client: Client): number {
+    return this.byClient.get(client)?.memoryBytes ?? 0;
   }
 
   unwatchAll(client: Client): void {
-    for (const { database, key } of this.byClient.get(client) ?? []) {
+    for (const { database, key } of this.byClient.get(client)?.keys ?? []) {
       const keys = this.byKey.get(database);
       const watchers = keys?.get(key);
       watchers?.delete(client);

@@ -97,6 +97,16 @@ describe('output that a client does not read', () => {
     }
   });
 
+  test('a client without the password is closed when it leaves its errors unread, and served while it reads', () => {
+    const server = new TestServer();
+    server.connect().call('config', 'set', 'requirepass', 'secret');
+    const [reader, other] = [server.connect(), server.connect()];
+    other.stall();
+    for (const client of [reader, other]) client.sendBytes('a\n'.repeat(10_000));
+    expect([reader.isOpen, reader.replies().length, other.isOpen]).toEqual([true, 10_000, false]);
+    expect(other.bufferedBytes).toBeLessThan(MB / 8);
+  });
+
   test('unread output of one client does not delay other clients', () => {
     const { server, publisher, subscriber } = subscribed('pubsub 0 0 0');
     const reader = server.connect();
@@ -204,6 +214,12 @@ describe('connections', () => {
     server.connect();
     expect(clients.admitsHandshake()).toBe(false);
     expect(statistics.rejectedConnections).toBe(1);
+  });
+
+  test('no client gets one of the spare descriptors', () => {
+    const { clients } = new TestServer().server;
+    clients.firstSpareDescriptor = 100;
+    expect([clients.admitsHandshake(99), clients.admitsHandshake(100)]).toEqual([true, false]);
   });
 
   test('connections beyond maxclients get an error and are closed', () => {
