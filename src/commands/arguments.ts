@@ -43,12 +43,21 @@ export function integerAt(client: Client, request: Request, index: number, error
 
 /** A count of at least zero, as LPOP and SPOP take it. */
 export function countAt(client: Client, request: Request, index: number): number {
-  const count = request.integer(index);
-  if (Number.isNaN(count) || count < 0) {
-    client.reply.error(NOT_POSITIVE);
-    return NaN;
-  }
-  return count;
+  return integerFrom(client, request, index, 0, NOT_POSITIVE);
+}
+
+/** An integer of at least `low`. All other arguments get the same error. */
+export function integerFrom(
+  client: Client,
+  request: Request,
+  index: number,
+  low: number,
+  error: string,
+): number {
+  const integer = request.integer(index);
+  if (integer >= low) return integer;
+  client.reply.error(error);
+  return NaN;
 }
 
 /**

@@ -8,10 +8,10 @@ import { genericCommands } from './generic/index.js';
 import { hashCommands } from './hashes/index.js';
 import { hyperLogLogCommands } from './hyperloglog/index.js';
 
-// TO CONVERT: import { listCommands } from './lists/index.js';
+import { listCommands } from './lists/index.js';
 
 import { pubsubCommands } from './pubsub.js';
-// TO CONVERT: import { setCommands } from './sets/index.js';
+import { setCommands } from './sets/index.js';
 
 // TO CONVERT: import { sortedSetCommands } from './sorted-sets/index.js';
 
@@ -23,10 +23,10 @@ import { transactionCommands } from './transactions.js';
 export const dataCommands: readonly CommandSpec[] = [
   ...genericCommands,
   ...stringCommands,
-  // TO CONVERT: ...listCommands,
+  ...listCommands,
 
   ...hashCommands,
-  // TO CONVERT: ...setCommands,
+  ...setCommands,
 
   // TO CONVERT: ...sortedSetCommands,
 

@@ -4,7 +4,8 @@
  * themselves are written in persistence/rdb/.
  */
 
-import { parseInt64, parseSafeInteger } from '../resp/numbers.js';
+import { integerIn } from '../resp/number-bytes.js';
+import { parseInt64, parseSafeInteger, SAFE_DIGITS } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 
 /** The header (total size, count) and end mark of a listpack. */
@@ -31,7 +32,10 @@ export function packedSize(element: string): number {
 export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
   const mayBeInteger = length > 0 && length <= LONGEST_INTEGER && isDigit(bytes[end - 1]);
-  return mayBeInteger ? packedSize(sliceBytes(bytes, start, length)) : packedTextSize(length);
+  const integer = mayBeInteger ? integerIn(bytes, start, end) : NaN;
+  if (!Number.isNaN(integer)) return packedIntegerSize(integer);
+  const mayBeWide = mayBeInteger && length > SAFE_DIGITS && isDigit(bytes[start + 1]);
+  return mayBeWide ? packedSize(sliceBytes(bytes, start, length)) : packedTextSize(length);
 }
 
 function packedTextSize(length: number): number {

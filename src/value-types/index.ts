@@ -5,9 +5,9 @@ import type { Extension } from '../rdb/dialect.js';
 import { corrupt, unsupported } from '../rdb/errors.js';
 import { ValueTypeCode } from '../rdb/format.js';
 import { HASH } from './hash/type.js';
-// TO CONVERT: import { LIST } from './list/type.js';
+import { LIST } from './list/type.js';
 
-// TO CONVERT: import { SET } from './set/type.js';
+import { SET } from './set/type.js';
 
 // TO CONVERT: import { SORTED_SET } from './sorted-set/type.js';
 
@@ -17,9 +17,9 @@ import type { LoadStep, ValueType } from './value-type.js';
 
 const TYPES: readonly ValueType[] = [
   STRING,
-  // TO CONVERT: LIST,
+  LIST,
 
-  // TO CONVERT: SET,
+  SET,
 
   // TO CONVERT: SORTED_SET,
 

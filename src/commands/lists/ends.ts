@@ -1,174 +1,94 @@
-/**
- * Pushes and pops elements at the ends of lists. LPUSH, LPOP, LMOVE, LMPOP and the blocking forms share these
- * functions.
- */
-import { ListValue } from '../../keyspace/values/list-value.js';
-import { isWord } from '../../resp/ascii.js';
-import { writeBulks } from '../../resp/reply-sink.js';
+/** Commands that push and pop at the ends of one list. */
+import type { Entry } from '../../keyspace/entry.js';
+import { keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { countArgument, integerInRange } from '../arguments.js';
-import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
-import { collectionForWrite, deleteEmptied, notify } from '../lookups.js';
+import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
+import type { List } from '../../value-types/list/list.js';
+import { LIST } from '../../value-types/list/type.js';
+import { countAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
+import { wrongArgumentCount } from '../error-texts.js';
+import { writeAs } from '../lookups.js';
 
-/** An end of a list, with the names of its events and commands. */
 export interface ListEnd {
   readonly isHead: boolean;
-  readonly pushEvent: 'lpush' | 'rpush';
-  readonly popEvent: 'lpop' | 'rpop';
+  readonly pushed: KeyEvent;
+  readonly popped: KeyEvent;
   /** The command that is propagated for a pop at this end. */
-  readonly popCommand: 'LPOP' | 'RPOP';
+  readonly popCommand: string;
 }
 
-export const HEAD: ListEnd = { isHead: true, pushEvent: 'lpush', popEvent: 'lpop', popCommand: 'LPOP' };
-export const TAIL: ListEnd = { isHead: false, pushEvent: 'rpush', popEvent: 'rpop', popCommand: 'RPOP' };
+export const HEAD = listEnd(true, 'lpush', 'lpop');
+export const TAIL = listEnd(false, 'rpush', 'rpop');
 
-/** LEFT or RIGHT; null after a syntax error. */
-export function listEndArgument(client: Client, text: string): ListEnd | null {
-  if (isWord(text, 'left')) return HEAD;
-  if (isWord(text, 'right')) return TAIL;
-  client.reply.error(SYNTAX_ERROR);
-  return null;
+const pushes = commandsWith({
+  group: 'list',
+  complexity: 'O(N) in the elements given',
+  changes: ['2.4.0 several elements'],
+  flags: ['write', 'denyoom', 'fast'],
+  keys: [keyAt(1, 'RW', 'insert')],
+});
+const LATER = { changes: ['4.0.0 several elements'] };
+const pops = commandsWith({
+  group: 'list',
+  complexity: 'O(N) in the elements returned',
+  changes: ['6.2.0 the argument `count`'],
+  flags: ['write', 'fast'],
+  keys: [keyAt(1, 'RW', 'access', 'delete')],
+});
+
+export const endCommands = [
+  pushes('lpush key@0 element...', -3, '1.0.0', 'Pushes elements to the head of a list.', push(HEAD, true)),
+  pushes('rpush key@0 element...', -3, '1.0.0', 'Pushes elements to the tail of a list.', push(TAIL, true)),
+  pushes('lpushx key@0 element...', -3, '2.2.0', 'As LPUSH, if the list exists.', push(HEAD, false), LATER),
+  pushes('rpushx key@0 element...', -3, '2.2.0', 'As RPUSH, if the list exists.', push(TAIL, false), LATER),
+  pops('lpop key@0 [count:integer^6.2.0]', -2, '1.0.0', 'Takes elements off the head of a list.', pop(HEAD)),
+  pops('rpop key@0 [count:integer^6.2.0]', -2, '1.0.0', 'Takes elements off the tail of a list.', pop(TAIL)),
+];
+
+function listEnd(isHead: boolean, pushName: string, popName: string): ListEnd {
+  const [pushed, popped] = [keyEvent('List', pushName), keyEvent('List', popName)];
+  return { isHead, pushed, popped, popCommand: popName.toUpperCase() };
 }
 
-/** LPUSHX and RPUSHX: push elements if the list exists. */
-export function pushToExisting(end: ListEnd): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const list = collectionForWrite(client, args[1], 'list');
-    if (list === undefined) client.reply.integer(0);
-    else if (list !== null) pushAll(client, args, list, end);
+function push({ isHead, pushed }: ListEnd, creates: boolean): CommandHandler {
+  return (client, request) => {
+    const entry = client.database.at(request, 1);
+    const list = writeAs(client, entry, LIST);
+    if (list === null) return;
+    if (!creates && !entry.exists) return client.reply.integer(0);
+    const { buffer, count } = request;
+    for (let i = 2; i < count; i++) list.push(isHead, buffer, request.startOf(i), request.endOf(i));
+    client.reply.integer(list.size);
+    entry.changed(pushed, count - 2);
   };
 }
 
-/** LPUSH and RPUSH, if they cannot use bytes. */
-export function pushTexts(client: Client, args: readonly string[], end: ListEnd): void {
-  const key = args[1];
-  let list = collectionForWrite(client, key, 'list');
-  if (list === null) return;
-  if (list === undefined) {
-    list = new ListValue(client.server.keyspace.limits);
-    client.database.add(key, list);
-  }
-  pushAll(client, args, list, end);
+function pop(end: ListEnd): CommandHandler {
+  return (client: Client, request: Request) => {
+    const { reply } = client;
+    if (request.count > 3) return reply.error(wrongArgumentCount(end.popped.name));
+    const hasCount = request.count === 3;
+    const wanted = hasCount ? countAt(client, request, 2) : 1;
+    if (Number.isNaN(wanted)) return;
+    const entry = client.database.at(request, 1);
+    const list = writeAs(client, entry, LIST);
+    if (list === null) return;
+    if (!entry.exists) return hasCount ? reply.nullArray() : reply.nullBulk();
+    const count = Math.min(wanted, list.size);
+    if (hasCount) reply.arrayHeader(count);
+    if (count > 0) popElements(client, entry, list, end, count);
+  };
 }
 
-function pushAll(client: Client, args: readonly string[], list: ListValue, end: ListEnd): void {
-  for (let i = 2; i < args.length; i++) {
-    if (end.isHead) list.pushHead(args[i]);
-    else list.pushTail(args[i]);
-  }
-  client.reply.integer(list.length);
-  client.database.modified(args[1], args.length - 2);
-  notify(client, EventClass.List, end.pushEvent, args[1]);
-}
-
-/** LPOP and RPOP, if they cannot use bytes. The reply is one element, or an array when a count is given. */
-export function popTexts(client: Client, args: readonly string[], end: ListEnd): void {
-  const { reply } = client;
-  const hasCount = args.length === 3;
-  if (args.length > 3) {
-    reply.error(wrongArgumentCount(end.popEvent));
-    return;
-  }
-  const count = hasCount ? countArgument(client, args[2]) : 1;
-  if (Number.isNaN(count)) return;
-  const key = args[1];
-  const list = collectionForWrite(client, key, 'list');
-  if (list === null) return;
-  if (list === undefined) {
-    if (hasCount) reply.nullArray();
-    else reply.nullBulk();
-    return;
-  }
-  if (!hasCount) {
-    reply.bulk(popOne(client, key, list, end));
-  } else if (count === 0) {
-    reply.arrayHeader(0);
-  } else {
-    writeBulks(reply, popSeveral(client, key, list, end, count));
-  }
-}
-
-/** Removes an element from a list that is not empty, and deletes the key when the list has become empty. */
-export function popOne(client: Client, key: string, list: ListValue, end: ListEnd): string {
-  const element = (end.isHead ? list.popHead() : list.popTail()) as string;
-  recordRemoval(client, key, list, end, 1);
-  return element;
-}
-
-/** Removes up to `count` elements from an end of a list, the outermost first. */
-export function popSeveral(
-  client: Client,
-  key: string,
-  list: ListValue,
-  end: ListEnd,
-  count: number,
-): string[] {
-  const { length } = list;
-  const taken = Math.min(count, length);
-  const elements = end.isHead ? list.range(0, taken - 1) : list.range(length - taken, length - 1).reverse();
-  list.trim(end.isHead ? taken : 0, length - taken);
-  recordRemoval(client, key, list, end, taken);
-  return elements;
-}
-
-function recordRemoval(client: Client, key: string, list: ListValue, end: ListEnd, count: number): void {
-  notify(client, EventClass.List, end.popEvent, key);
-  if (list.length === 0) deleteEmptied(client, key);
-  client.database.modified(key, count);
-}
-
-/**
- * Moves an element between two lists, or between the ends of one, and replies with it. The caller has checked
- * that both keys hold lists.
- * @param to its `list` is undefined when the destination does not exist
- */
-export function moveElement(
-  client: Client,
-  from: { readonly key: string; readonly list: ListValue; readonly end: ListEnd },
-  to: { readonly key: string; readonly list: ListValue | undefined; readonly end: ListEnd },
-): void {
-  const { database, reply } = client;
-  const element = (from.end.isHead ? from.list.popHead() : from.list.popTail()) as string;
-  let target = to.list;
-  if (target === undefined) {
-    target = new ListValue(client.server.keyspace.limits);
-    database.add(to.key, target);
-  }
-  if (to.end.isHead) target.pushHead(element);
-  else target.pushTail(element);
-  database.touched(to.key);
-  notify(client, EventClass.List, to.end.pushEvent, to.key);
-  reply.bulk(element);
-  recordRemoval(client, from.key, from.list, from.end, 1);
-}
-
-/** The parsed arguments of LMPOP and BLMPOP. */
-export interface PopRequest {
-  readonly keys: string[];
-  readonly end: ListEnd;
-  readonly count: number;
-}
-
-/** Reads `numkeys key ... LEFT|RIGHT [COUNT count]` from argument `from` on; null after an error. */
-export function popRequest(client: Client, args: string[], from: number): PopRequest | null {
-  const keyCount = integerInRange(client, args[from], 1, Infinity, 'ERR numkeys should be greater than 0');
-  if (Number.isNaN(keyCount)) return null;
-  const endIndex = from + keyCount + 1;
-  if (endIndex >= args.length) {
-    client.reply.error(SYNTAX_ERROR);
-    return null;
-  }
-  const end = listEndArgument(client, args[endIndex]);
-  if (end === null) return null;
-  let count = 1;
-  if (args.length > endIndex + 1) {
-    if (args.length !== endIndex + 3 || !isWord(args[endIndex + 1], 'count')) {
-      client.reply.error(SYNTAX_ERROR);
-      return null;
-    }
-    count = integerInRange(client, args[endIndex + 2], 1, Infinity, 'ERR count should be greater than 0');
-    if (Number.isNaN(count)) return null;
-  }
-  return { keys: args.slice(from + 1, endIndex), end, count };
+/** Writes and removes from 1 to `size` elements at an end, the outermost first. */
+export function popElements({ reply }: Client, entry: Entry, list: List, end: ListEnd, count: number): void {
+  const { isHead } = end;
+  list.seek(isHead ? 0 : list.size - 1);
+  let left = count;
+  do reply.bulkBuffer(list.bytes, list.start, list.end);
+  while (--left > 0 && (isHead ? list.next() : list.previous()));
+  list.trim(isHead ? count : 0, isHead ? 0 : count);
+  entry.changed(end.popped, count);
 }

@@ -1,119 +1,195 @@
 /** The commands for the intersection, union and difference of sets. The result is sent, stored or counted. */
-import { parseIntegerMember } from '../../keyspace/values/integer-set.js';
-import { SetValue } from '../../keyspace/values/set-value.js';
-import { isWord } from '../../resp/ascii.js';
+import { DELETED, keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
+import { DetachedValue, TypeCode } from '../../keyspace/value.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerInRange } from '../arguments.js';
+import { keyAt, keyRange, keysCountedAt } from '../../server/dispatch/command.js';
+import { parseMember } from '../../value-types/set/intset.js';
+import { IS_INTSET, MemberSet } from '../../value-types/set/member-set.js';
+import { SET } from '../../value-types/set/type.js';
+import { integerFrom } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { notify, readCollection } from '../lookups.js';
-import { writeSet } from './members.js';
+import { readAs } from '../lookups.js';
+import { writeMembersAt, writeSet } from './members.js';
 
-/** Combines several sets into one; undefined stands for a key that does not exist. */
-type Operation = (sets: readonly (SetValue | undefined)[], client: Client) => SetValue;
+const SINTERSTORE = keyEvent('Set', 'sinterstore');
+const SUNIONSTORE = keyEvent('Set', 'sunionstore');
+const SDIFFSTORE = keyEvent('Set', 'sdiffstore');
 
-export function reply(operation: Operation): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const sets = readSets(client, args.slice(1));
-    if (sets !== null) writeSet(client, operation(sets, client));
-  };
-}
+/** Adding a member to a set costs about as much as this number of look-ups. */
+const LOOKUPS_PER_ADDITION = 4;
 
-export function store(operation: Operation, event: string): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const { database } = client;
-    const destination = args[1];
-    const sets = readSets(client, args.slice(2));
-    if (sets === null) return;
-    const result = operation(sets, client);
-    if (result.size > 0) {
-      database.set(destination, result);
-      database.modified(destination);
-      notify(client, EventClass.Set, event, destination);
-    } else if (database.delete(destination)) {
-      database.modified(destination);
-      notify(client, EventClass.Generic, 'del', destination);
-    }
-    client.reply.integer(result.size);
-  };
-}
+const ALL_MEMBERS = { group: 'set', complexity: 'O(N) in the members of all sets' };
+const SMALLEST = { complexity: 'O(N*M) in the size of the smallest set and the number of sets' };
+const SOURCES = keyRange(2, -1, 1, 'RO', 'access');
+const replies = commandsWith({
+  ...ALL_MEMBERS,
+  flags: ['readonly'],
+  keys: [keyRange(1, -1, 1, 'RO', 'access')],
+  tips: ['nondeterministic_output_order'],
+});
+const counts = commandsWith({
+  group: 'set',
+  ...SMALLEST,
+  flags: ['readonly', 'movablekeys'],
+  keys: [keysCountedAt(1, 'RO', 'access')],
+});
+const stores = commandsWith({
+  ...ALL_MEMBERS,
+  flags: ['write', 'denyoom'],
+  keys: [keyAt(1, 'OW', 'update'), SOURCES],
+});
 
-/** The sets of the keys; null after an error because a key holds another type. */
-function readSets(client: Client, keys: readonly string[]): (SetValue | undefined)[] | null {
-  const sets: (SetValue | undefined)[] = [];
-  for (const key of keys) {
-    const set = readCollection(client, key, 'set');
+export const setOperationCommands = [
+  replies('sinter key@0...', -2, '1.0.0', 'Intersects sets.', sinter, SMALLEST),
+  replies('sunion key@0...', -2, '1.0.0', 'Unites sets.', sunion),
+  replies('sdiff key@0...', -2, '1.0.0', 'Subtracts sets from a set.', sdiff),
+  counts(
+    'sintercard numkeys:integer key@0... [LIMIT=limit:integer]',
+    -3,
+    '7.0.0',
+    'Counts the members that sets have in common.',
+    sintercard,
+  ),
+  stores('sinterstore destination@0 key@1...', -3, '1.0.0', 'Stores an intersection of sets.', sinterstore, {
+    ...SMALLEST,
+    keys: [keyAt(1, 'RW', 'update'), SOURCES],
+  }),
+  stores('sunionstore destination@0 key@1...', -3, '1.0.0', 'Stores a union of sets.', sunionstore),
+  stores('sdiffstore destination@0 key@1...', -3, '1.0.0', 'Stores a difference of sets.', sdiffstore),
+];
+
+/** The sets in the arguments from one index up to but not including another one; null after an error. */
+function readSets(client: Client, request: Request, from: number, to = request.count): MemberSet[] | null {
+  const sets: MemberSet[] = [];
+  for (let i = from; i < to; i++) {
+    const set = readAs(client, request, i, SET);
     if (set === null) return null;
-    sets.push(set);
+    sets.push(set.rewind());
   }
   return sets;
 }
 
-export function union(sets: readonly (SetValue | undefined)[], client: Client): SetValue {
-  const result = new SetValue(client.server.keyspace.limits);
-  for (const set of sets) set?.forEach((member) => result.add(member));
+/** Moves the smallest set to the front, and returns the positions of up to `limit` of its members that all sets have. */
+function intersect(sets: MemberSet[], limit = Infinity): number[] {
+  for (let i = 1; i < sets.length; i++)
+    if (sets[i].size < sets[0].size) [sets[0], sets[i]] = [sets[i], sets[0]];
+  return select(sets, true, limit);
+}
+
+/** The positions of the members of the first set that no other set has. */
+function subtract(sets: MemberSet[]): number[] {
+  let otherMembers = 0;
+  for (let i = 1; i < sets.length; i++) otherMembers += sets[i].size;
+  if (sets[0].size * (sets.length - 2) <= otherMembers * LOOKUPS_PER_ADDITION)
+    return select(sets, false, Infinity);
+  const others = unite(sets.slice(1));
+  const positions = select([sets[0], new MemberSet(others)], false, Infinity);
+  others.free();
+  return positions;
+}
+
+/** The positions of the members of the first set that are in each of the other sets, or in none. */
+function select(sets: readonly MemberSet[], isInOthers: boolean, limit: number): number[] {
+  const first = sets[0];
+  const positions: number[] = [];
+  for (let position = 0, { size } = first; position < size && positions.length < limit; position++) {
+    let i = 1;
+    while (i < sets.length && sets[i].hasMemberOf(first, position) === isInOthers) i++;
+    if (i === sets.length) positions.push(position);
+  }
+  return positions;
+}
+
+function unite(sets: readonly MemberSet[]): DetachedValue {
+  const result = new DetachedValue(TypeCode.Set, sets[0].value.limits);
+  const union = new MemberSet(result);
+  for (const set of sets) {
+    const areNew = union.size === 0;
+    for (let position = 0, { size } = set; position < size; position++)
+      union.addMemberOf(set, position, areNew);
+  }
   return result;
 }
 
-export function difference(sets: readonly (SetValue | undefined)[], client: Client): SetValue {
-  const result = new SetValue(client.server.keyspace.limits);
-  const [first, ...others] = sets;
-  if (first === undefined || others.includes(first)) return result;
-  first.forEach((member) => {
-    if (!others.some((other) => other?.has(member) === true)) result.add(member);
+/** @param keepsOrder the result is no intset at first, which would sort the integers that come before other members */
+function copyMembers(source: MemberSet, positions: readonly number[], keepsOrder: boolean): DetachedValue {
+  const result = new DetachedValue(TypeCode.Set, source.value.limits);
+  const set = new MemberSet(result);
+  if (keepsOrder) set.expect(0, false);
+  for (const position of positions) set.addMemberOf(source, position, true);
+  return result;
+}
+
+function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
+  if (set.value.variant === IS_INTSET) return true;
+  return positions.every((position) => {
+    set.seek(position);
+    return parseMember(set.bytes, set.start, set.end) !== null;
   });
-  return result;
 }
 
-export function intersection(sets: readonly (SetValue | undefined)[], client: Client): SetValue {
-  const { limits } = client.server.keyspace;
-  const common: string[] = [];
-  const smallest = forEachCommon(sets, (member) => common.push(member) > 0);
-  // Redis starts with a listpack, which keeps the order of mixed members, unless all members are integers.
-  const onlyIntegers = common.every((member) => parseIntegerMember(member) !== null);
-  const startsAsIntset = onlyIntegers || smallest?.encoding === 'intset';
-  const result = startsAsIntset ? new SetValue(limits) : SetValue.expecting('', 0, limits);
-  for (const member of common) result.add(member);
-  return result;
-}
-
-/**
- * Visits the members that all sets have, while `visit` returns true.
- * @returns the smallest of the sets; the members are visited in its order
- */
-function forEachCommon(
-  sets: readonly (SetValue | undefined)[],
-  visit: (member: string) => boolean,
-): SetValue | undefined {
-  const present = sets.filter((set) => set !== undefined);
-  if (present.length < sets.length) return undefined;
-  const [smallest, ...others] = present.sort((a, b) => a.size - b.size);
-  for (let position = 0; position < smallest.size; position++) {
-    const member = smallest.at(position);
-    if (others.every((other) => other.has(member)) && !visit(member)) break;
+function store(client: Client, request: Request, result: DetachedValue, event: KeyEvent): void {
+  const entry = client.database.at(request, 1).forWrite();
+  client.reply.integer(result.size);
+  if (result.size > 0) {
+    entry.replace(result);
+    entry.changed(event);
+  } else if (entry.exists) {
+    entry.remove();
+    entry.changed(DELETED);
   }
-  return smallest;
 }
 
-export function countIntersection(client: Client, args: string[]): void {
-  const keyCount = integerInRange(client, args[1], 1, Infinity, 'ERR numkeys should be greater than 0');
-  if (Number.isNaN(keyCount)) return;
-  if (keyCount > args.length - 2) {
-    client.reply.error("ERR Number of keys can't be greater than number of args");
-    return;
-  }
+function sinter(client: Client, request: Request): void {
+  const sets = readSets(client, request, 1);
+  if (sets === null) return;
+  const positions = intersect(sets);
+  writeMembersAt(client, sets[0], positions);
+}
+
+function sunion(client: Client, request: Request): void {
+  const sets = readSets(client, request, 1);
+  if (sets === null) return;
+  const result = unite(sets);
+  writeSet(client, new MemberSet(result));
+  result.free();
+}
+
+function sdiff(client: Client, request: Request): void {
+  const sets = readSets(client, request, 1);
+  if (sets !== null) writeMembersAt(client, sets[0], subtract(sets));
+}
+
+function sintercard(client: Client, request: Request): void {
+  const { reply } = client;
+  const keysEnd = 2 + integerFrom(client, request, 1, 1, 'ERR numkeys should be greater than 0');
+  if (Number.isNaN(keysEnd)) return;
+  if (keysEnd > request.count) return reply.error("ERR Number of keys can't be greater than number of args");
   let limit = 0;
-  for (let i = 2 + keyCount; i < args.length; i += 2) {
-    if (!isWord(args[i], 'limit') || i + 1 === args.length) {
-      client.reply.error(SYNTAX_ERROR);
-      return;
-    }
-    limit = integerInRange(client, args[i + 1], 0, Infinity, "ERR LIMIT can't be negative");
+  for (let i = keysEnd; i < request.count; i += 2) {
+    if (!request.isWord(i, 'limit') || i + 1 === request.count) return reply.error(SYNTAX_ERROR);
+    limit = integerFrom(client, request, i + 1, 0, "ERR LIMIT can't be negative");
     if (Number.isNaN(limit)) return;
   }
-  const sets = readSets(client, args.slice(2, 2 + keyCount));
+  const sets = readSets(client, request, 2, keysEnd);
+  if (sets !== null) reply.integer(intersect(sets, limit === 0 ? Infinity : limit).length);
+}
+
+function sinterstore(client: Client, request: Request): void {
+  const sets = readSets(client, request, 2);
   if (sets === null) return;
-  let count = 0;
-  forEachCommon(sets, () => ++count !== limit);
-  client.reply.integer(count);
+  const positions = intersect(sets);
+  store(client, request, copyMembers(sets[0], positions, !areIntegers(sets[0], positions)), SINTERSTORE);
+}
+
+function sunionstore(client: Client, request: Request): void {
+  const sets = readSets(client, request, 2);
+  if (sets !== null) store(client, request, unite(sets), SUNIONSTORE);
+}
+
+function sdiffstore(client: Client, request: Request): void {
+  const sets = readSets(client, request, 2);
+  if (sets !== null) store(client, request, copyMembers(sets[0], subtract(sets), false), SDIFFSTORE);
 }

@@ -1,0 +1,133 @@
+/** The entry of the list type. */
+import { TypeCode, type Value } from '../../keyspace/value.js';
+import { readListpack, readZiplist, type PackedElement } from '../../rdb/compact-encodings.js';
+import { corrupt } from '../../rdb/errors.js';
+import { ListContainer, ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
+import { LISTPACK_OVERHEAD_BYTES, packedSizeOfBytes } from '../../rdb/listpack-size.js';
+import type { RdbOutput } from '../../rdb/output.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import { counted } from '../loading.js';
+import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { IS_QUICKLIST, List, listpackLimitBytes, listpackLimitCount, SAFETY_LIMIT_BYTES } from './list.js';
+
+/** Longer lists are written element by element, because grouping them into nodes first would take too long. */
+const MOST_GROUPED_ELEMENTS = 2048;
+/** For the effort of freeing: the elements in a usual node of Redis. */
+const NODE_ELEMENTS = 128;
+const BROKEN_QUICKLIST = 'Quicklist integrity check failed.';
+
+const loaded = new ByteRange();
+
+export const LIST: ValueType<List> = {
+  code: TypeCode.List,
+  name: 'list',
+  open: (value) => new List(value),
+  encoding: ({ variant }) => (variant === IS_QUICKLIST ? 'quicklist' : 'listpack'),
+  freeEffort: ({ size }) => Math.ceil(size / NODE_ELEMENTS),
+  digest(value, digest) {
+    for (const list = new List(value); list.next();) digest.mix(textOf(list));
+  },
+  extension: () => null,
+  rdbType: ({ size }) => (size > MOST_GROUPED_ELEMENTS ? ValueTypeCode.List : ValueTypeCode.ListQuicklist2),
+  encode: (value, output) =>
+    (value.size > MOST_GROUPED_ELEMENTS ? encodeElements : encodeNodes)(new List(value), output),
+  loaders: {
+    [ValueTypeCode.List]: loader((list, input) => push(list, input.range(loaded))),
+    [ValueTypeCode.ListQuicklist]: loader((list, input) =>
+      pushAll(list, readZiplist(input.blob(), 'Quicklist ziplist')),
+    ),
+    [ValueTypeCode.ListQuicklist2]: loader(readNode),
+    [ValueTypeCode.ListZiplist]: loader(
+      (list, input) => pushAll(list, readZiplist(input.blob(), 'List ziplist')),
+      () => 1,
+    ),
+  },
+  commands(key, value) {
+    const list = new List(value);
+    return inGroups(['RPUSH', key], list.size, () => (list.next() ? [textOf(list)] : []));
+  },
+};
+
+function textOf({ bytes, start, end }: List): string {
+  return bytes.latin1Slice(start, end);
+}
+
+function* encodeElements(list: List, output: RdbOutput): Steps {
+  output.lengthOf(list.size);
+  while (list.next()) {
+    output.range(list.bytes, list.start, list.end);
+    if (output.length >= STEP_BYTES) yield;
+  }
+}
+
+function* encodeNodes(list: List, output: RdbOutput): Steps {
+  const { listpack } = output;
+  const counts = nodeCounts(list);
+  output.lengthOf(counts.length);
+  list.rewind();
+  for (const count of counts) {
+    list.next();
+    const isPlain = count === 1 && list.end - list.start > SAFETY_LIMIT_BYTES;
+    output.lengthOf(isPlain ? ListContainer.Plain : ListContainer.Packed);
+    if (isPlain) output.range(list.bytes, list.start, list.end);
+    else {
+      do listpack.appendRange(list.bytes, list.start, list.end);
+      while (listpack.elementCount < count && list.next());
+      output.blob(listpack.finish());
+    }
+    if (output.length >= STEP_BYTES) yield;
+  }
+}
+
+/** The numbers of elements in the nodes that Redis has after pushing the elements one by one. */
+function nodeCounts(list: List): number[] {
+  const setting = list.value.limits.listMaxListpackSize;
+  const counts: number[] = [];
+  let sizeBytes = Infinity;
+  while (list.next()) {
+    const elementBytes = packedSizeOfBytes(list.bytes, list.start, list.end);
+    sizeBytes += elementBytes;
+    const last = counts.length - 1;
+    if (sizeBytes <= listpackLimitBytes(setting) && counts[last] < listpackLimitCount(setting))
+      counts[last]++;
+    else {
+      counts.push(1);
+      sizeBytes = LISTPACK_OVERHEAD_BYTES + elementBytes;
+    }
+  }
+  return counts;
+}
+
+/** See {@link counted} for the parameters. */
+function loader(
+  readPiece: (list: List, input: RdbInput) => void,
+  readHead?: () => number,
+): (value: Value) => LoadStep {
+  return (value) => {
+    const list = new List(value);
+    const step = counted((input) => readPiece(list, input), readHead);
+    return (input) => {
+      const isComplete = step(input);
+      if (isComplete) list.settleEncoding();
+      return isComplete;
+    };
+  };
+}
+
+function readNode(list: List, input: RdbInput): void {
+  const container = input.lengthOf() as ListContainer;
+  if (container === ListContainer.Packed)
+    return pushAll(list, readListpack(input.blob(), 'Quicklist listpack'));
+  if (container !== ListContainer.Plain || input.range(loaded).length === 0) corrupt(BROKEN_QUICKLIST);
+  push(list, loaded);
+}
+
+function pushAll(list: List, elements: readonly PackedElement[]): void {
+  for (const element of elements) push(list, loaded.setElement(element));
+}
+
+function push(list: List, element: ByteRange): void {
+  list.push(false, element.bytes, element.start, element.end);
+  element.clear();
+}
