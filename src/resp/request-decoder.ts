@@ -55,6 +55,15 @@ const EMPTY_BULK_HEADER = '$0\r\n';
 const JOIN_BYTES = 2 * CHUNK_BYTES;
 const freeJoinBuffers: Buffer[] = [];
 
+/** The source of the buffers for commands that arrive in parts. */
+export interface DecoderMemory {
+  /** A buffer of at least this size. */
+  readonly allocate: (sizeBytes: number) => Buffer;
+  readonly free: (buffer: Buffer) => void;
+}
+
+const COLLECTED_MEMORY: DecoderMemory = { allocate: allocateBytes, free: () => undefined };
+
 export class RequestDecoder {
   errorText = '';
   /** False until the client has authenticated. It may then only send small requests. */
@@ -81,6 +90,8 @@ export class RequestDecoder {
   /** The missing bytes of a bulk string that is too long, and the bytes that were dropped of such strings. */
   private bytesToDrop = 0;
   private droppedBytes = 0;
+
+  constructor(private readonly memory = COLLECTED_MEMORY) {}
 
   /** Bytes received that belong to no returned command. */
   get unreturnedBytes(): number {
@@ -117,13 +128,13 @@ export class RequestDecoder {
       this.replaceBuffer(NO_BYTES, 'caller', 0);
     } else if (this.owner !== 'decoder' || this.position > restBytes) {
       const announcedBytes = Math.min(this.announcedBytes, FIRST_RESERVE_BYTES);
-      this.moveTo(allocateBytes(Math.max(restBytes, announcedBytes)), 'decoder');
+      this.moveTo(this.memory.allocate(Math.max(restBytes, announcedBytes)), 'decoder');
     }
   }
 
   /** Frees the memory reserved for bytes that have not arrived. It is allocated again when they do. */
   releaseSpare(): void {
-    if (this.spareBytes > 0) this.moveTo(allocateBytes(this.end - this.position), 'decoder');
+    if (this.spareBytes > 0) this.moveTo(this.memory.allocate(this.end - this.position), 'decoder');
   }
 
   /** Decodes the next command into a request. */
@@ -188,7 +199,7 @@ export class RequestDecoder {
     // A command of many large arguments must not be copied for each of them.
     const grownBytes = 1.25 * (neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes);
     const sizeBytes = Math.max(expectedBytes, Math.ceil(grownBytes));
-    this.moveTo(allocateBytes(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
+    this.moveTo(this.memory.allocate(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
   }
 
   private moveTo(target: Buffer, owner: 'pool' | 'decoder'): void {
@@ -197,6 +208,7 @@ export class RequestDecoder {
 
   private replaceBuffer(buffer: Buffer, owner: 'caller' | 'pool' | 'decoder', end: number): void {
     if (this.owner === 'pool') freeJoinBuffers.push(this.buffer);
+    else if (this.owner === 'decoder') this.memory.free(this.buffer);
     this.buffer = buffer;
     this.owner = owner;
     this.position = 0;

@@ -5,6 +5,7 @@
  * The client decodes its input. The dispatcher executes commands, and the server decides when output is written
  * (`Server.scheduleFlush`).
  */
+import { allocateBlock, freeBlock } from '../../keyspace/store/blocks.js';
 import type { Database } from '../../keyspace/database.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { OutputBuffer } from '../../resp/output-buffer.js';
@@ -39,9 +40,11 @@ const EARLY_FLUSH_BYTES = 64 * 1024;
 /** The server stops reading from a waiting client above this amount of unexecuted input. */
 const READ_AHEAD_BYTES = 1024 * 1024;
 
+const BLOCKS = { allocate: allocateBlock, free: freeBlock };
+
 export class Client implements ConnectionHandler {
   readonly reply: OutputBuffer;
-  readonly decoder = new RequestDecoder();
+  readonly decoder = new RequestDecoder(BLOCKS);
   database: Database;
   user: User;
   authenticated: boolean;

@@ -124,6 +124,10 @@ export class LargeList extends LargeValue {
     return this.withNodes((node) => node.share());
   }
 
+  relocate(): void {
+    for (let i = 0; i < this.nodes.length; i++) this.nodes.at(i).relocate();
+  }
+
   free(): void {
     for (let i = 0; i < this.nodes.length; i++) this.nodes.at(i).free();
   }

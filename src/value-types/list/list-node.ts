@@ -1,5 +1,11 @@
 /** A run of a large list in a block. It can have room on both sides, so that changes at its ends move nothing. */
-import { allocateBlock, BLOCK_OVERHEAD_BYTES, freeBlock } from '../../keyspace/store/blocks.js';
+import {
+  allocateBlock,
+  BLOCK_OVERHEAD_BYTES,
+  freeBlock,
+  freeSharedBlock,
+  relocateBlock,
+} from '../../keyspace/store/blocks.js';
 import { packedSizeOfBytes } from '../../rdb/listpack-size.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
 import { listpackBytesIn, putElement, type Run } from './runs.js';
@@ -73,26 +79,33 @@ export class ListNode implements Run {
     this.move(this.length, 0);
   }
 
-  /** A node with the same block. Each of the two copies it before a change. */
+  /** A node for reading, with the same block. This one copies the block before a change. */
   share(): ListNode {
-    const node = new ListNode(this.bytes, this.start);
-    node.length = this.length;
-    node.count = this.count;
-    node.listpackBytes = this.listpackBytes;
-    node.isShared = this.isShared = true;
-    return node;
+    this.isShared = true;
+    return this.withBlock(this.bytes, this.start);
   }
 
   copy(): ListNode {
-    const { isShared } = this;
-    const node = this.share();
-    node.shrink();
-    this.isShared = isShared;
+    const node = this.withBlock(allocateBlock(this.length), 0);
+    copyBytes(this.bytes, this.start, node.bytes, 0, this.length);
     return node;
   }
 
+  relocate(): void {
+    this.bytes = relocateBlock(this.bytes);
+  }
+
   free(): void {
-    if (!this.isShared) freeBlock(this.bytes);
+    if (this.isShared) freeSharedBlock(this.bytes);
+    else freeBlock(this.bytes);
+  }
+
+  private withBlock(block: Buffer, start: number): ListNode {
+    const node = new ListNode(block, start);
+    node.length = this.length;
+    node.count = this.count;
+    node.listpackBytes = this.listpackBytes;
+    return node;
   }
 
   private move(capacity: number, start: number): void {
