@@ -93,11 +93,12 @@ export function relocateBlock(block: Buffer): Buffer {
     return block;
   }
   const copy = regions.includes(block) ? regions.allocateInHole(length) : regions.allocate(length);
-  if (copy === null) return block;
+  const moved = copy ?? (frozenValues === 0 ? regions.slide(block) : null);
+  if (moved === null) return block;
   blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - MOVE_COST_BYTES);
-  copy.set(block);
-  freeSharedBlock(block);
-  return copy;
+  moved.set(block);
+  if (copy !== null) freeSharedBlock(block);
+  return moved;
 }
 
 /** Must be called before regions are retired or drained. */

@@ -14,7 +14,10 @@ const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
 const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
 /** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
 const GROWTH = 1 / 16;
-const SMALLEST_WINDOW_BYTES = 2 * 1024 * 1024;
+const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
+/** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
+const FORESEEN_BYTES = 128 * 1024;
+const FORESEEN_BLOCKS = 4;
 /** The position of a hole that is in no list, because its window is being drained. */
 const PARKED = -1;
 
@@ -43,8 +46,9 @@ export class Regions {
   /** The bytes of all blocks, and those that the process has taken for them. Retired regions do not count. */
   usedBytes = 0;
   touchedBytes = 0;
-  /** The size of the last block for which no hole had room. The reader sets it to 0. */
+  /** The size of the last block for which the holes had too little room. The reader sets it to 0. */
   unfittingBytes = 0;
+  private wantedBytes = FORESEEN_BYTES;
   private windowBytes = SMALLEST_WINDOW_BYTES;
   private readonly regions = new Map<ArrayBufferLike, Region>();
   private newest: Region | null = null;
@@ -57,13 +61,24 @@ export class Regions {
 
   /** @param sizeBytes the size of a class */
   allocate(sizeBytes: number): Buffer {
+    if (sizeBytes >= FORESEEN_BYTES && !this.hasRoom(sizeBytes, FORESEEN_BLOCKS))
+      this.unfittingBytes = sizeBytes;
     return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
   }
 
-  /** As {@link allocate}; null if the process would need more memory for it. */
+  /** A block in one of the holes that are too small for the blocks that are wanted; null if none has room. */
   allocateInHole(sizeBytes: number): Buffer | null {
-    const extent = this.takeHole(sizeBytes);
+    const extent = this.takeHole(sizeBytes, classOf(this.wantedBytes));
     return extent === null ? null : this.blockOf(extent);
+  }
+
+  /** Frees a block, and gives one at the start of the hole before it, so that this hole joins the next. Null without such a hole. */
+  slide(block: Buffer): Buffer | null {
+    const region = this.regions.get(block.buffer) as Region;
+    const start = region.holesByEnd.get(block.byteOffset)?.start;
+    if (start === undefined) return null;
+    this.free(block);
+    return this.blockOf(this.cut(region.holesByStart.get(start) as Extent, block.length));
   }
 
   /** Whether a block should move: it lies in a retired region or in a window that is being drained. */
@@ -108,41 +123,53 @@ export class Regions {
 
   /** Begins to drain windows that have room for blocks of a size. The holes of the others must take their blocks. */
   beginDraining(sizeBytes: number): void {
-    const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 2 * sizeBytes));
+    this.wantedBytes = sizeBytes;
+    let smallHoleBytes = 0;
+    const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 4 * sizeBytes));
     const windows: { region: Region; number: number; holeBytes: number }[] = [];
     for (const region of this.regions.values()) {
       const first = windows.length;
       for (let number = 0; number * windowBytes < region.touchedBytes; number++)
         windows.push({ region, number, holeBytes: 0 });
-      for (const hole of region.holesByStart.values())
+      for (const hole of region.holesByStart.values()) {
+        if (hole.sizeBytes >= sizeBytes) continue;
         windows[first + Math.floor(hole.start / windowBytes)].holeBytes += hole.sizeBytes;
+        smallHoleBytes += hole.sizeBytes;
+      }
     }
     windows.sort((a, b) => b.holeBytes - a.holeBytes);
-    const count = Math.max(1, Math.floor((this.touchedBytes - this.usedBytes) / windowBytes));
+    const count = Math.max(1, Math.floor(smallHoleBytes / windowBytes));
     for (const { region, number } of windows.slice(0, count)) region.drainedWindows.add(number);
     for (const region of this.regions.values()) this.listHolesAgain(region, region.drainedWindows.size > 0);
   }
 
-  endDraining(): void {
+  /** Returns whether the holes have room for the wanted blocks now. */
+  endDraining(): boolean {
     for (const region of this.regions.values()) {
       const wasDrained = region.drainedWindows.size > 0;
       region.drainedWindows.clear();
       this.listHolesAgain(region, wasDrained);
     }
+    this.unfittingBytes = 0;
+    return this.hasRoom(this.wantedBytes, 1);
   }
 
   private listHolesAgain(region: Region, hasChanged: boolean): void {
     for (const hole of hasChanged ? [...region.holesByStart.values()] : []) {
-      if ((hole.position === PARKED) === this.isDrained(region, hole.start, hole.sizeBytes)) continue;
+      if ((hole.position === PARKED) === this.isParked(region, hole.start, hole.sizeBytes)) continue;
       this.removeHole(hole);
       this.addHole(region, hole.start, hole.start + hole.sizeBytes);
     }
   }
 
-  /** A hole that has the size of a window is what draining is for, so it serves blocks at once. */
+  /** A hole that has the wanted size is what draining is for, so it serves blocks at once. */
+  private isParked(region: Region, start: number, sizeBytes: number): boolean {
+    return sizeBytes < this.wantedBytes && this.isDrained(region, start, sizeBytes);
+  }
+
   private isDrained({ drainedWindows }: Region, start: number, sizeBytes: number): boolean {
     const { windowBytes } = this;
-    if (drainedWindows.size === 0 || sizeBytes >= windowBytes) return false;
+    if (drainedWindows.size === 0) return false;
     return (
       drainedWindows.has(Math.floor(start / windowBytes)) ||
       drainedWindows.has(Math.floor((start + sizeBytes - 1) / windowBytes))
@@ -159,16 +186,28 @@ export class Regions {
     return block;
   }
 
-  private takeHole(sizeBytes: number): Extent | null {
+  private hasRoom(sizeBytes: number, blocks: number): boolean {
+    let missing = blocks;
     for (let sizeClass = classOf(sizeBytes); sizeClass < CLASS_COUNT; sizeClass++) {
+      for (const hole of this.holes[sizeClass])
+        if ((missing -= Math.floor(hole.sizeBytes / sizeBytes)) <= 0) return true;
+    }
+    return false;
+  }
+
+  private takeHole(sizeBytes: number, endClass = CLASS_COUNT): Extent | null {
+    for (let sizeClass = classOf(sizeBytes); sizeClass < endClass; sizeClass++) {
       const hole = this.holes[sizeClass].at(-1);
-      if (hole === undefined) continue;
-      const { region, start } = hole;
-      this.removeHole(hole);
-      if (hole.sizeBytes > sizeBytes) this.addHole(region, start + sizeBytes, start + hole.sizeBytes);
-      return { region, start, sizeBytes, position: 0 };
+      if (hole !== undefined) return this.cut(hole, sizeBytes);
     }
     return null;
+  }
+
+  private cut(hole: Extent, sizeBytes: number): Extent {
+    const { region, start } = hole;
+    this.removeHole(hole);
+    if (hole.sizeBytes > sizeBytes) this.addHole(region, start + sizeBytes, start + hole.sizeBytes);
+    return { region, start, sizeBytes, position: 0 };
   }
 
   private takeUntouched(sizeBytes: number): Extent {
@@ -200,7 +239,7 @@ export class Regions {
   private addHole(region: Region, start: number, end: number): void {
     const list = this.holes[classOfHole(end - start)];
     const hole = { region, start, sizeBytes: end - start, position: list.length };
-    if (this.isDrained(region, start, end - start)) hole.position = PARKED;
+    if (this.isParked(region, start, end - start)) hole.position = PARKED;
     else list.push(hole);
     region.holesByStart.set(start, hole);
     region.holesByEnd.set(end, hole);

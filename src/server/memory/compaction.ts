@@ -34,6 +34,9 @@ export class Compaction {
   /** The tables whose blocks may still lie in places that are being left; null if there are none. */
   private unmoved: KeyTable[] | null = null;
   private checksWithHoles = 0;
+  private evictedKeys = 0;
+  /** A draining without success is not repeated before the next check. */
+  private mayDrain = true;
   private isPurging = false;
   private hasRetired = false;
   private timer: Timer | null = null;
@@ -70,7 +73,11 @@ export class Compaction {
     const { regions } = this;
     const hasHoles =
       regions !== null && regions.touchedBytes - regions.usedBytes > this.allowedBytes(regions);
-    this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
+    // A full cache soon fills its holes, and moving blocks would raise its peak.
+    const { evictedKeys } = this.server.statistics;
+    this.checksWithHoles = hasHoles && evictedKeys === this.evictedKeys ? this.checksWithHoles + 1 : 0;
+    this.evictedKeys = evictedKeys;
+    this.mayDrain = true;
     this.work();
   }
 
@@ -114,8 +121,7 @@ export class Compaction {
     while (unmoved.at(-1)?.relocate(VALUES_PER_SLICE) === true) unmoved.pop();
     if (unmoved.length > 0) return true;
     this.unmoved = null;
-    regions.endDraining();
-    regions.unfittingBytes = 0;
+    this.mayDrain = regions.endDraining();
     if (!this.hasRetired) return false;
     keyspace.clearEntries();
     blockCounts.garbageBytes = Infinity;
@@ -128,7 +134,8 @@ export class Compaction {
     regions.unfittingBytes = 0;
     // The blocks of a table that is being loaded, or that only a snapshot reads, would stay where they are.
     if (this.server.persistenceStatus.loading !== null || this.keyspace.hasDiscarded) return false;
-    const drains = unfittingBytes > 0 && touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
+    const drains =
+      this.mayDrain && unfittingBytes > 0 && touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
     if (!drains && this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
     dropKeptBlocks();
     if (drains) regions.beginDraining(unfittingBytes);
