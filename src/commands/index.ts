@@ -3,7 +3,7 @@ import type { CommandSpec } from '../server/dispatch/command.js';
 import { bitmapCommands } from './bitmaps/index.js';
 
 import { genericCommands } from './generic/index.js';
-// TO CONVERT: import { geoCommands } from './geo/index.js';
+import { geoCommands } from './geo/index.js';
 
 import { hashCommands } from './hashes/index.js';
 import { hyperLogLogCommands } from './hyperloglog/index.js';
@@ -13,7 +13,7 @@ import { listCommands } from './lists/index.js';
 import { pubsubCommands } from './pubsub.js';
 import { setCommands } from './sets/index.js';
 
-// TO CONVERT: import { sortedSetCommands } from './sorted-sets/index.js';
+import { sortedSetCommands } from './sorted-sets/index.js';
 
 // TO CONVERT: import { streamCommands } from './streams/index.js';
 
@@ -28,13 +28,13 @@ export const dataCommands: readonly CommandSpec[] = [
   ...hashCommands,
   ...setCommands,
 
-  // TO CONVERT: ...sortedSetCommands,
+  ...sortedSetCommands,
 
   ...bitmapCommands,
 
   ...hyperLogLogCommands,
 
-  // TO CONVERT: ...geoCommands,
+  ...geoCommands,
 
   // TO CONVERT: ...streamCommands,
 

@@ -1,6 +1,6 @@
 /** A reusable reference to some bytes: to a range of another buffer, or to a text or number in a buffer of its own. */
 import { allocateBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
-import { integerLength, writeInteger } from './number-bytes.js';
+import { integerLength, writeDouble, writeInteger } from './number-bytes.js';
 
 const OWN_BYTES = 4096;
 
@@ -35,6 +35,10 @@ export class ByteRange {
     const length = integerLength(integer);
     writeInteger(this.reserve(length).bytes, 0, integer, length);
     return this;
+  }
+
+  setDouble(double: number): this {
+    return this.set(this.own, 0, writeDouble(this.own, 0, double));
   }
 
   /** An element of a compact encoding; a number stands for its digits. */

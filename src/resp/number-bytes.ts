@@ -1,6 +1,6 @@
 /** Reads and writes numbers where they lie in a buffer. The rules are those of numbers.ts, and usual numbers need no string. */
-import { viewOf } from './byte-ranges.js';
-import { parseDouble, parseSafeInteger, SAFE_DIGITS } from './numbers.js';
+import { viewOf, writeLatin1 } from './byte-ranges.js';
+import { formatDouble, parseDouble, parseSafeInteger, SAFE_DIGITS } from './numbers.js';
 import { sliceBytes } from './short-bytes.js';
 
 const MINUS = 45;
@@ -15,9 +15,15 @@ export const LONGEST_INTEGER = 20;
 export const LONGEST_HEADER_BYTES = 28;
 /** Redis reads no longer text as a floating-point number. */
 const LONGEST_DOUBLE = 5000;
-const POWERS_OF_TEN = Float64Array.from({ length: SAFE_DIGITS + 1 }, (_, exponent) =>
-  Number(`1e${exponent}`),
-);
+/** The room for {@link writeDouble}. */
+export const LONGEST_FORMATTED_DOUBLE = 32;
+/** Doubles have these powers exactly. */
+const POWERS_OF_TEN = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
+/** Below this magnitude, all numbers with six decimals are different doubles. */
+const SHORT_DECIMAL_LIMIT = 2 ** 32;
+const PLUS = 43;
+/** `inf` as a little-endian number. */
+const INF = 0x666e69;
 
 /** A canonical decimal integer in the safe range; NaN for any other bytes. */
 export function integerIn(bytes: Buffer, start: number, end: number): number {
@@ -37,7 +43,7 @@ export function integerIn(bytes: Buffer, start: number, end: number): number {
   return isNegative ? -value : value;
 }
 
-/** As {@link parseDouble}. The quotient of two exact numbers is correctly rounded, so up to 15 digits need only a division. */
+/** As {@link parseDouble}. The quotient of two exact numbers is correctly rounded, so digits that are a safe integer need only a division. */
 export function doubleIn(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
   if (length === 0 || length > LONGEST_DOUBLE) return NaN;
@@ -45,8 +51,10 @@ export function doubleIn(bytes: Buffer, start: number, end: number): number {
   let value = 0;
   let digits = 0;
   let point = -1;
-  let at = isNegative ? start + 1 : start;
-  for (; at < end && digits < SAFE_DIGITS; at++) {
+  let at = isNegative || bytes[start] === PLUS ? start + 1 : start;
+  if (end - at === 3 && (bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16)) === INF)
+    return isNegative ? -Infinity : Infinity;
+  for (; at < end && digits < POWERS_OF_TEN.length - 1; at++) {
     const digit = bytes[at] - ZERO;
     if (digit >= 0 && digit <= 9) {
       value = value * 10 + digit;
@@ -54,7 +62,8 @@ export function doubleIn(bytes: Buffer, start: number, end: number): number {
     } else if (digit === POINT - ZERO && point === -1) point = at;
     else break;
   }
-  if (at < end || digits === 0) return parseDouble(sliceBytes(bytes, start, length));
+  if (at < end || digits === 0 || value > Number.MAX_SAFE_INTEGER)
+    return parseDouble(sliceBytes(bytes, start, length));
   if (point !== -1) value /= POWERS_OF_TEN[end - point - 1];
   return isNegative ? -value : value;
 }
@@ -87,6 +96,29 @@ export function writeInteger(target: Buffer, position: number, value: number, le
   } else {
     target.latin1Write(String(magnitude), first, end - first);
   }
+  return end;
+}
+
+/** Writes `scaled`, a safe integer of at least 0, with a point before its last 1 to 9 digits. Returns the position after it. */
+export function writeFixedPoint(target: Buffer, position: number, scaled: number, decimals: number): number {
+  const whole = Math.floor(scaled / POWERS_OF_TEN[decimals]);
+  const point = writeInteger(target, position, whole, integerLength(whole));
+  target[point] = POINT;
+  writeDigits(target, point + 1, point + 1 + decimals, (scaled - whole * POWERS_OF_TEN[decimals]) | 0);
+  return point + 1 + decimals;
+}
+
+/** As {@link formatDouble}. Returns the position after the text. */
+export function writeDouble(target: Buffer, position: number, value: number): number {
+  if (Number.isSafeInteger(value) && !Object.is(value, -0))
+    return writeInteger(target, position, value, integerLength(value));
+  const magnitude = Math.abs(value);
+  const millionths = Math.round(magnitude * 1e6);
+  if (magnitude === 0 || magnitude >= SHORT_DECIMAL_LIMIT || millionths / 1e6 !== magnitude)
+    return writeLatin1(target, position, formatDouble(value));
+  if (value < 0) target[position++] = MINUS;
+  let end = writeFixedPoint(target, position, millionths, 6);
+  while (target[end - 1] === ZERO) end--;
   return end;
 }
 

@@ -116,7 +116,9 @@ export function formatDouble(value: number): string {
   }
   if (value === Infinity) return 'inf';
   if (value === -Infinity) return '-inf';
-  return Number.isNaN(value) ? 'nan' : formatShortest(value);
+  if (Number.isNaN(value)) return 'nan';
+  // In this range JavaScript has the same form.
+  return Math.abs(value) >= 0.001 && Math.abs(value) < 10_000 ? String(value) : formatShortest(value);
 }
 
 /** Places the decimal point and chooses the exponent form like fpconv, the library that Redis uses. */

@@ -7,12 +7,13 @@ import { withoutLineBreaks } from './ascii.js';
 import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './byte-ranges.js';
 import {
   integerLength,
+  LONGEST_FORMATTED_DOUBLE,
   LONGEST_HEADER_BYTES,
+  writeDouble,
   writeHeader,
   writeInteger,
   writeLineEnd,
 } from './number-bytes.js';
-import { formatDouble } from './numbers.js';
 import type { ProtocolVersion, ReplySink } from './reply-sink.js';
 
 const CHUNK_BYTES = 16 * 1024;
@@ -29,6 +30,9 @@ const DOLLAR = 36;
 /** `+OK\r` as a little-endian word. */
 const OK = 0x0d4b4f2b;
 const LINE_FEED = 10;
+const COMMA = 44;
+
+const doubleText = allocateBytes(LONGEST_FORMATTED_DOUBLE);
 
 /** Stops a command whose reply has reached {@link OutputBuffer.limit}. */
 export class ReplyTooLarge extends Error {}
@@ -161,12 +165,12 @@ export class OutputBuffer implements ReplySink {
   }
 
   double(value: number): void {
-    const isPlainInteger = Number.isSafeInteger(value) && !Object.is(value, -0);
-    if (this.protocol === 2) {
-      if (isPlainInteger) this.bulkInteger(value);
-      else this.bulk(formatDouble(value));
-    } else if (isPlainInteger) this.header(44, value);
-    else this.line(44, formatDouble(value));
+    if (this.protocol === 3) {
+      if (!this.reserve(LONGEST_FORMATTED_DOUBLE + 3)) return;
+      this.chunk[this.used] = COMMA;
+      this.used = writeLineEnd(this.chunk, writeDouble(this.chunk, this.used + 1, value));
+    } else if (Number.isSafeInteger(value) && value !== 0) this.bulkInteger(value);
+    else this.bulkBuffer(doubleText, 0, writeDouble(doubleText, 0, value));
   }
 
   bigNumber(digits: string): void {

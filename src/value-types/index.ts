@@ -9,7 +9,7 @@ import { LIST } from './list/type.js';
 
 import { SET } from './set/type.js';
 
-// TO CONVERT: import { SORTED_SET } from './sorted-set/type.js';
+import { SORTED_SET } from './sorted-set/type.js';
 
 // TO CONVERT: import { STREAM } from './stream/type.js';
 import { STRING } from './string/type.js';
@@ -21,7 +21,7 @@ const TYPES: readonly ValueType[] = [
 
   SET,
 
-  // TO CONVERT: SORTED_SET,
+  SORTED_SET,
 
   HASH,
   // TO CONVERT: STREAM,

@@ -1,14 +1,11 @@
 /**
  * The form of packed collections: the elements one after the other, each with its length before it in one byte, or 255
- * and four bytes. In a sorted set each member is followed by an element with its score: a double, or a whole number in up
- * to six bytes.
+ * and four bytes.
  */
-import { copyBytes, equalBytes, viewOf } from '../resp/byte-ranges.js';
+import { copyBytes, equalBytes } from '../resp/byte-ranges.js';
 
 const LONG = 255;
 const LONG_PREFIX_BYTES = 5;
-const DOUBLE_BYTES = 8;
-const WHOLE_SCORE_LIMIT = 2 ** 48;
 
 /** The size of an element of this length. */
 export function packedElementBytes(length: number): number {
@@ -69,32 +66,4 @@ export function findPair(
     at = elementEnd(bytes, second);
   }
   return -1;
-}
-
-/** The size of the element for a score. */
-export function packedScoreBytes(score: number): number {
-  const isWhole = Number.isInteger(score) && score >= 0 && score < WHOLE_SCORE_LIMIT && !Object.is(score, -0);
-  if (!isWhole) return 1 + DOUBLE_BYTES;
-  let sizeBytes = 1;
-  for (let bound = 1; bound <= score; bound *= 256) sizeBytes++;
-  return sizeBytes;
-}
-
-/** Writes a score as an element. Returns the position after it. */
-export function writeScore(target: Buffer, at: number, score: number): number {
-  const length = packedScoreBytes(score) - 1;
-  target[at] = length;
-  if (length === DOUBLE_BYTES) viewOf(target).setFloat64(at + 1, score, true);
-  else
-    for (let i = length, rest = score; i > 0; i--, rest = Math.floor(rest / 256))
-      target[at + i] = rest & 0xff;
-  return at + 1 + length;
-}
-
-export function scoreAt(bytes: Buffer, at: number): number {
-  const length = bytes[at];
-  if (length === DOUBLE_BYTES) return viewOf(bytes).getFloat64(at + 1, true);
-  let score = 0;
-  for (let i = 1; i <= length; i++) score = score * 256 + bytes[at + i];
-  return score;
 }

@@ -4,13 +4,13 @@ import { expiryCommands } from './expiry.js';
 import { keyCommands } from './keys.js';
 import { listingCommands } from './listing.js';
 import { objectCommand } from './object.js';
-// TO CONVERT: import { sortCommands } from './sort.js';
+import { sortCommands } from './sort.js';
 
 export const genericCommands = [
   ...keyCommands,
   ...listingCommands,
   ...expiryCommands,
-  // TO CONVERT: ...sortCommands,
+  ...sortCommands,
   objectCommand,
   ...databaseCommands,
 ];

@@ -3,103 +3,124 @@
  * keys (BY). The result has the elements or values of other keys (GET), and is sent as the reply or stored as
  * a list (STORE).
  */
-import { ListValue } from '../../keyspace/values/list-value.js';
-import { lengthOfString, sliceOfString } from '../../keyspace/values/string-value.js';
-import { bytesOfString, isStringValue, type StringValue } from '../../keyspace/values/value.js';
-import { compareBytes, isWord } from '../../resp/ascii.js';
+import type { Entry } from '../../keyspace/entry.js';
+import { keyEvent } from '../../keyspace/key-events.js';
+import { DetachedValue, TypeCode } from '../../keyspace/value.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
+import { doubleIn } from '../../resp/number-bytes.js';
+import type { Request } from '../../resp/request.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../../resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument, parseLenientDouble } from '../arguments.js';
-import { SYNTAX_ERROR, WRONG_TYPE } from '../error-texts.js';
-import { notify } from '../lookups.js';
-import { writeString } from '../strings/get.js';
+import { keyAt, type KeySpec } from '../../server/dispatch/command.js';
+import { LIST } from '../../value-types/list/type.js';
+import { SET } from '../../value-types/set/type.js';
+import { SORTED_SET } from '../../value-types/sorted-set/type.js';
+import { handleOf } from '../../value-types/value-type.js';
+import { integerAt, parseLenientDouble } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
+import { SYNTAX_ERROR } from '../error-texts.js';
+import { asType } from '../lookups.js';
+import { auxiliary, collected } from '../sorted-sets/scored-list.js';
+import { storeResult } from '../storing.js';
+import { patternAt, type SortPattern } from './sort-pattern.js';
 
-interface SortOptions {
-  descending: boolean;
-  alpha: boolean;
+const SORTSTORE = keyEvent('List', 'sortstore');
+
+const READ_KEYS: KeySpec[] = [
+  keyAt(1, 'RO', 'access'),
+  { flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' },
+];
+const sorts = commandsWith({
+  group: 'generic',
+  complexity: 'O(N*log(N)) in the elements',
+  flags: ['readonly', 'movablekeys'],
+  categories: ['set', 'sortedset', 'list', 'dangerous'],
+  groupCategory: null,
+  keys: READ_KEYS,
+  findKeys: () => [1],
+});
+const SYNTAX =
+  'key@0 [BY=by-pattern@1:pattern/pattern] [LIMIT=limit{offset:integer count:integer}] [GET...=get-pattern@1:pattern/pattern] [order<ASC|DESC>] [ALPHA(sorting)]';
+
+export const sortCommands = [
+  sorts(
+    `sort ${SYNTAX} [STORE=destination@2]`,
+    -2,
+    '1.0.0',
+    'Sorts a list, set or sorted set, and may store the result.',
+    (client, request) => sort(client, request, true),
+    {
+      flags: ['write', 'denyoom', 'movablekeys'],
+      keys: [...READ_KEYS, { flags: ['OW', 'update'], begin: 'unknown', find: 'unknown' }],
+      findKeys: keyPositions,
+      keyFlags: (_request, position) => (position === 1 ? ['RO', 'access'] : ['OW', 'update']),
+    },
+  ),
+  sorts(`sort_ro ${SYNTAX}`, -2, '7.0.0', 'Sorts a list, set or sorted set.', (client, request) =>
+    sort(client, request, false),
+  ),
+];
+
+class SortOptions {
+  direction: 1 | -1 = 1;
+  alpha = false;
   /** LIMIT: the number of elements to skip and the number to return; a negative count returns all. */
-  offset: number;
-  count: number;
-  by: string | null;
-  /** BY has a pattern without an asterisk: the elements are not sorted. */
-  unsorted: boolean;
-  readonly get: string[];
-  store: string | null;
+  offset = 0;
+  count = -1;
+  by: SortPattern | null = null;
+  /** BY has a pattern without an asterisk. */
+  keepsOrder = false;
+  readonly get: SortPattern[] = [];
+  /** The index of the key for the result; 0 for none. */
+  storeIndex = 0;
 }
 
-/** An element to sort, with the number or text that orders it. */
-interface SortItem {
-  readonly element: string;
-  readonly weight: number;
-  readonly text: string | null;
-}
+/** An element, or the value that a pattern has found for it. */
+const current = new ByteRange();
 
-export function sort(client: Client, args: string[]): void {
-  sortKey(client, args, true);
-}
-
-export function sortReadOnly(client: Client, args: string[]): void {
-  sortKey(client, args, false);
-}
-
-function sortKey(client: Client, args: string[], mayStore: boolean): void {
-  const options = parseOptions(client, args, mayStore);
+function sort(client: Client, request: Request, mayStore: boolean): void {
+  const options = readOptions(client, request, mayStore);
   if (options === null) return;
-  const elements = elementsOf(client, args[1], options);
-  if (elements === null) return;
-  const ordered = options.unsorted ? elements : ordering(client, elements, options);
-  if (ordered === null) {
-    client.reply.error("ERR One or more scores can't be converted into double");
-    return;
+  const entry = client.database.at(request, 1).forRead();
+  // A set has no defined order, but a result that is stored or returned to a script must be the same on every server.
+  if (entry.type === TypeCode.Set && options.keepsOrder && (options.storeIndex !== 0 || client.isScript)) {
+    options.keepsOrder = false;
+    options.alpha = true;
+    options.by = null;
   }
-  const start = Math.min(Math.max(options.offset, 0), ordered.length);
-  const end = options.count < 0 ? ordered.length : Math.min(start + options.count, ordered.length);
-  const output = outputOf(client, ordered.slice(start, end), options.get);
-  if (options.store === null) writeOutput(client, output);
-  else if (output.every(canBeElement)) storeOutput(client, options.store, output);
-  else client.reply.error(STRING_TOO_LONG);
+  if (!collectElements(client, entry, options)) return;
+  if (!options.keepsOrder && !order(client, options))
+    client.reply.error("ERR One or more scores can't be converted into double");
+  else if (options.storeIndex === 0) writeOutput(client, options);
+  else storeOutput(client, request, options);
+  collected.clear();
+  auxiliary.clear();
+  current.clear();
 }
 
-/** A value that GET found can be longer than an element of a list may be. */
-function canBeElement(item: StringValue | null): boolean {
-  return item === null || lengthOfString(item) <= LONGEST_STRING_BYTES;
-}
-
-function parseOptions(client: Client, args: readonly string[], mayStore: boolean): SortOptions | null {
-  const options: SortOptions = {
-    descending: false,
-    alpha: false,
-    offset: 0,
-    count: -1,
-    by: null,
-    unsorted: false,
-    get: [],
-    store: null,
-  };
-  for (let i = 2; i < args.length; i++) {
-    const left = args.length - 1 - i;
-    if (isWord(args[i], 'asc')) {
-      options.descending = false;
-    } else if (isWord(args[i], 'desc')) {
-      options.descending = true;
-    } else if (isWord(args[i], 'alpha')) {
-      options.alpha = true;
-    } else if (isWord(args[i], 'limit') && left >= 2) {
-      options.offset = integerArgument(client, args[++i]);
+function readOptions(client: Client, request: Request, mayStore: boolean): SortOptions | null {
+  const options = new SortOptions();
+  for (let i = 2; i < request.count; i++) {
+    const left = request.count - 1 - i;
+    if (request.isWord(i, 'asc')) options.direction = 1;
+    else if (request.isWord(i, 'desc')) options.direction = -1;
+    else if (request.isWord(i, 'alpha')) options.alpha = true;
+    else if (left >= 2 && request.isWord(i, 'limit')) {
+      options.offset = Math.max(0, integerAt(client, request, ++i));
       if (Number.isNaN(options.offset)) return null;
-      options.count = integerArgument(client, args[++i]);
+      options.count = integerAt(client, request, ++i);
       if (Number.isNaN(options.count)) return null;
-    } else if (isWord(args[i], 'store') && left >= 1 && mayStore) {
-      options.store = args[++i];
-    } else if (isWord(args[i], 'by') && left >= 1) {
-      options.by = args[++i];
-      const isConstant = !options.by.includes('*');
-      options.unsorted ||= isConstant;
-      if (!isConstant && !mayReadOtherKeys(client, 'BY')) return null;
-    } else if (isWord(args[i], 'get') && left >= 1) {
-      if (!mayReadOtherKeys(client, 'GET')) return null;
-      options.get.push(args[++i]);
+    } else if (left >= 1 && mayStore && request.isWord(i, 'store')) options.storeIndex = ++i;
+    else if (left >= 1 && request.isWord(i, 'by')) {
+      options.by = patternAt(client, request, ++i, 'BY');
+      if (options.by === null) return null;
+      options.keepsOrder ||= !options.by.hasAsterisk;
+    } else if (left >= 1 && request.isWord(i, 'get')) {
+      const pattern = patternAt(client, request, ++i, 'GET');
+      if (pattern === null) return null;
+      options.get.push(pattern);
     } else {
       client.reply.error(SYNTAX_ERROR);
       return null;
@@ -108,154 +129,127 @@ function parseOptions(client: Client, args: readonly string[], mayStore: boolean
   return options;
 }
 
-/**
- * BY and GET read keys that are not among the command's declared keys, so neither the cluster's gate nor the
- * ACL rules have checked them.
- */
-function mayReadOtherKeys(client: Client, option: 'BY' | 'GET'): boolean {
-  if (client.server.mode === 'cluster') {
-    client.reply.error(`ERR ${option} option of SORT denied in Cluster mode.`);
-    return false;
-  }
-  const { command, server } = client;
-  if (client.isTrusted || (command !== null && server.acl.mayReadEveryKey(client, command, client.request)))
-    return true;
-  client.reply.error(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
-  return false;
-}
-
-/** The elements in their stored order; empty when the key does not exist, null after an error. */
-function elementsOf(client: Client, key: string, options: SortOptions): string[] | null {
-  const value = client.database.read(key);
-  if (value === undefined) return [];
-  const elements: string[] = [];
-  if (!isStringValue(value)) {
-    switch (value.type) {
-      case 'list': {
-        const inOrder = value.range(0, value.length - 1);
-        return options.unsorted && options.descending ? inOrder.reverse() : inOrder;
-      }
-      case 'set':
-        value.forEach((member) => elements.push(member));
-        // A set has no defined order. A result that is stored or returned to a script must be the same on
-        // every server, so it is sorted here.
-        if (options.unsorted && (options.store !== null || client.isScript)) {
-          options.unsorted = false;
-          options.alpha = true;
-          options.by = null;
-        }
-        return elements;
-      case 'zset': {
-        const backwards = options.unsorted && options.descending;
-        value.walk(backwards ? value.size - 1 : 0, backwards ? -1 : 1, (member) => elements.push(member) > 0);
-        return elements;
-      }
-      case 'hash':
-      case 'stream':
-        break;
+/** Returns false after an error. Of a list or sorted set that keeps its order, only the range of LIMIT is taken. */
+function collectElements(client: Client, entry: Entry, options: SortOptions): boolean {
+  const { size, type } = entry;
+  const isRange = options.keepsOrder && type !== TypeCode.Set;
+  const count = isRange ? countOf(size, options) : size;
+  const isReversed = isRange && options.direction === -1;
+  const first = !isRange ? 0 : isReversed ? size - options.offset - count : options.offset;
+  if (isRange) options.offset = 0;
+  collected.clear();
+  if (type === TypeCode.SortedSet) {
+    const set = handleOf(entry, SORTED_SET).rewind();
+    for (let i = 0; i < count; i++) {
+      set.seekRank(first + i);
+      collected.add(set.bytes, set.start, set.end, i);
+    }
+  } else {
+    const source = type === TypeCode.Set ? asType(client, entry, SET) : asType(client, entry, LIST);
+    if (source === null) return false;
+    source.rewind();
+    for (let i = 0; i < count; i++) {
+      if (i === 0) source.seek(first);
+      else source.next();
+      collected.add(source.bytes, source.start, source.end, i);
     }
   }
-  client.reply.error(WRONG_TYPE);
-  return null;
+  if (isReversed) collected.sort(-1);
+  return true;
 }
 
-/** The sorted elements; null when a weight is not a number. */
-function ordering(client: Client, elements: readonly string[], options: SortOptions): string[] | null {
-  const items: SortItem[] = [];
-  for (const element of elements) {
-    const text = options.by === null ? element : textByPattern(client, options.by, element);
-    const weight = options.alpha || text === null ? 0 : weightOf(text);
-    if (Number.isNaN(weight)) return null;
-    items.push({ element, weight, text });
+/** The number of elements that LIMIT leaves. */
+function countOf(size: number, { offset, count }: SortOptions): number {
+  return Math.max(0, Math.min(size - offset, count < 0 ? size : count));
+}
+
+/** Sorts the elements. Returns false when a weight is not a number. */
+function order(client: Client, { by, alpha, direction }: SortOptions): boolean {
+  const { size, scores } = collected;
+  auxiliary.clear();
+  for (let item = 0; item < size; item++) {
+    const exists = show(client, item, by);
+    scores[item] = alpha || !exists ? 0 : weightOf(current);
+    if (Number.isNaN(scores[item])) return false;
+    // An element without a text sorts before all others.
+    if (alpha && by !== null) auxiliary.add(current.bytes, current.start, current.end, exists ? 1 : 0);
   }
-  const compare = options.alpha ? compareTexts : compareWeights;
-  // Elements that compare equal keep their order in both directions.
-  items.sort(options.descending ? (a, b) => compare(b, a) : compare);
-  return items.map((item) => item.element);
+  auxiliary.sort(direction);
+  for (let rank = 0; rank < auxiliary.size; rank++) {
+    auxiliary.seekRank(rank);
+    scores[auxiliary.item] = rank;
+  }
+  collected.sort(auxiliary.size > 0 ? 1 : direction);
+  return true;
 }
 
 /** The weight of a text. As in C, the text ends at the first zero byte. */
-function weightOf(text: string): number {
-  const end = text.indexOf('\0');
-  const digits = end === -1 ? text : text.slice(0, end);
-  return digits === '' ? 0 : parseLenientDouble(digits);
+function weightOf({ bytes, start, end }: ByteRange): number {
+  const plain = doubleIn(bytes, start, end);
+  if (!Number.isNaN(plain)) return plain;
+  const [text] = sliceBytes(bytes, start, Math.min(end - start, LONGEST_STRING_BYTES)).split('\0', 1);
+  return parseLenientDouble(text);
 }
 
-function compareWeights(a: SortItem, b: SortItem): number {
-  if (a.weight !== b.weight) return a.weight < b.weight ? -1 : 1;
-  return compareBytes(a.element, b.element);
+/** Sets {@link current} to the element at a rank, or to its value by a pattern. Returns false, with no bytes, if there is none. */
+function show(client: Client, rank: number, pattern: SortPattern | null): boolean {
+  collected.seekRank(rank);
+  current.set(collected.bytes, collected.start, collected.end);
+  if (pattern === null || pattern.lookUp(client.database, current)) return true;
+  current.set(NO_BYTES, 0, 0);
+  return false;
 }
 
-/** An element without a text sorts before all others. */
-function compareTexts(a: SortItem, b: SortItem): number {
-  if (a.text === null || b.text === null) return (a.text === null ? 0 : 1) - (b.text === null ? 0 : 1);
-  return compareBytes(a.text, b.text);
-}
-
-/**
- * The value that a BY or GET pattern finds for an element. `#` is the element itself. Otherwise the element
- * replaces the first asterisk, and `->` precedes the name of a hash field. Null when there is no such value.
- */
-function valueByPattern(client: Client, pattern: string, element: string): StringValue | null {
-  if (pattern === '#') return element;
-  const star = pattern.indexOf('*');
-  if (star === -1) return null;
-  const arrow = pattern.indexOf('->', star + 1);
-  const hasField = arrow !== -1 && arrow + 2 < pattern.length;
-  const keyEnd = hasField ? arrow : pattern.length;
-  const value = client.database.read(pattern.slice(0, star) + element + pattern.slice(star + 1, keyEnd));
-  if (value === undefined) return null;
-  if (isStringValue(value)) return hasField ? null : value;
-  return hasField && value.type === 'hash' ? (value.get(pattern.slice(arrow + 2)) ?? null) : null;
-}
-
-/** The text that BY compares. A value longer than the longest JavaScript string is cut to that length. */
-function textByPattern(client: Client, pattern: string, element: string): string | null {
-  const value = valueByPattern(client, pattern, element);
-  return value === null
-    ? null
-    : sliceOfString(value, 0, Math.min(lengthOfString(value), LONGEST_STRING_BYTES));
-}
-
-function outputOf(
-  client: Client,
-  elements: readonly string[],
-  patterns: readonly string[],
-): (StringValue | null)[] {
-  if (patterns.length === 0) return [...elements];
-  return elements.flatMap((element) => patterns.map((pattern) => valueByPattern(client, pattern, element)));
-}
-
-function writeOutput(client: Client, output: readonly (StringValue | null)[]): void {
-  client.reply.arrayHeader(output.length);
-  for (const item of output) {
-    if (item === null) client.reply.nullBulk();
-    else writeString(client, item);
+function writeOutput(client: Client, options: SortOptions): void {
+  const { reply } = client;
+  const count = countOf(collected.size, options);
+  const patterns = options.get.length > 0 ? options.get : [null];
+  reply.arrayHeader(count * patterns.length);
+  for (let i = 0; i < count; i++) {
+    for (const pattern of patterns) {
+      if (show(client, options.offset + i, pattern))
+        reply.bulkBuffer(current.bytes, current.start, current.end);
+      else reply.nullBulk();
+    }
   }
 }
 
-function storeOutput(client: Client, key: string, output: readonly (StringValue | null)[]): void {
-  const { database, server } = client;
-  if (output.length > 0) {
-    const list = new ListValue(server.keyspace.limits);
-    for (const item of output) list.pushTail(bytesOfString(item ?? ''));
-    database.set(key, list);
-    database.modified(key, output.length);
-    notify(client, EventClass.List, 'sortstore', key);
-  } else if (database.delete(key)) {
-    database.modified(key);
-    notify(client, EventClass.Generic, 'del', key);
+function storeOutput(client: Client, request: Request, options: SortOptions): void {
+  const result = new DetachedValue(TypeCode.List, client.server.keyspace.limits);
+  const list = LIST.open(result);
+  const count = countOf(collected.size, options);
+  const patterns = options.get.length > 0 ? options.get : [null];
+  for (let i = 0; i < count; i++) {
+    for (const pattern of patterns) {
+      show(client, options.offset + i, pattern);
+      // A string can be longer than an element of a list may be.
+      if (current.length > LONGEST_STRING_BYTES) {
+        result.free();
+        return client.reply.error(STRING_TOO_LONG);
+      }
+      list.push(false, current.bytes, current.start, current.end);
+    }
   }
-  client.reply.integer(output.length);
+  // Redis 7 refuses patterns in a cluster.
+  const hasPatterns = options.get.length > 0 || options.by?.hasAsterisk === true;
+  storeResult(
+    client,
+    request,
+    options.storeIndex,
+    result,
+    SORTSTORE,
+    result.size,
+    hasPatterns && client.server.mode === 'cluster',
+  );
 }
 
 /** The positions of the sorted key and, with STORE, of the destination key; the last STORE counts. */
-export function sortKeyPositions(args: readonly string[]): number[] {
+function keyPositions(request: Request): number[] {
   let storePosition = 0;
-  for (let i = 2; i < args.length; i++) {
-    if (isWord(args[i], 'limit')) i += 2;
-    else if (isWord(args[i], 'get') || isWord(args[i], 'by')) i++;
-    else if (isWord(args[i], 'store') && i + 1 < args.length) storePosition = ++i;
+  for (let i = 2; i < request.count; i++) {
+    if (request.isWord(i, 'limit')) i += 2;
+    else if (request.isWord(i, 'get') || request.isWord(i, 'by')) i++;
+    else if (request.isWord(i, 'store') && i + 1 < request.count) storePosition = ++i;
   }
   return storePosition === 0 ? [1] : [1, storePosition];
 }

@@ -1,30 +1,30 @@
-/** The arguments of geo commands: positions, units and lengths. */
-import { isWord } from '../../resp/ascii.js';
+/** The arguments of geo commands: positions and units. */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { doubleArgument } from '../arguments.js';
+import { doubleAt } from '../arguments.js';
 import { isOnGrid, type Position } from './geohash.js';
 
-/** Longitude and latitude at `args[index]`; null after an error. */
-export function positionArguments(client: Client, args: readonly string[], index: number): Position | null {
-  const longitude = doubleArgument(client, args[index]);
-  if (Number.isNaN(longitude)) return null;
-  const latitude = doubleArgument(client, args[index + 1]);
+/** The longitude and the latitude from an index on; null after an error. */
+export function positionAt(client: Client, request: Request, index: number): Position | null {
+  const longitude = doubleAt(client, request, index);
+  const latitude = Number.isNaN(longitude) ? NaN : doubleAt(client, request, index + 1);
   if (Number.isNaN(latitude)) return null;
   const position = { longitude, latitude };
   if (isOnGrid(position)) return position;
-  const shown = [longitude, latitude].map((value) =>
-    Number.isFinite(value) ? value.toFixed(6) : value > 0 ? 'inf' : '-inf',
-  );
-  client.reply.error(`ERR invalid longitude,latitude pair ${shown.join(',')}`);
+  client.reply.error(`ERR invalid longitude,latitude pair ${shown(longitude)},${shown(latitude)}`);
   return null;
 }
 
+function shown(degrees: number): string {
+  return Number.isFinite(degrees) ? degrees.toFixed(6) : degrees > 0 ? 'inf' : '-inf';
+}
+
 /** The length of a unit in meters; NaN after an error. */
-export function unitArgument(client: Client, text: string): number {
-  if (isWord(text, 'm')) return 1;
-  if (isWord(text, 'km')) return 1000;
-  if (isWord(text, 'ft')) return 0.3048;
-  if (isWord(text, 'mi')) return 1609.34;
+export function unitAt(client: Client, request: Request, index: number): number {
+  if (request.isWord(index, 'm')) return 1;
+  if (request.isWord(index, 'km')) return 1000;
+  if (request.isWord(index, 'ft')) return 0.3048;
+  if (request.isWord(index, 'mi')) return 1609.34;
   client.reply.error('ERR unsupported unit provided. please use M, KM, FT, MI');
   return NaN;
 }

@@ -9,11 +9,6 @@ export interface Position {
   readonly latitude: number;
 }
 
-interface Range {
-  readonly min: number;
-  readonly max: number;
-}
-
 /** A rectangle of the grid: the stripe numbers of its longitude and latitude. */
 export interface Cell {
   readonly longitudeStripe: number;
@@ -22,47 +17,54 @@ export interface Cell {
   readonly step: number;
 }
 
-/** The bounds of a cell in degrees. */
-export interface CellArea {
-  readonly longitude: Range;
-  readonly latitude: Range;
+/** A rectangle in degrees. */
+export interface Bounds {
+  readonly west: number;
+  readonly east: number;
+  readonly south: number;
+  readonly north: number;
 }
 
 export const MAX_STEP = 26;
-const LONGITUDE_RANGE: Range = { min: -180, max: 180 };
-/** The latitude range of Web Mercator; positions nearer to the poles are not on the grid. */
-const LATITUDE_RANGE: Range = { min: -85.05112878, max: 85.05112878 };
-/** The latitude range of geohash texts. */
-const STANDARD_LATITUDE_RANGE: Range = { min: -90, max: 90 };
-const EARTH_RADIUS_METERS = 6372797.560856;
+export const EARTH_RADIUS_METERS = 6372797.560856;
+export const GEOHASH_LENGTH = 11;
+const MAX_LONGITUDE = 180;
+/** The limit of Web Mercator; positions nearer to the poles are not on the grid. */
+const MAX_LATITUDE = 85.05112878;
+/** The limit in geohash texts. */
+const POLE_LATITUDE = 90;
 const ALPHABET = '0123456789bcdefghjkmnpqrstuvwxyz';
-const TEXT_LENGTH = 11;
 /** The easternmost longitude has a stripe of its own, so codes can exceed 52 bits. */
-const HIGHEST_CODE = 2 ** 54 - 1;
+const CODE_LIMIT = 2 ** 54;
 const HALF_STEP = MAX_STEP / 2;
 const HALF_STEP_VALUES = 1 << HALF_STEP;
 const HALF_CODE_VALUES = 1 << MAX_STEP;
 
 export function isOnGrid({ longitude, latitude }: Position): boolean {
-  return (
-    longitude >= LONGITUDE_RANGE.min &&
-    longitude <= LONGITUDE_RANGE.max &&
-    latitude >= LATITUDE_RANGE.min &&
-    latitude <= LATITUDE_RANGE.max
-  );
+  return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
 }
 
 /** The cell of a given step that a position lies in. */
-export function cellOf(position: Position, step: number, latitudeRange: Range = LATITUDE_RANGE): Cell {
+export function cellOf({ longitude, latitude }: Position, step: number, maxLatitude = MAX_LATITUDE): Cell {
   return {
-    longitudeStripe: stripeOf(position.longitude, LONGITUDE_RANGE, step),
-    latitudeStripe: stripeOf(position.latitude, latitudeRange, step),
+    longitudeStripe: stripeOf(longitude, MAX_LONGITUDE, step),
+    latitudeStripe: stripeOf(latitude, maxLatitude, step),
     step,
   };
 }
 
-function stripeOf(degrees: number, { min, max }: Range, step: number): number {
-  return Math.floor(((degrees - min) / (max - min)) * 2 ** step);
+function stripeOf(angle: number, max: number, step: number): number {
+  return (((angle + max) / (2 * max)) * (1 << step)) | 0;
+}
+
+/** The degrees at which a stripe begins. */
+function edgeOf(stripe: number, max: number, step: number): number {
+  return -max + (stripe / (1 << step)) * (2 * max);
+}
+
+function middleOf(stripe: number, max: number): number {
+  const middle = (edgeOf(stripe, max, MAX_STEP) + edgeOf(stripe + 1, max, MAX_STEP)) / 2;
+  return middle > max ? max : middle;
 }
 
 /** The score of a position in a sorted set. */
@@ -70,37 +72,24 @@ export function scoreOf(position: Position): number {
   return codeOf(cellOf(position, MAX_STEP));
 }
 
-/** The scores of all positions in a cell: from `min`, up to but not including `max`. */
-export function scoresOf(cell: Cell): { min: number; max: number } {
-  const shift = 2 ** ((MAX_STEP - cell.step) * 2);
-  const code = codeOf(cell);
-  return { min: code * shift, max: (code + 1) * shift };
-}
-
 /** The position of a score: the middle of its cell. */
 export function positionOf(score: number): Position {
-  const code = Math.trunc(score);
-  const area = areaOf(code >= 0 && code <= HIGHEST_CODE ? cellOfCode(code) : cellOfForeignScore(code));
+  if (!(score > -1 && score < CODE_LIMIT)) return positionOfForeignScore(score);
+  const high = (score / HALF_CODE_VALUES) | 0;
+  const low = (score - high * HALF_CODE_VALUES) | 0;
   return {
-    longitude: clamp((area.longitude.min + area.longitude.max) / 2, LONGITUDE_RANGE),
-    latitude: clamp((area.latitude.min + area.latitude.max) / 2, LATITUDE_RANGE),
+    longitude: middleOf((evenBits(high >> 1) << HALF_STEP) | evenBits(low >> 1), MAX_LONGITUDE),
+    latitude: middleOf((evenBits(high) << HALF_STEP) | evenBits(low), MAX_LATITUDE),
   };
 }
 
-export function areaOf({ longitudeStripe, latitudeStripe, step }: Cell): CellArea {
+export function boundsOf({ longitudeStripe, latitudeStripe, step }: Cell): Bounds {
   return {
-    longitude: stripeRange(longitudeStripe, LONGITUDE_RANGE, step),
-    latitude: stripeRange(latitudeStripe, LATITUDE_RANGE, step),
+    west: edgeOf(longitudeStripe, MAX_LONGITUDE, step),
+    east: edgeOf(longitudeStripe + 1, MAX_LONGITUDE, step),
+    south: edgeOf(latitudeStripe, MAX_LATITUDE, step),
+    north: edgeOf(latitudeStripe + 1, MAX_LATITUDE, step),
   };
-}
-
-function stripeRange(stripe: number, { min, max }: Range, step: number): Range {
-  const scale = max - min;
-  return { min: min + (stripe / 2 ** step) * scale, max: min + ((stripe + 1) / 2 ** step) * scale };
-}
-
-function clamp(value: number, { min, max }: Range): number {
-  return Math.min(Math.max(value, min), max);
 }
 
 /** The neighbor of a cell. The grid wraps around at its edges. */
@@ -117,19 +106,18 @@ export function neighborOf(cell: Cell, east: -1 | 0 | 1, north: -1 | 0 | 1): Cel
  * back into the grid.
  */
 function nextStripe(stripe: number, direction: -1 | 0 | 1, step: number): number {
-  const stripes = 2 ** step;
-  return direction === 0 ? stripe : (stripe + direction + stripes) % stripes;
+  return direction === 0 ? stripe : (stripe + direction) & ((1 << step) - 1);
 }
 
-/** The geohash text of a position in the usual format, whose latitudes range from pole to pole. */
-export function geohashText(position: Position): string {
-  const code = codeOf(cellOf(position, MAX_STEP, STANDARD_LATITUDE_RANGE));
-  let text = '';
-  // 52 bits fill ten characters; Redis always writes a zero as the eleventh.
-  for (let i = 1; i < TEXT_LENGTH; i++) {
-    text += ALPHABET[Math.floor(code / 2 ** (2 * MAX_STEP - 5 * i)) % ALPHABET.length];
+/** Writes the geohash of a position in the usual format, whose latitudes range from pole to pole. */
+export function writeGeohash(target: Buffer, position: Position): void {
+  // 50 of the 52 bits fill ten characters; Redis always writes a zero as the eleventh.
+  let rest = Math.floor(codeOf(cellOf(position, MAX_STEP, POLE_LATITUDE)) / 4) * ALPHABET.length;
+  for (let i = GEOHASH_LENGTH - 1; i >= 0; i--) {
+    const upper = Math.floor(rest / ALPHABET.length);
+    target[i] = ALPHABET.charCodeAt(rest - upper * ALPHABET.length);
+    rest = upper;
   }
-  return text + ALPHABET[0];
 }
 
 /** The distance along the surface, by the haversine formula. */
@@ -148,21 +136,11 @@ export function latitudeDistanceMeters(a: number, b: number): number {
   return EARTH_RADIUS_METERS * Math.abs(radians(b) - radians(a));
 }
 
-/** The degrees of latitude that a distance spans. */
-export function latitudeDegrees(meters: number): number {
-  return degrees(meters / EARTH_RADIUS_METERS);
-}
-
-/** The degrees of longitude that a distance spans at a given latitude. */
-export function longitudeDegrees(meters: number, latitude: number): number {
-  return degrees(meters / EARTH_RADIUS_METERS / Math.cos(radians(latitude)));
-}
-
-function radians(angle: number): number {
+export function radians(angle: number): number {
   return angle * (Math.PI / 180);
 }
 
-function degrees(angle: number): number {
+export function degrees(angle: number): number {
   return angle / (Math.PI / 180);
 }
 
@@ -170,34 +148,31 @@ function degrees(angle: number): number {
  * Interleaves the bits of the stripe numbers, longitude first. It works on halves of 13 bits, so that 32-bit
  * arithmetic suffices.
  */
-function codeOf({ longitudeStripe, latitudeStripe }: Cell): number {
+export function codeOf({ longitudeStripe, latitudeStripe }: Cell): number {
   const high = interleave(longitudeStripe >>> HALF_STEP, latitudeStripe >>> HALF_STEP);
   const low = interleave(longitudeStripe % HALF_STEP_VALUES, latitudeStripe % HALF_STEP_VALUES);
   return high * HALF_CODE_VALUES + low;
 }
 
-function cellOfCode(code: number): Cell {
-  const high = Math.floor(code / HALF_CODE_VALUES);
-  const low = code % HALF_CODE_VALUES;
-  return {
-    longitudeStripe: (evenBits(high >>> 1) << HALF_STEP) | evenBits(low >>> 1),
-    latitudeStripe: (evenBits(high) << HALF_STEP) | evenBits(low),
-    step: MAX_STEP,
-  };
-}
-
 /**
- * The cell of a score outside the range of geohashes. Redis converts such a score to 64 bits and separates
+ * The position of a score outside the range of geohashes. Redis converts such a score to 64 bits and separates
  * the even and odd bits.
  */
-function cellOfForeignScore(score: number): Cell {
-  const bits = Number.isFinite(score) ? BigInt.asUintN(64, BigInt(score)) : score > 0 ? 0n : 1n << 63n;
+function positionOfForeignScore(score: number): Position {
+  const bits = Number.isFinite(score)
+    ? BigInt.asUintN(64, BigInt(Math.trunc(score)))
+    : score > 0
+      ? 0n
+      : 1n << 63n;
   let [longitudeStripe, latitudeStripe] = [0, 0];
   for (let i = 31n; i >= 0n; i--) {
     longitudeStripe = longitudeStripe * 2 + Number((bits >> (2n * i + 1n)) & 1n);
     latitudeStripe = latitudeStripe * 2 + Number((bits >> (2n * i)) & 1n);
   }
-  return { longitudeStripe, latitudeStripe, step: MAX_STEP };
+  return {
+    longitude: middleOf(longitudeStripe, MAX_LONGITUDE),
+    latitude: middleOf(latitudeStripe, MAX_LATITUDE),
+  };
 }
 
 function interleave(odd: number, even: number): number {

@@ -1,150 +1,94 @@
-/** Finds the members of a sorted set that lie in a circle or a box on the map. */
-import type { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
+/** Finds the members of a sorted set that lie in an area on the map. */
+import { searched } from '../../value-types/sorted-set/boundary.js';
+import type { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import type { ScoredList } from '../sorted-sets/scored-list.js';
+import { Polygon, type Area } from './areas.js';
 import {
-  areaOf,
+  boundsOf,
   cellOf,
-  distanceMeters,
-  latitudeDegrees,
-  latitudeDistanceMeters,
-  longitudeDegrees,
+  codeOf,
   MAX_STEP,
   neighborOf,
   positionOf,
-  scoresOf,
+  type Bounds,
   type Cell,
-  type CellArea,
-  type Position,
 } from './geohash.js';
-
-/** The search area; lengths are in meters. */
-export type SearchArea =
-  | { readonly kind: 'circle'; readonly center: Position; readonly radius: number }
-  | { readonly kind: 'box'; readonly center: Position; readonly width: number; readonly height: number };
-
-export interface FoundMember {
-  readonly member: string;
-  readonly score: number;
-  readonly position: Position;
-  /** From the center of the area, in meters. */
-  readonly distance: number;
-}
 
 /** Half the earth's circumference in meters, as Web Mercator defines it. */
 const MERCATOR_MAX = 20037726.37;
 
-/** The directions of a cell's neighbors (east, north), in search order. */
-const DIRECTIONS: readonly (readonly [east: -1 | 0 | 1, north: -1 | 0 | 1])[] = [
-  [0, 0],
-  [0, 1],
-  [0, -1],
-  [1, 0],
-  [-1, 0],
-  [1, 1],
-  [-1, 1],
-  [1, -1],
-  [-1, -1],
-];
+/** The directions of a cell's neighbors, in search order. */
+const EAST = [0, 0, 0, 1, -1, 1, -1, 1, -1] as const;
+const NORTH = [0, 1, -1, 0, 0, 1, 1, -1, -1] as const;
 
 /**
- * Finds the members in an area.
- * @param limit the greatest number of results; 0 for no limit
+ * Adds the members in an area to a list, with their distances as scores. Returns their own scores by item.
+ * @param limit the greatest number of results
  */
-export function search(set: SortedSetValue, area: SearchArea, limit: number): FoundMember[] {
-  const found: FoundMember[] = [];
-  for (const cell of cellsOf(area)) {
-    const { min, max } = scoresOf(cell);
-    set.walk(set.countBelowScore(min, false), 1, (member, score) => {
-      if (score >= max) return false;
-      const position = positionOf(score);
-      const distance = distanceWithin(area, position);
-      if (distance !== null) found.push({ member, score, position, distance });
-      return limit === 0 || found.length < limit;
-    });
-    if (limit !== 0 && found.length >= limit) break;
-  }
-  return found;
-}
-
-/** The distance of a position from the center; null when it lies outside of the area. */
-function distanceWithin(area: SearchArea, position: Position): number | null {
-  const { center } = area;
-  if (area.kind === 'box') {
-    if (latitudeDistanceMeters(position.latitude, center.latitude) > area.height / 2) return null;
-    const sameLatitude = { longitude: center.longitude, latitude: position.latitude };
-    if (distanceMeters(position, sameLatitude) > area.width / 2) return null;
-    return distanceMeters(center, position);
-  }
-  const distance = distanceMeters(center, position);
-  return distance > area.radius ? null : distance;
-}
-
-/** The cell of the center and those neighbors that the area reaches. Together they cover the area. */
-function cellsOf(area: SearchArea): Cell[] {
-  const bounds = boundsOf(area);
-  let step = stepFor(area);
-  let cell = cellOf(area.center, step);
-  if (step > 1 && !neighborsCover(cell, bounds)) {
-    step--;
-    cell = cellOf(area.center, step);
-  }
-  const own = areaOf(cell);
-  const cells: Cell[] = [];
-  for (const [east, north] of DIRECTIONS) {
-    if (step >= 2 && isOutOfReach(own, bounds, east, north)) continue;
-    const candidate = neighborOf(cell, east, north);
+export function search(set: SortedSet, area: Area, limit: number, found: ScoredList): number[] {
+  const { bounds } = area;
+  const cell = centerCellOf(area);
+  const own = boundsOf(cell);
+  const side = 1 << (MAX_STEP - cell.step);
+  const visited: number[] = [];
+  const scores: number[] = [];
+  set.rewind();
+  for (let i = 0; i < EAST.length && found.size < limit; i++) {
+    if (cell.step >= 2 && isOutOfReach(own, bounds, EAST[i], NORTH[i])) continue;
+    const code = codeOf(neighborOf(cell, EAST[i], NORTH[i]));
     // On a grid of few cells, several directions lead to the same neighbor.
-    const isKnown = cells.some(
-      (known) =>
-        known.longitudeStripe === candidate.longitudeStripe &&
-        known.latitudeStripe === candidate.latitudeStripe,
-    );
-    if (!isKnown) cells.push(candidate);
+    if (cell.step < 2 && visited.includes(code)) continue;
+    visited.push(code);
+    const endScore = (code + 1) * side * side;
+    let rank = set.countBefore(searched.atScore(code * side * side, false));
+    for (const { size } = set; rank < size && found.size < limit; rank++) {
+      set.seekRank(rank);
+      if (set.score >= endScore) break;
+      const distance = area.distanceOf(positionOf(set.score));
+      if (distance < 0) continue;
+      found.add(set.bytes, set.start, set.end, distance);
+      scores.push(set.score);
+    }
   }
-  return cells;
+  return scores;
+}
+
+/** The cell of the center, at the finest step at which it covers the area together with its neighbors. */
+function centerCellOf(area: Area): Cell {
+  const { center, bounds } = area;
+  let cell = cellOf(center, estimatedStep(area.reachMeters, Math.abs(center.latitude)));
+  if (cell.step > 1 && !covers(neighborOf(cell, -1, -1), neighborOf(cell, 1, 1), bounds))
+    cell = cellOf(center, cell.step - 1);
+  // Redis corrects its estimate only once. That is not always enough for a polygon, whose center can be far from its middle.
+  while (area instanceof Polygon && cell.step > 1 && !covers(moved(cell, -1), moved(cell, 1), bounds))
+    cell = cellOf(center, cell.step - 1);
+  return cell;
+}
+
+function covers(southWest: Cell, northEast: Cell, bounds: Bounds): boolean {
+  const { south, west } = boundsOf(southWest);
+  const { north, east } = boundsOf(northEast);
+  return north >= bounds.north && east >= bounds.east && south <= bounds.south && west <= bounds.west;
+}
+
+/** A diagonal neighbor, which may lie beyond the grid. */
+function moved({ longitudeStripe, latitudeStripe, step }: Cell, by: number): Cell {
+  return { longitudeStripe: longitudeStripe + by, latitudeStripe: latitudeStripe + by, step };
+}
+
+function estimatedStep(reachMeters: number, latitude: number): number {
+  if (reachMeters === 0) return MAX_STEP;
+  let step = latitude > 80 ? -3 : latitude > 66 ? -2 : -1;
+  for (let meters = reachMeters; meters < MERCATOR_MAX; meters *= 2) step++;
+  return Math.min(Math.max(step, 1), MAX_STEP);
 }
 
 /** A neighbor is not needed when the center's own cell extends beyond the area on that side. */
-function isOutOfReach(own: CellArea, bounds: CellArea, east: number, north: number): boolean {
+function isOutOfReach(own: Bounds, bounds: Bounds, east: number, north: number): boolean {
   return (
-    (north < 0 && own.latitude.min < bounds.latitude.min) ||
-    (north > 0 && own.latitude.max > bounds.latitude.max) ||
-    (east < 0 && own.longitude.min < bounds.longitude.min) ||
-    (east > 0 && own.longitude.max > bounds.longitude.max)
+    (north < 0 && own.south < bounds.south) ||
+    (north > 0 && own.north > bounds.north) ||
+    (east < 0 && own.west < bounds.west) ||
+    (east > 0 && own.east > bounds.east)
   );
-}
-
-function neighborsCover(cell: Cell, { longitude, latitude }: CellArea): boolean {
-  return (
-    areaOf(neighborOf(cell, 0, 1)).latitude.max >= latitude.max &&
-    areaOf(neighborOf(cell, 0, -1)).latitude.min <= latitude.min &&
-    areaOf(neighborOf(cell, 1, 0)).longitude.max >= longitude.max &&
-    areaOf(neighborOf(cell, -1, 0)).longitude.min <= longitude.min
-  );
-}
-
-/** The bounds of the area in degrees. Near a pole, a distance spans more degrees of longitude. */
-function boundsOf(area: SearchArea): CellArea {
-  const { longitude, latitude } = area.center;
-  const halfHeight = area.kind === 'circle' ? area.radius : area.height / 2;
-  const halfWidth = area.kind === 'circle' ? area.radius : area.width / 2;
-  const latitudeDelta = latitudeDegrees(halfHeight);
-  const widestLatitude = latitude < 0 ? latitude - latitudeDelta : latitude + latitudeDelta;
-  const longitudeDelta = longitudeDegrees(halfWidth, widestLatitude);
-  return {
-    longitude: { min: longitude - longitudeDelta, max: longitude + longitudeDelta },
-    latitude: { min: latitude - latitudeDelta, max: latitude + latitudeDelta },
-  };
-}
-
-/** An estimate of the finest step at which nine cells cover the area. */
-function stepFor(area: SearchArea): number {
-  const reach = area.kind === 'circle' ? area.radius : Math.hypot(area.width / 2, area.height / 2);
-  if (reach === 0) return MAX_STEP;
-  let step = 1;
-  for (let meters = reach; meters < MERCATOR_MAX; meters *= 2) step++;
-  step -= 2;
-  const latitude = Math.abs(area.center.latitude);
-  if (latitude > 66) step--;
-  if (latitude > 80) step--;
-  return Math.min(Math.max(step, 1), MAX_STEP);
 }

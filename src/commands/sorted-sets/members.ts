@@ -1,198 +1,176 @@
-/** Commands about single members of sorted sets: ZADD, ZINCRBY, ZREM, ZSCORE, ZRANK, ZCARD, ZSCAN. */
-import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import { isWord } from '../../resp/ascii.js';
-import { formatDouble } from '../../resp/numbers.js';
+/** Commands that set, read and remove single members of sorted sets. */
+import { keyEvent } from '../../keyspace/key-events.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { doubleArgument } from '../arguments.js';
+import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
+import type { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import { SORTED_SET } from '../../value-types/sorted-set/type.js';
+import { doubleAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
-import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';
-import { cursorArgument, isMatch, scanOptions, writeScanReply } from '../scanning.js';
+import { readAs, sizeOf, writeAs } from '../lookups.js';
+import { pickRandom } from '../random-picks.js';
+import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
+import { addMembers, addOptionAt, GT, INCR, LT, NX, XX } from './adding.js';
 
-interface AddOptions {
-  nx: boolean;
-  xx: boolean;
-  gt: boolean;
-  lt: boolean;
-  /** CH: reply with the number of changed members instead of added ones. */
-  countChanged: boolean;
-  /** INCR: add the score to the current one. */
-  increment: boolean;
-  /** The position of the first score. */
-  firstScore: number;
+const ZREM = keyEvent('SortedSet', 'zrem');
+
+const GROUP = { group: 'sorted-set', complexity: 'O(log(N)) per member' };
+const writes = commandsWith({
+  ...GROUP,
+  flags: ['write', 'denyoom', 'fast'],
+  keys: [keyAt(1, 'RW', 'update')],
+});
+const READS = { ...GROUP, flags: ['readonly', 'fast'], keys: [keyAt(1, 'RO', 'access')] } as const;
+const reads = commandsWith({ ...READS, complexity: 'O(1) per member' });
+const ranks = commandsWith({ ...READS, changes: ['7.2.0 the option `WITHSCORE`'] });
+const lists = commandsWith({
+  ...READS,
+  complexity: 'O(N) in the members returned',
+  flags: ['readonly'],
+  tips: ['nondeterministic_output'],
+});
+
+export const memberCommands = [
+  writes(
+    'zadd key@0 [condition<NX|XX>^3.0.2] [comparison<GT|LT>^6.2.0] [CH(change)^3.0.2] [INCR(increment)^3.0.2] data{score:double member}...',
+    -4,
+    '1.2.0',
+    'Adds members to a sorted set, or changes their scores.',
+    adding(0),
+    {
+      changes: [
+        '2.4.0 several members',
+        '3.0.2 the options `NX`, `XX`, `CH` and `INCR`',
+        '6.2.0 the options `GT` and `LT`',
+      ],
+    },
+  ),
+  writes('zincrby key@0 increment:integer member', 4, '1.2.0', 'Adds to a score.', adding(INCR), {
+    keys: [keyAt(1, 'RW', 'access', 'update')],
+  }),
+  writes('zrem key@0 member...', -3, '1.2.0', 'Removes members from a sorted set.', zrem, {
+    changes: ['2.4.0 several members'],
+    flags: ['write', 'fast'],
+    keys: [keyAt(1, 'RW', 'delete')],
+  }),
+  reads('zcard key@0', 2, '1.2.0', 'Counts the members of a sorted set.', sizeOf(SORTED_SET), {
+    complexity: 'O(1)',
+    keys: [keyAt(1, 'RO')],
+  }),
+  reads('zscore key@0 member', 3, '1.2.0', 'Tells the score of a member.', zscore),
+  reads('zmscore key@0 member...', -3, '6.2.0', 'Tells the scores of several members.', zmscore),
+  ranks('zrank key@0 member [WITHSCORE]', -3, '2.0.0', 'Tells a rank, lowest first.', ranking(false)),
+  ranks('zrevrank key@0 member [WITHSCORE]', -3, '2.0.0', 'Tells a rank, highest first.', ranking(true)),
+  lists('zrandmember key@0 [options{count:integer [WITHSCORES]}]', -2, '6.2.0', 'Picks members.', pick),
+  lists(
+    'zscan key@0 cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOSCORES]',
+    -3,
+    '2.8.0',
+    'Lists members and scores, some at a time.',
+    zscan,
+  ),
+];
+
+const scannedScore = new ByteRange();
+
+export function findMember(set: SortedSet, request: Request, index: number): boolean {
+  return set.find(request.buffer, request.startOf(index), request.endOf(index));
 }
 
-export function incrementMember(client: Client, args: string[]): void {
-  addTexts(client, args, true);
-}
-
-/** ZADD, if it cannot use bytes, or ZINCRBY. */
-export function addTexts(client: Client, args: string[], increment: boolean): void {
-  const { reply, database, server } = client;
-  const options = addOptions(client, args, increment);
-  if (options === null) return;
-  const scores: number[] = [];
-  for (let i = options.firstScore; i < args.length; i += 2) {
-    const score = doubleArgument(client, args[i]);
-    if (Number.isNaN(score)) return;
-    scores.push(score);
-  }
-  const key = args[1];
-  let set = collectionForWrite(client, key, 'zset');
-  if (set === null) return;
-  if (set === undefined && !options.xx) {
-    set = SortedSetValue.expecting(
-      scores.length,
-      args[options.firstScore + 1].length,
-      server.keyspace.limits,
-    );
-    database.add(key, set);
-  }
-  if (set === undefined) {
-    if (options.increment) reply.nullBulk();
-    else reply.integer(0);
-    return;
-  }
-  let added = 0;
-  let updated = 0;
-  let lastScore: number | null = null;
-  for (let i = 0; i < scores.length; i++) {
-    const member = args[options.firstScore + 2 * i + 1];
-    const score = newScore(set, member, scores[i], options);
-    lastScore = score;
-    if (score === null) continue;
-    if (Number.isNaN(score)) {
-      reply.error('ERR resulting score is not a number (NaN)');
-      return;
-    }
-    const change = set.set(member, score);
-    if (change === 'added') added++;
-    else if (change === 'updated') updated++;
-  }
-  if (!options.increment) reply.integer(options.countChanged ? added + updated : added);
-  else if (lastScore === null) reply.nullBulk();
-  else reply.double(lastScore);
-  if (added + updated === 0) return;
-  database.modified(key, added + updated);
-  notify(client, EventClass.SortedSet, options.increment ? 'zincr' : 'zadd', key);
-}
-
-/** The new score of a member; null when the options leave it unchanged. */
-function newScore(set: SortedSetValue, member: string, given: number, options: AddOptions): number | null {
-  const current = set.score(member);
-  if (current === undefined) return options.xx ? null : given;
-  if (options.nx) return null;
-  const score = options.increment ? current + given : given;
-  if ((options.lt && score >= current) || (options.gt && score <= current)) return null;
-  return score;
-}
-
-function addOptions(client: Client, args: readonly string[], increment: boolean): AddOptions | null {
-  const { reply } = client;
-  const options = {
-    nx: false,
-    xx: false,
-    gt: false,
-    lt: false,
-    countChanged: false,
-    increment,
-    firstScore: 2,
+/** ZADD and ZINCRBY. As in Redis, ZINCRBY takes an increment such as `nx` for an option. */
+function adding(givenOptions: number): CommandHandler {
+  return (client, request) => {
+    let options = givenOptions;
+    let first = 2;
+    for (let bit; first < request.count && (bit = addOptionAt(request, first)) !== 0; first++) options |= bit;
+    const error = errorOfOptions(options, request.count - first);
+    if (error !== null) return client.reply.error(error);
+    for (let i = first; i < request.count; i += 2) if (Number.isNaN(doubleAt(client, request, i))) return;
+    addMembers(client, request, options, first + 1, 2, scoreBefore);
   };
-  for (; options.firstScore < args.length; options.firstScore++) {
-    const word = args[options.firstScore];
-    if (isWord(word, 'nx')) options.nx = true;
-    else if (isWord(word, 'xx')) options.xx = true;
-    else if (isWord(word, 'gt')) options.gt = true;
-    else if (isWord(word, 'lt')) options.lt = true;
-    else if (isWord(word, 'ch')) options.countChanged = true;
-    else if (isWord(word, 'incr')) options.increment = true;
-    else break;
-  }
-  const { nx, xx, gt, lt } = options;
-  const count = args.length - options.firstScore;
-  if (count === 0 || count % 2 === 1) reply.error(SYNTAX_ERROR);
-  else if (nx && xx) reply.error('ERR XX and NX options at the same time are not compatible');
-  else if ((gt && nx) || (lt && nx) || (gt && lt)) {
-    reply.error('ERR GT, LT, and/or NX options at the same time are not compatible');
-  } else if (options.increment && count > 2) {
-    reply.error('ERR INCR option supports a single increment-element pair');
-  } else {
-    return options;
-  }
-  return null;
 }
 
-export function removeMembers(client: Client, args: string[]): void {
-  const key = args[1];
-  const set = collectionForWrite(client, key, 'zset');
+function scoreBefore(request: Request, memberIndex: number): number {
+  return request.double(memberIndex - 1);
+}
+
+function errorOfOptions(options: number, argumentsLeft: number): string | null {
+  if (argumentsLeft === 0 || argumentsLeft % 2 === 1) return SYNTAX_ERROR;
+  if ((options & (NX | XX)) === (NX | XX)) return 'ERR XX and NX options at the same time are not compatible';
+  const exclusive = options & (NX | GT | LT);
+  if ((exclusive & (exclusive - 1)) !== 0)
+    return 'ERR GT, LT, and/or NX options at the same time are not compatible';
+  return (options & INCR) !== 0 && argumentsLeft > 2
+    ? 'ERR INCR option supports a single increment-element pair'
+    : null;
+}
+
+function zrem(client: Client, request: Request): void {
+  const entry = client.database.at(request, 1);
+  const set = writeAs(client, entry, SORTED_SET);
   if (set === null) return;
-  let removed = 0;
-  if (set !== undefined) {
-    for (let i = 2; i < args.length && set.size > 0; i++) if (set.delete(args[i])) removed++;
-  }
-  if (set !== undefined && removed > 0) {
-    notify(client, EventClass.SortedSet, 'zrem', key);
-    if (set.size === 0) deleteEmptied(client, key);
-    client.database.modified(key, removed);
-  }
+  const { size } = set;
+  for (let i = 2; i < request.count; i++) if (findMember(set, request, i)) set.removeFound();
+  const removed = size - set.size;
+  if (removed > 0) entry.changed(ZREM, removed);
   client.reply.integer(removed);
 }
 
-export function memberScores(client: Client, args: string[]): void {
-  const set = readCollection(client, args[1], 'zset');
+function writeScore({ reply }: Client, set: SortedSet, request: Request, index: number): void {
+  if (findMember(set, request, index)) reply.double(set.score);
+  else reply.nullBulk();
+}
+
+function zscore(client: Client, request: Request): void {
+  const set = readAs(client, request, 1, SORTED_SET);
+  if (set !== null) writeScore(client, set, request, 2);
+}
+
+function zmscore(client: Client, request: Request): void {
+  const set = readAs(client, request, 1, SORTED_SET);
   if (set === null) return;
-  client.reply.arrayHeader(args.length - 2);
-  for (let i = 2; i < args.length; i++) writeScore(client, set, args[i]);
+  client.reply.arrayHeader(request.count - 2);
+  for (let i = 2; i < request.count; i++) writeScore(client, set, request, i);
 }
 
-function writeScore(client: Client, set: SortedSetValue | undefined, member: string): void {
-  const score = set?.score(member);
-  if (score === undefined) client.reply.nullBulk();
-  else client.reply.double(score);
-}
-
-/** ZRANK and ZREVRANK. */
-export function memberRank(reverse: boolean): (client: Client, args: string[]) => void {
-  return (client, args) => {
+function ranking(isReversed: boolean): CommandHandler {
+  return (client, request) => {
     const { reply } = client;
-    const withScore = args.length > 3;
-    if (args.length > 4) {
-      reply.error(wrongArgumentCount(reverse ? 'zrevrank' : 'zrank'));
-      return;
-    }
-    if (withScore && !isWord(args[3], 'withscore')) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
-    const set = readCollection(client, args[1], 'zset');
+    const withScore = request.count > 3;
+    if (request.count > 4) return reply.error(wrongArgumentCount(isReversed ? 'zrevrank' : 'zrank'));
+    if (withScore && !request.isWord(3, 'withscore')) return reply.error(SYNTAX_ERROR);
+    const set = readAs(client, request, 1, SORTED_SET);
     if (set === null) return;
-    const score = set?.score(args[2]);
-    if (set === undefined || score === undefined) {
-      if (withScore) reply.nullArray();
-      else reply.nullBulk();
-      return;
-    }
-    const rank = set.rank(args[2]);
+    if (!findMember(set, request, 2)) return withScore ? reply.nullArray() : reply.nullBulk();
     if (withScore) reply.arrayHeader(2);
-    reply.integer(reverse ? set.size - 1 - rank : rank);
-    if (withScore) reply.double(score);
+    reply.integer(isReversed ? set.size - 1 - set.foundRank : set.foundRank);
+    if (withScore) reply.double(set.score);
   };
 }
 
-export function scanMembers(client: Client, args: string[]): void {
-  const cursor = cursorArgument(client, args[2]);
-  if (Number.isNaN(cursor)) return;
-  const set = readCollection(client, args[1], 'zset');
-  if (set === null) return;
-  if (set === undefined) {
-    writeScanReply(client, 0, []);
-    return;
-  }
-  const options = scanOptions(client, args, 3);
-  if (options === null) return;
-  const found: string[] = [];
-  const next = set.scan(cursor, options.count, (member, score) => {
-    if (isMatch(options, member)) found.push(member, formatDouble(score));
-  });
-  writeScanReply(client, next, found);
+function pick(client: Client, request: Request): void {
+  pickRandom(client, request, SORTED_SET, 'withscores', writePicked);
+}
+
+function writePicked({ reply }: Client, set: SortedSet, withScore: boolean): void {
+  reply.bulkBuffer(set.bytes, set.start, set.end);
+  if (withScore) reply.double(set.score);
+}
+
+function zscan(client: Client, request: Request): void {
+  const cursor = cursorAt(client, request, 2);
+  const set = Number.isNaN(cursor) ? null : readAs(client, request, 1, SORTED_SET);
+  if (set !== null) scanCollection(client, request, cursor, set, 'noscores', matchesMember, writeScanned);
+}
+
+function matchesMember(set: SortedSet, options: ScanOptions): boolean {
+  return isMatch(options, set.bytes, set.start, set.end);
+}
+
+/** The score is a string in RESP3 too. */
+function writeScanned({ reply }: Client, set: SortedSet, withScore: boolean): void {
+  reply.bulkBuffer(set.bytes, set.start, set.end);
+  if (withScore) reply.bulkBuffer(scannedScore.setDouble(set.score).bytes, 0, scannedScore.end);
 }

@@ -1,244 +1,128 @@
-/**
- * The commands for the union, intersection and difference of sorted sets and sets. A member of a set has the
- * score 1.
- */
-import type { SetValue } from '../../keyspace/values/set-value.js';
-import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import { isStringValue } from '../../keyspace/values/value.js';
-import { isWord } from '../../resp/ascii.js';
+/** The commands for the union, intersection and difference of sorted sets and sets. */
+import { keyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { doubleArgument, integerArgument, integerInRange } from '../arguments.js';
-import { SYNTAX_ERROR, WRONG_TYPE } from '../error-texts.js';
-import { notify } from '../lookups.js';
-import { writeMember, writeMembersHeader } from './replies.js';
+import { keyAt, keysCountedAt, type CommandHandler } from '../../server/dispatch/command.js';
+import { doubleAt, integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
+import { SYNTAX_ERROR } from '../error-texts.js';
+import { storeResult } from '../storing.js';
+import {
+  AGGREGATES,
+  intersect,
+  operandAt,
+  subtract,
+  unite,
+  type Combination,
+  type Operation,
+} from './combining.js';
+import { collect, layoutFor, writeRange } from './results.js';
+import { collected } from './scored-list.js';
 
-type OperationName = 'union' | 'intersection' | 'difference';
-type Aggregate = 'sum' | 'min' | 'max';
+const GROUP = {
+  group: 'sorted-set',
+  complexity: 'O(N+M*log(M)) in the members of all sets and of the result',
+};
+const reads = commandsWith({
+  ...GROUP,
+  flags: ['readonly', 'movablekeys'],
+  keys: [keysCountedAt(1, 'RO', 'access')],
+});
+const stores = commandsWith({
+  ...GROUP,
+  flags: ['write', 'denyoom', 'movablekeys'],
+  keys: [keyAt(1, 'OW', 'update'), keysCountedAt(2, 'RO', 'access')],
+});
+const KEYS = 'numkeys:integer key@0...';
+const STORED = 'destination@0 numkeys:integer key@1...';
+const WEIGHTS = '[WEIGHTS=weight:integer...] [AGGREGATE=aggregate<SUM|MIN|MAX|COUNT>]';
 
-/** An operand: the value of a key (null when the key does not exist) and the weight of its scores. */
-interface Operand {
-  readonly value: SortedSetValue | SetValue | null;
-  weight: number;
-}
-
-interface OperationRequest {
-  readonly operands: Operand[];
-  aggregate: Aggregate;
-  withScores: boolean;
-  limit: number;
-}
+export const operationCommands = [
+  reads(`zunion ${KEYS} ${WEIGHTS} [WITHSCORES]`, -3, '6.2.0', 'Unites sorted sets.', replying(unite)),
+  reads(
+    `zinter ${KEYS} ${WEIGHTS} [WITHSCORES]`,
+    -3,
+    '6.2.0',
+    'Intersects sorted sets.',
+    replying(intersect),
+  ),
+  reads(`zdiff ${KEYS} [WITHSCORES]`, -3, '6.2.0', 'Subtracts sorted sets from one.', replying(subtract)),
+  reads(`zintercard ${KEYS} [LIMIT=limit:integer]`, -3, '7.0.0', 'Counts common members.', zintercard),
+  stores(`zunionstore ${STORED} ${WEIGHTS}`, -4, '2.0.0', 'Stores a union.', storing(unite, 'zunionstore')),
+  stores(
+    `zinterstore ${STORED} ${WEIGHTS}`,
+    -4,
+    '2.0.0',
+    'Stores an intersection.',
+    storing(intersect, 'zinterstore'),
+  ),
+  stores(`zdiffstore ${STORED}`, -4, '6.2.0', 'Stores a difference.', storing(subtract, 'zdiffstore')),
+];
 
 /** The use of the result. It determines the valid options. */
 type Use = 'reply' | 'store' | 'count';
 
-/** ZUNION, ZINTER, ZDIFF. */
-export function reply(operation: OperationName): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const request = operationRequest(client, args, 1, operation, 'reply');
-    if (request === null) return;
-    const result = perform(client, operation, request);
-    writeMembersHeader(client, result.size, request.withScores);
-    result.walk(0, 1, (member, score) => {
-      writeMember(client, member, score, request.withScores);
-      return true;
-    });
+function replying(operation: Operation): CommandHandler {
+  return (client, request) => {
+    const combination = readCombination(client, request, 'reply', operation !== subtract);
+    if (combination === null) return;
+    operation(combination, collected.clear());
+    const { reply } = client;
+    writeRange(reply, collected.sort(), 0, collected.size, false, layoutFor(reply, combination.withScores));
+    collected.clear();
   };
 }
 
-/** ZUNIONSTORE, ZINTERSTORE, ZDIFFSTORE. */
-export function store(operation: OperationName, event: string): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const { database } = client;
-    const destination = args[1];
-    const request = operationRequest(client, args, 2, operation, 'store');
-    if (request === null) return;
-    const result = perform(client, operation, request);
-    if (result.size > 0) {
-      database.set(destination, result);
-      database.modified(destination);
-      notify(client, EventClass.SortedSet, event, destination);
-    } else if (database.delete(destination)) {
-      database.modified(destination);
-      notify(client, EventClass.Generic, 'del', destination);
-    }
-    client.reply.integer(result.size);
+function storing(operation: Operation, name: string): CommandHandler {
+  const event = keyEvent('SortedSet', name);
+  return (client, request) => {
+    const combination = readCombination(client, request, 'store', operation !== subtract);
+    if (combination === null) return;
+    operation(combination, collected.clear());
+    const result = collect(client, collected.sort(), 0, collected.size, collected.longestBytes);
+    collected.clear();
+    storeResult(client, request, 1, result, event, 1, combination.aggregate === 'count');
   };
 }
 
-export function countIntersection(client: Client, args: string[]): void {
-  const request = operationRequest(client, args, 1, 'intersection', 'count');
-  if (request === null) return;
-  let count = 0;
-  forEachCommon(request, () => ++count !== request.limit);
-  client.reply.integer(count);
+function zintercard(client: Client, request: Request): void {
+  const combination = readCombination(client, request, 'count', false);
+  if (combination !== null) client.reply.integer(intersect(combination, null));
 }
 
-/** Reads `numkeys key ...` and the options from argument `from` on; null after an error. */
-function operationRequest(
-  client: Client,
-  args: readonly string[],
-  from: number,
-  operation: OperationName,
-  use: Use,
-): OperationRequest | null {
-  const keyCount = integerArgument(client, args[from]);
+/** Reads `numkeys key ...` and the options; null after an error. */
+function readCombination(client: Client, request: Request, use: Use, mayWeigh: boolean): Combination | null {
+  const refuse = (error: string): null => (client.reply.error(error), null);
+  let i = use === 'store' ? 2 : 1;
+  const keyCount = integerAt(client, request, i++);
   if (Number.isNaN(keyCount)) return null;
-  if (keyCount < 1) {
-    client.reply.error(`ERR at least 1 input key is needed for '${client.command?.fullName ?? ''}' command`);
-    return null;
+  if (keyCount < 1)
+    return refuse(`ERR at least 1 input key is needed for '${client.command?.fullName ?? ''}' command`);
+  if (keyCount > request.count - i) return refuse(SYNTAX_ERROR);
+  const { hashSeed } = client.server.keyspace.limits;
+  const combination: Combination = { operands: [], aggregate: 'sum', withScores: false, limit: 0, hashSeed };
+  while (combination.operands.length < keyCount) {
+    const operand = operandAt(client, request, i++);
+    if (operand === null) return null;
+    combination.operands.push(operand);
   }
-  if (keyCount > args.length - from - 1) {
-    client.reply.error(SYNTAX_ERROR);
-    return null;
-  }
-  const operands: Operand[] = [];
-  for (let i = from + 1; i <= from + keyCount; i++) {
-    const value = client.database.read(args[i]);
-    if (value !== undefined && (isStringValue(value) || (value.type !== 'zset' && value.type !== 'set'))) {
-      client.reply.error(WRONG_TYPE);
-      return null;
-    }
-    operands.push({ value: value ?? null, weight: 1 });
-  }
-  const request: OperationRequest = { operands, aggregate: 'sum', withScores: false, limit: 0 };
-  return readOptions(client, args, from + keyCount + 1, request, operation, use) ? request : null;
-}
-
-function readOptions(
-  client: Client,
-  args: readonly string[],
-  from: number,
-  request: OperationRequest,
-  operation: OperationName,
-  use: Use,
-): boolean {
-  const { operands } = request;
-  const mayWeigh = operation !== 'difference' && use !== 'count';
-  for (let i = from; i < args.length; i++) {
-    const left = args.length - 1 - i;
-    if (isWord(args[i], 'weights') && mayWeigh && left >= operands.length) {
-      for (const operand of operands) {
-        operand.weight = doubleArgument(client, args[++i], 'ERR weight value is not a float');
-        if (Number.isNaN(operand.weight)) return false;
+  for (; i < request.count; i++) {
+    const left = request.count - 1 - i;
+    if (mayWeigh && left >= keyCount && request.isWord(i, 'weights')) {
+      for (const operand of combination.operands) {
+        operand.weight = doubleAt(client, request, ++i, 'ERR weight value is not a float');
+        if (Number.isNaN(operand.weight)) return null;
       }
-    } else if (isWord(args[i], 'aggregate') && mayWeigh && left >= 1 && isAggregate(args[i + 1])) {
-      request.aggregate = aggregateOf(args[++i]);
-    } else if (isWord(args[i], 'withscores') && use === 'reply') {
-      request.withScores = true;
-    } else if (isWord(args[i], 'limit') && use === 'count' && left >= 1) {
-      request.limit = integerInRange(client, args[++i], 0, Infinity, "ERR LIMIT can't be negative");
-      if (Number.isNaN(request.limit)) return false;
-    } else {
-      client.reply.error(SYNTAX_ERROR);
-      return false;
-    }
+    } else if (mayWeigh && left >= 1 && request.isWord(i, 'aggregate')) {
+      const at = ++i;
+      const aggregate = AGGREGATES.find((word) => request.isWord(at, word));
+      if (aggregate === undefined) return refuse(SYNTAX_ERROR);
+      combination.aggregate = aggregate;
+    } else if (use === 'reply' && request.isWord(i, 'withscores')) combination.withScores = true;
+    else if (use === 'count' && left >= 1 && request.isWord(i, 'limit')) {
+      combination.limit = request.integer(++i);
+      if (!(combination.limit >= 0)) return refuse("ERR LIMIT can't be negative");
+    } else return refuse(SYNTAX_ERROR);
   }
-  return true;
-}
-
-function isAggregate(word: string): boolean {
-  return isWord(word, 'sum') || isWord(word, 'min') || isWord(word, 'max');
-}
-
-function aggregateOf(word: string): Aggregate {
-  return isWord(word, 'min') ? 'min' : isWord(word, 'max') ? 'max' : 'sum';
-}
-
-function perform(client: Client, operation: OperationName, request: OperationRequest): SortedSetValue {
-  const scores = new Map<string, number>();
-  switch (operation) {
-    case 'union':
-      unite(request, scores);
-      break;
-    case 'intersection':
-      forEachCommon(request, (member, score) => scores.set(member, score) === scores);
-      break;
-    case 'difference':
-      subtract(request, scores);
-      break;
-  }
-  let longest = 0;
-  for (const member of scores.keys()) longest = Math.max(longest, member.length);
-  const result = SortedSetValue.expecting(scores.size, longest, client.server.keyspace.limits);
-  for (const [member, score] of scores) result.set(member, score);
-  return result;
-}
-
-function unite({ operands, aggregate }: OperationRequest, scores: Map<string, number>): void {
-  for (const operand of bySize(operands)) {
-    forEachMember(operand, (member, score) => {
-      const weighted = weigh(score, operand.weight);
-      const known = scores.get(member);
-      scores.set(member, known === undefined ? weighted : combine(aggregate, known, weighted));
-      return true;
-    });
-  }
-}
-
-function subtract({ operands }: OperationRequest, scores: Map<string, number>): void {
-  const [first, ...others] = operands;
-  forEachMember(first, (member, score) => {
-    if (others.every((other) => scoreIn(other, member) === undefined)) scores.set(member, score);
-    return true;
-  });
-}
-
-/** Visits the members that all operands have, with their aggregated scores, while `visit` returns true. */
-function forEachCommon(
-  { operands, aggregate }: OperationRequest,
-  visit: (member: string, score: number) => boolean,
-): void {
-  const [smallest, ...others] = bySize(operands);
-  forEachMember(smallest, (member, score) => {
-    let combined = weigh(score, smallest.weight);
-    for (const other of others) {
-      const otherScore = scoreIn(other, member);
-      if (otherScore === undefined) return true;
-      combined = combine(aggregate, combined, otherScore * other.weight);
-    }
-    return visit(member, combined);
-  });
-}
-
-/** Sorts the operands by size, as Redis does, because the sum of doubles depends on the order. */
-function bySize(operands: readonly Operand[]): Operand[] {
-  return [...operands].sort((a, b) => (a.value?.size ?? 0) - (b.value?.size ?? 0));
-}
-
-function forEachMember({ value }: Operand, visit: (member: string, score: number) => boolean): void {
-  if (value === null) return;
-  if (value.type === 'zset') {
-    value.walk(0, 1, visit);
-    return;
-  }
-  for (let position = 0; position < value.size; position++) {
-    if (!visit(value.at(position), 1)) return;
-  }
-}
-
-function scoreIn({ value }: Operand, member: string): number | undefined {
-  if (value === null) return undefined;
-  if (value.type === 'zset') return value.score(member);
-  return value.has(member) ? 1 : undefined;
-}
-
-/** Multiplies a score by a weight. Infinity times zero is zero, as in Redis. */
-function weigh(score: number, weight: number): number {
-  const weighted = score * weight;
-  return Number.isNaN(weighted) ? 0 : weighted;
-}
-
-function combine(aggregate: Aggregate, a: number, b: number): number {
-  switch (aggregate) {
-    case 'sum': {
-      // Infinity plus -Infinity is zero, as in Redis.
-      const sum = a + b;
-      return Number.isNaN(sum) ? 0 : sum;
-    }
-    case 'min':
-      return b < a ? b : a;
-    case 'max':
-      return b > a ? b : a;
-  }
+  return combination;
 }

@@ -1,159 +1,85 @@
-/**
- * ZPOPMIN, ZPOPMAX and ZMPOP, and the commands that block until a sorted set has a member: BZPOPMIN,
- * BZPOPMAX, BZMPOP.
- */
-import type { ScoredMember, SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import { isWord } from '../../resp/ascii.js';
+/** Commands that remove members from an end of a sorted set, and those that wait until there is one. */
+import type { Entry } from '../../keyspace/entry.js';
+import { keyEvent } from '../../keyspace/key-events.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { countArgument, integerInRange, timeoutArgument } from '../arguments.js';
+import { keyAt, keyRange, keysCountedAt, type CommandHandler } from '../../server/dispatch/command.js';
+import type { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import { SORTED_SET } from '../../value-types/sorted-set/type.js';
+import { countAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { collectionForWrite, deleteEmptied, notify } from '../lookups.js';
+import { writeAs } from '../lookups.js';
+import { multiPop, waitingPop, type PopEnd } from '../multi-pops.js';
+import { layoutFor, writeMember, writeRange, type Layout } from './results.js';
 
-/** An end of a sorted set, with the names of its event and command. */
-export interface SortedSetEnd {
-  readonly isMinimum: boolean;
-  readonly event: 'zpopmin' | 'zpopmax';
-  /** The command that is propagated for a pop at this end. */
-  readonly command: 'ZPOPMIN' | 'ZPOPMAX';
-}
+const MINIMUM = endOf('min');
+const MAXIMUM = endOf('max');
 
-export const MINIMUM: SortedSetEnd = { isMinimum: true, event: 'zpopmin', command: 'ZPOPMIN' };
-export const MAXIMUM: SortedSetEnd = { isMinimum: false, event: 'zpopmax', command: 'ZPOPMAX' };
+const GROUP = { group: 'sorted-set', complexity: 'O(K+M*log(N)) in the keys and the members returned' };
+const pops = commandsWith({ ...GROUP, flags: ['write', 'fast'], keys: [keyAt(1, 'RW', 'access', 'delete')] });
+const waits = commandsWith({
+  ...GROUP,
+  flags: ['write', 'blocking', 'fast'],
+  keys: [keyRange(1, -2, 1, 'RW', 'access', 'delete')],
+  changes: ['6.0.0 fractions of a second in `timeout`'],
+});
+const MANY = 'numkeys:integer key@0... where<MIN|MAX> [COUNT=count:integer]';
 
-const nullArray = (client: Client): void => client.reply.nullArray();
+export const popCommands = [
+  pops('zpopmin key@0 [count:integer]', -2, '5.0.0', 'Removes the lowest members.', MINIMUM.handler),
+  pops('zpopmax key@0 [count:integer]', -2, '5.0.0', 'Removes the highest members.', MAXIMUM.handler),
+  waits('bzpopmin key@0... timeout:double', -3, '5.0.0', 'ZPOPMIN that waits.', waitingPop(MINIMUM)),
+  waits('bzpopmax key@0... timeout:double', -3, '5.0.0', 'ZPOPMAX that waits.', waitingPop(MAXIMUM)),
+  pops(
+    `zmpop ${MANY}`,
+    -4,
+    '7.0.0',
+    'Pops from the first sorted set with members.',
+    multiPop(MINIMUM, MAXIMUM, false),
+    {
+      flags: ['write', 'movablekeys'],
+      keys: [keysCountedAt(1, 'RW', 'access', 'delete')],
+    },
+  ),
+  pops(`bzmpop timeout:double ${MANY}`, -5, '7.0.0', 'ZMPOP that waits.', multiPop(MINIMUM, MAXIMUM, true), {
+    flags: ['write', 'blocking', 'movablekeys'],
+    keys: [keysCountedAt(2, 'RW', 'access', 'delete')],
+  }),
+];
 
-export function popMaximum(client: Client, args: string[]): void {
-  popTexts(client, args, MAXIMUM);
-}
-
-/** ZPOPMAX, and ZPOPMIN if it cannot use bytes. */
-export function popTexts(client: Client, args: readonly string[], end: SortedSetEnd): void {
-  const { reply } = client;
-  if (args.length > 3) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
-  const hasCount = args.length === 3;
-  const count = hasCount ? countArgument(client, args[2]) : 1;
-  if (Number.isNaN(count)) return;
-  const set = collectionForWrite(client, args[1], 'zset');
-  if (set === null) return;
-  const popped = set === undefined || count === 0 ? [] : take(client, args[1], set, end, count);
-  const nested = hasCount && reply.protocol === 3;
-  reply.arrayHeader(nested ? popped.length : popped.length * 2);
-  writePopped(client, popped, nested);
-}
-
-/** Removes up to `count` members from an end of a sorted set, the outermost first, and notifies of it. */
-function take(
-  client: Client,
-  key: string,
-  set: SortedSetValue,
-  { isMinimum, event }: SortedSetEnd,
-  count: number,
-): ScoredMember[] {
-  const { size } = set;
-  const taken = Math.min(count, size);
-  const popped: ScoredMember[] = [];
-  const start = isMinimum ? 0 : size - taken;
-  set.removeRange(start, start + taken, (member, score) => popped.push({ key: member, score }));
-  if (!isMinimum) popped.reverse();
-  notify(client, EventClass.SortedSet, event, key);
-  if (set.size === 0) deleteEmptied(client, key);
-  client.database.modified(key, taken);
-  return popped;
-}
-
-function writePopped(client: Client, popped: readonly ScoredMember[], nested: boolean): void {
-  const { reply } = client;
-  for (const { key, score } of popped) {
-    if (nested) reply.arrayHeader(2);
-    reply.bulk(key);
-    reply.double(score);
-  }
-}
-
-/** BZPOPMIN and BZPOPMAX: removes a member from the first key that holds a sorted set. */
-export function blockingPop(end: SortedSetEnd): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const timeoutMs = timeoutArgument(client, args[args.length - 1]);
-    if (Number.isNaN(timeoutMs)) return;
-    const keys = args.slice(1, -1);
-    for (const key of keys) {
-      const set = collectionForWrite(client, key, 'zset');
-      if (set === null) return;
-      if (set === undefined) continue;
-      const popped = take(client, key, set, end, 1);
-      client.reply.arrayHeader(3);
-      client.reply.bulk(key);
-      writePopped(client, popped, false);
-      client.server.dispatcher.propagateTexts(client, [end.command, key]);
-      return;
-    }
-    waitForSortedSet(client, keys, timeoutMs);
+/** An end of sorted sets, with the handler of ZPOPMIN or ZPOPMAX. */
+function endOf(word: 'min' | 'max'): PopEnd<SortedSet> & { readonly handler: CommandHandler } {
+  const event = keyEvent('SortedSet', `zpop${word}`);
+  const isMaximum = word === 'max';
+  /** @param layout null for one member without an array */
+  const take = (
+    { reply }: Client,
+    entry: Entry,
+    set: SortedSet,
+    count: number,
+    layout: Layout | null,
+  ): void => {
+    const rank = isMaximum ? set.size - count : 0;
+    if (layout === null) writeMember(reply, set.rewind(), rank, 'flat');
+    else writeRange(reply, set.rewind(), rank, count, isMaximum, layout);
+    if (count === 0) return;
+    set.removeRange(rank, count);
+    entry.changed(event, count);
   };
-}
-
-interface PopRequest {
-  readonly keys: string[];
-  readonly end: SortedSetEnd;
-  readonly count: number;
-}
-
-export function popFromFirst(client: Client, args: string[]): void {
-  const request = popRequest(client, args, 1);
-  if (request !== null && !tryPopFromFirst(client, request)) client.reply.nullArray();
-}
-
-export function blockingPopFromFirst(client: Client, args: string[]): void {
-  const request = popRequest(client, args, 2);
-  if (request === null) return;
-  const timeoutMs = timeoutArgument(client, args[1]);
-  if (Number.isNaN(timeoutMs)) return;
-  if (!tryPopFromFirst(client, request)) waitForSortedSet(client, request.keys, timeoutMs);
-}
-
-/** Reads `numkeys key ... MIN|MAX [COUNT count]` from argument `from` on; null after an error. */
-function popRequest(client: Client, args: string[], from: number): PopRequest | null {
-  const keyCount = integerInRange(client, args[from], 1, Infinity, 'ERR numkeys should be greater than 0');
-  if (Number.isNaN(keyCount)) return null;
-  const endIndex = from + keyCount + 1;
-  const endWord = args[endIndex] ?? '';
-  const end = isWord(endWord, 'min') ? MINIMUM : isWord(endWord, 'max') ? MAXIMUM : null;
-  const hasCount = args.length === endIndex + 3 && isWord(args[endIndex + 1], 'count');
-  if (end === null || (args.length > endIndex + 1 && !hasCount)) {
-    client.reply.error(SYNTAX_ERROR);
-    return null;
-  }
-  const countError = 'ERR count should be greater than 0';
-  const count = hasCount ? integerInRange(client, args[endIndex + 2], 1, Infinity, countError) : 1;
-  return Number.isNaN(count) ? null : { keys: args.slice(from + 1, endIndex), end, count };
-}
-
-/** Returns false when none of the keys exists, true also after an error. */
-function tryPopFromFirst(client: Client, { keys, end, count }: PopRequest): boolean {
-  const { reply, server } = client;
-  for (const key of keys) {
-    const set = collectionForWrite(client, key, 'zset');
-    if (set === null) return true;
-    if (set === undefined) continue;
-    const popped = take(client, key, set, end, count);
-    reply.arrayHeader(2);
-    reply.bulk(key);
-    reply.arrayHeader(popped.length);
-    writePopped(client, popped, true);
-    server.dispatcher.propagateTexts(client, [end.command, key, String(popped.length)]);
-    return true;
-  }
-  return false;
-}
-
-/**
- * Blocks the client until one of the keys holds a sorted set. Replies at once when the client must not block.
- */
-function waitForSortedSet(client: Client, keys: readonly string[], timeoutMs: number): void {
-  const { blocking } = client.server;
-  if (!blocking.mayBlock(client)) client.reply.nullArray();
-  else blocking.blockOnKeys(client, { keys, type: 'zset', timeoutMs, onTimeout: nullArray });
+  return {
+    type: SORTED_SET,
+    word,
+    popCommand: event.name.toUpperCase(),
+    repliesPerElement: 2,
+    pop: (client, entry, set, count) => take(client, entry, set, count || 1, count === 0 ? null : 'pairs'),
+    handler(client, request) {
+      if (request.count > 3) return client.reply.error(SYNTAX_ERROR);
+      const wanted = request.count === 3 ? countAt(client, request, 2) : 1;
+      if (Number.isNaN(wanted)) return;
+      const entry = client.database.at(request, 1);
+      const set = writeAs(client, entry, SORTED_SET);
+      const layout = request.count === 3 ? layoutFor(client.reply, true) : 'flat';
+      if (set !== null) take(client, entry, set, Math.min(wanted, set.size) | 0, layout);
+    },
+  };
 }

@@ -1,189 +1,158 @@
 /** Commands that read, count, store or remove a range of a sorted set. */
-import { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
-import { isWord } from '../../resp/ascii.js';
+import { keyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument } from '../arguments.js';
-import { SYNTAX_ERROR } from '../error-texts.js';
-import { collectionForWrite, deleteEmptied, notify, readCollection } from '../lookups.js';
-import { intervalOf, intervalSize, rangeArguments, type Range, type RangeKind } from './ranges.js';
-import { writeMember, writeMembersHeader } from './replies.js';
+import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
+import { SORTED_SET } from '../../value-types/sorted-set/type.js';
+import { commandsWith } from '../declaration.js';
+import { readAs, writeAs } from '../lookups.js';
+import { storeResult } from '../storing.js';
+import { RangeQuery, type RangeKind } from './ranges.js';
+import { collect, layoutFor, writeRange } from './results.js';
 
-interface RangeQuery {
-  kind: RangeKind;
-  reverse: boolean;
-  withScores: boolean;
-  /**
-   * LIMIT: the number of members to skip, and the greatest number to return; a negative limit returns all.
-   */
-  offset: number;
-  limit: number;
-}
+const ZRANGESTORE = keyEvent('SortedSet', 'zrangestore');
 
-/**
- * The kind and direction of an older range command, which its name determines. ZRANGE takes them as options.
- */
-export interface FixedRange {
-  readonly kind: RangeKind;
-  readonly reverse: boolean;
-}
+const LIMIT = '[LIMIT=limit{offset:integer count:integer}]';
+const READS = {
+  group: 'sorted-set',
+  complexity: 'O(log(N)+M) in the members of the range',
+  flags: ['readonly'],
+  keys: [keyAt(1, 'RO', 'access')],
+} as const;
+const lists = commandsWith(READS);
+const counts = commandsWith({ ...READS, complexity: 'O(log(N))', flags: ['readonly', 'fast'] });
+const removes = commandsWith({
+  ...READS,
+  complexity: 'O(log(N)*M) in the members removed',
+  flags: ['write'],
+  keys: [keyAt(1, 'RW', 'delete')],
+});
+const replaced = (options: string) => ({
+  deprecatedSince: '6.2.0',
+  replacedBy: `\`ZRANGE\` with the ${options}`,
+});
 
-/**
- * ZRANGE (with `fixed` null), and the older ZREVRANGE, ZRANGEBYSCORE, ZREVRANGEBYSCORE, ZRANGEBYLEX and
- * ZREVRANGEBYLEX.
- */
-export function readRange(fixed: FixedRange | null): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const query = queryArguments(client, args, 4, fixed, true);
-    if (query === null) return;
-    const range = boundArguments(client, query, args[2], args[3]);
-    if (range === null) return;
-    const set = readCollection(client, args[1], 'zset');
+export const rangeCommands = [
+  lists(
+    'zrange key@0 start stop [sortby<BYSCORE|BYLEX>^6.2.0] [REV^6.2.0] [LIMIT=limit{offset:integer count:integer}^6.2.0] [WITHSCORES]',
+    -4,
+    '1.2.0',
+    'Lists a range of members, by rank, score or member.',
+    listing(null, false),
+    { changes: ['6.2.0 the options `BYSCORE`, `BYLEX`, `REV` and `LIMIT`'] },
+  ),
+  lists(
+    `zrangebyscore key@0 min:double max:double [WITHSCORES^2.0.0] ${LIMIT}`,
+    -4,
+    '1.0.5',
+    'Lists the members with scores in a range.',
+    listing('score', false),
+    { ...replaced('`BYSCORE` argument'), changes: ['2.0.0 the option `WITHSCORES`'] },
+  ),
+  lists(
+    `zrangebylex key@0 min max ${LIMIT}`,
+    -4,
+    '2.8.9',
+    'Lists the members of one score in a range.',
+    listing('member', false),
+    replaced('`BYLEX` argument'),
+  ),
+  lists(
+    'zrevrange key@0 start:integer stop:integer [WITHSCORES]',
+    -4,
+    '1.2.0',
+    'Lists a range of members, highest score first.',
+    listing('rank', true),
+    replaced('`REV` argument'),
+  ),
+  lists(
+    `zrevrangebyscore key@0 max:double min:double [WITHSCORES] ${LIMIT}`,
+    -4,
+    '2.2.0',
+    'Lists the members with scores in a range, highest first.',
+    listing('score', true),
+    { ...replaced('`REV` and `BYSCORE` arguments'), changes: ['2.1.6 ranges without their ends'] },
+  ),
+  lists(
+    `zrevrangebylex key@0 max min ${LIMIT}`,
+    -4,
+    '2.8.9',
+    'Lists the members of one score in a range, last first.',
+    listing('member', true),
+    replaced('`REV` and `BYLEX` arguments'),
+  ),
+  lists(
+    `zrangestore dst@0 src@1 min max [sortby<BYSCORE|BYLEX>] [REV] ${LIMIT}`,
+    -5,
+    '6.2.0',
+    'Stores a range of members in another sorted set.',
+    zrangestore,
+    { flags: ['write', 'denyoom'], keys: [keyAt(1, 'OW', 'update'), keyAt(2, 'RO', 'access')] },
+  ),
+  counts('zcount key@0 min:double max:double', 4, '2.0.0', 'Counts a range of scores.', counting('score')),
+  counts('zlexcount key@0 min max', 4, '2.8.9', 'Counts a range of members.', counting('member')),
+  removes(
+    'zremrangebyrank key@0 start:integer stop:integer',
+    4,
+    '2.0.0',
+    'Removes a range of ranks.',
+    removing('rank', 'zremrangebyrank'),
+  ),
+  removes(
+    'zremrangebyscore key@0 min:double max:double',
+    4,
+    '1.2.0',
+    'Removes a range of scores.',
+    removing('score', 'zremrangebyscore'),
+  ),
+  removes(
+    'zremrangebylex key@0 min max',
+    4,
+    '2.8.9',
+    'Removes a range of members.',
+    removing('member', 'zremrangebylex'),
+  ),
+];
+
+const query = new RangeQuery();
+
+/** ZRANGE (without a kind), and the older commands whose names give the kind and the direction. */
+function listing(kind: RangeKind | null, isReversed: boolean): CommandHandler {
+  return (client, request) => {
+    const set = query.read(client, request, 2, kind, isReversed)
+      ? readAs(client, request, 1, SORTED_SET)
+      : null;
     if (set === null) return;
-    if (set === undefined) {
-      client.reply.arrayHeader(0);
-      return;
-    }
-    const { first, count } = selection(set, range, query);
-    writeMembersHeader(client, count, query.withScores);
-    visit(set, first, count, query.reverse, (member, score) => {
-      writeMember(client, member, score, query.withScores);
-    });
+    const { rank, count, withScores } = query.locate(set, request);
+    writeRange(client.reply, set, rank, count, query.isReversed, layoutFor(client.reply, withScores));
   };
 }
 
-export function storeRange(client: Client, args: string[]): void {
-  const { database, server, reply } = client;
-  const [, destination, source] = args;
-  const query = queryArguments(client, args, 5, null, false);
-  if (query === null) return;
-  const range = boundArguments(client, query, args[3], args[4]);
-  if (range === null) return;
-  const set = readCollection(client, source, 'zset');
+function zrangestore(client: Client, request: Request): void {
+  const set = query.read(client, request, 3, null, false) ? readAs(client, request, 2, SORTED_SET) : null;
   if (set === null) return;
-  const { first, count } = set === undefined ? { first: 0, count: 0 } : selection(set, range, query);
-  if (set !== undefined && count > 0) {
-    const result = SortedSetValue.expecting(count, 0, server.keyspace.limits);
-    visit(set, first, count, query.reverse, (member, score) => result.set(member, score));
-    database.set(destination, result);
-    database.modified(destination);
-    notify(client, EventClass.SortedSet, 'zrangestore', destination);
-  } else if (database.delete(destination)) {
-    database.modified(destination);
-    notify(client, EventClass.Generic, 'del', destination);
-  }
-  reply.integer(count);
+  const { rank, count } = query.locate(set, request);
+  storeResult(client, request, 1, collect(client, set, rank, count), ZRANGESTORE);
 }
 
-/** Reads the options from argument `from` on; null after an error. */
-function queryArguments(
-  client: Client,
-  args: readonly string[],
-  from: number,
-  fixed: FixedRange | null,
-  mayShowScores: boolean,
-): RangeQuery | null {
-  const query: RangeQuery = {
-    kind: fixed?.kind ?? 'rank',
-    reverse: fixed?.reverse ?? false,
-    withScores: false,
-    offset: 0,
-    limit: -1,
-  };
-  let isKindGiven = fixed !== null;
-  for (let i = from; i < args.length; i++) {
-    if (isWord(args[i], 'withscores') && mayShowScores) {
-      query.withScores = true;
-    } else if (isWord(args[i], 'limit') && i + 2 < args.length) {
-      query.offset = integerArgument(client, args[++i]);
-      if (Number.isNaN(query.offset)) return null;
-      query.limit = integerArgument(client, args[++i]);
-      if (Number.isNaN(query.limit)) return null;
-    } else if (isWord(args[i], 'rev') && fixed === null && !query.reverse) {
-      query.reverse = true;
-    } else if ((isWord(args[i], 'byscore') || isWord(args[i], 'bylex')) && !isKindGiven) {
-      query.kind = isWord(args[i], 'byscore') ? 'score' : 'member';
-      isKindGiven = true;
-    } else {
-      client.reply.error(SYNTAX_ERROR);
-      return null;
-    }
-  }
-  return isConsistent(client, query) ? query : null;
-}
-
-function isConsistent(client: Client, { kind, limit, withScores }: RangeQuery): boolean {
-  if (limit !== -1 && kind === 'rank') {
-    client.reply.error(
-      'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX',
-    );
-    return false;
-  }
-  if (withScores && kind === 'member') {
-    client.reply.error('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
-    return false;
-  }
-  return true;
-}
-
-/** Reads the bounds. A reversed range of scores or members starts with its upper bound. */
-function boundArguments(client: Client, { kind, reverse }: RangeQuery, a: string, b: string): Range | null {
-  return reverse && kind !== 'rank' ? rangeArguments(client, kind, b, a) : rangeArguments(client, kind, a, b);
-}
-
-/** The rank of the first member to return, and the number of members. */
-function selection(set: SortedSetValue, range: Range, query: RangeQuery): { first: number; count: number } {
-  const interval = intervalOf(set, range, query.reverse);
-  const { limit } = query;
-  // A range of ranks accepts LIMIT only with the count -1, and then ignores the offset.
-  const offset = range.kind === 'rank' ? 0 : query.offset;
-  // As in Redis, a negative offset gives an empty result.
-  const left = offset < 0 ? 0 : Math.max(0, intervalSize(interval) - offset);
-  const count = limit < 0 ? left : Math.min(left, limit);
-  return { first: query.reverse ? interval.end - 1 - offset : interval.start + offset, count };
-}
-
-function visit(
-  set: SortedSetValue,
-  first: number,
-  count: number,
-  reverse: boolean,
-  visitor: (member: string, score: number) => void,
-): void {
-  if (count === 0) return;
-  let left = count;
-  set.walk(first, reverse ? -1 : 1, (member, score) => {
-    visitor(member, score);
-    return --left > 0;
-  });
-}
-
-/** ZCOUNT and ZLEXCOUNT. */
-export function countRange(kind: 'score' | 'member'): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const range = rangeArguments(client, kind, args[2], args[3]);
-    if (range === null) return;
-    const set = readCollection(client, args[1], 'zset');
-    if (set !== null) client.reply.integer(set === undefined ? 0 : intervalSize(intervalOf(set, range)));
+function counting(kind: RangeKind): CommandHandler {
+  return (client, request) => {
+    const set = query.read(client, request, 2, kind, false) ? readAs(client, request, 1, SORTED_SET) : null;
+    if (set !== null) client.reply.integer(query.locate(set, request).count);
   };
 }
 
-/** ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX. */
-export function removeRange(kind: RangeKind, event: string): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const key = args[1];
-    const range = rangeArguments(client, kind, args[2], args[3]);
-    if (range === null) return;
-    const set = collectionForWrite(client, key, 'zset');
+function removing(kind: RangeKind, name: string): CommandHandler {
+  const event = keyEvent('SortedSet', name);
+  return (client, request) => {
+    if (!query.read(client, request, 2, kind, false)) return;
+    const entry = client.database.at(request, 1);
+    const set = writeAs(client, entry, SORTED_SET);
     if (set === null) return;
-    const interval = set === undefined ? { start: 0, end: 0 } : intervalOf(set, range);
-    const removed = intervalSize(interval);
-    if (set !== undefined && removed > 0) {
-      set.removeRange(interval.start, interval.end);
-      notify(client, EventClass.SortedSet, event, key);
-      if (set.size === 0) deleteEmptied(client, key);
-      client.database.modified(key, removed);
-    }
-    client.reply.integer(removed);
+    const { rank, count } = query.locate(set, request);
+    client.reply.integer(count);
+    if (count === 0) return;
+    set.removeRange(rank, count);
+    entry.changed(event, count);
   };
 }

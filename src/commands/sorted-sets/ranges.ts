@@ -1,121 +1,153 @@
 /**
- * Ranges of sorted sets: by rank, by score or, among members with equal scores, by member. Every range is
- * converted into an interval of ranks.
+ * The range of a sorted set that a command asks for: by rank, by score or, among members with equal scores, by member. It
+ * is read from the arguments before the key is looked up, and then converted into an interval of ranks.
  */
-import type { SortedSetValue } from '../../keyspace/values/sorted-set-value.js';
+import { doubleIn } from '../../resp/number-bytes.js';
+import type { Request } from '../../resp/request.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 import type { Client } from '../../server/clients/client.js';
-import { integerArgument, parseLenientDouble } from '../arguments.js';
+import { searched } from '../../value-types/sorted-set/boundary.js';
+import type { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import { integerAt, parseLenientDouble } from '../arguments.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';
 
 export type RangeKind = 'rank' | 'score' | 'member';
 
-interface ScoreBound {
-  readonly score: number;
-  readonly exclusive: boolean;
-}
+const BOUND_ERRORS: Readonly<Record<RangeKind, string>> = {
+  rank: NOT_AN_INTEGER,
+  score: 'ERR min or max is not a float',
+  member: 'ERR min or max not valid string range item',
+};
+/** `(`, `[`, `+` and `-`. */
+const EXCLUSIVE = 40;
+const INCLUSIVE = 91;
+const LAST = 43;
+const FIRST = 45;
+const WITH_EXPONENT = /^[+-]?(\d+(\.\d*)?|\.\d+)[eE][+-]?\d+$/;
 
-type MemberBound = 'first' | 'last' | { readonly member: string; readonly exclusive: boolean };
+export class RangeQuery {
+  isReversed = false;
+  withScores = false;
+  /** The result of {@link locate}: the lowest rank, and the number of members. */
+  rank = 0;
+  count = 0;
+  private kind: RangeKind = 'rank';
+  /** LIMIT: the number of members to skip, and the greatest number to return. A negative limit returns all. */
+  private offset = 0;
+  private limit = -1;
+  /** The indexes of the bounds, and their values as {@link boundAt} gives them. */
+  private lowIndex = 0;
+  private highIndex = 0;
+  private low = NaN;
+  private high = NaN;
 
-export type Range =
-  | { readonly kind: 'rank'; readonly start: number; readonly stop: number }
-  | { readonly kind: 'score'; readonly low: ScoreBound; readonly high: ScoreBound }
-  | { readonly kind: 'member'; readonly low: MemberBound; readonly high: MemberBound };
+  /**
+   * Reads two bounds and the options after them. Returns false after an error.
+   * @param from the index of the first bound: 2, or 3 in ZRANGESTORE
+   * @param kind null if the options give the kind and the direction
+   */
+  read(client: Client, request: Request, from: number, kind: RangeKind | null, isReversed: boolean): boolean {
+    this.kind = kind ?? 'rank';
+    this.isReversed = isReversed;
+    this.withScores = false;
+    this.offset = 0;
+    this.limit = -1;
+    if (request.count > from + 2 && !this.readOptions(client, request, from + 2, kind === null, from === 2))
+      return false;
+    // A reversed range of scores or members starts with its upper bound.
+    const isSwapped = this.isReversed && this.kind !== 'rank';
+    this.low = this.boundAt(request, (this.lowIndex = isSwapped ? from + 1 : from));
+    this.high = this.boundAt(request, (this.highIndex = isSwapped ? from : from + 1));
+    const isValid = !Number.isNaN(this.low) && !Number.isNaN(this.high);
+    if (!isValid) client.reply.error(BOUND_ERRORS[this.kind]);
+    return isValid;
+  }
 
-const UNROUNDED = /^[+-]?(\d+(?:\.\d*)?|\.\d+)[eE][+-]?\d+$/;
-
-/** Ranks from `start` up to but not including `end`; empty when `start` is not below `end`. */
-export interface RankInterval {
-  readonly start: number;
-  readonly end: number;
-}
-
-/** The range between two arguments, the lower bound first; null after an error. */
-export function rangeArguments(
-  client: Client,
-  kind: RangeKind,
-  lowText: string,
-  highText: string,
-): Range | null {
-  switch (kind) {
-    case 'rank': {
-      const start = integerArgument(client, lowText);
-      if (Number.isNaN(start)) return null;
-      const stop = integerArgument(client, highText);
-      return Number.isNaN(stop) ? null : { kind, start, stop };
+  /** Sets {@link rank} and {@link count}, and prepares the set for `seekRank`. */
+  locate(set: SortedSet, request: Request): this {
+    const { size } = set.rewind();
+    const { low, high, offset, limit } = this;
+    if (this.kind === 'rank') {
+      // LIMIT is accepted only with the count -1, and its offset is ignored.
+      const start = Math.min(size, Math.max(0, low < 0 ? size + low : low)) | 0;
+      this.count = Math.max(0, Math.min(size, (high < 0 ? size + high : high) + 1) - start) | 0;
+      this.rank = this.isReversed ? size - start - this.count : start;
+      return this;
     }
-    case 'score': {
-      const low = scoreBound(lowText);
-      const high = scoreBound(highText);
-      if (low !== null && high !== null) return { kind, low, high };
-      client.reply.error('ERR min or max is not a float');
-      return null;
+    const start = this.countBefore(set, request, this.lowIndex, low, false);
+    const end = this.countBefore(set, request, this.highIndex, high, true);
+    // As in Redis, a negative offset gives an empty result.
+    const left = offset < 0 ? 0 : Math.max(0, end - start - offset);
+    this.count = (limit < 0 ? left : Math.min(left, limit)) | 0;
+    this.rank = (this.isReversed ? end - offset - this.count : start + offset) | 0;
+    return this;
+  }
+
+  private readOptions(
+    client: Client,
+    request: Request,
+    from: number,
+    mayChoose: boolean,
+    mayShowScores: boolean,
+  ): boolean {
+    let error: string | null = null;
+    for (let i = from; i < request.count && error === null; i++) {
+      if (mayShowScores && request.isWord(i, 'withscores')) this.withScores = true;
+      else if (i + 2 < request.count && request.isWord(i, 'limit')) {
+        this.offset = integerAt(client, request, ++i);
+        if (Number.isNaN(this.offset)) return false;
+        this.limit = integerAt(client, request, ++i);
+        if (Number.isNaN(this.limit)) return false;
+      } else if (mayChoose && !this.isReversed && request.isWord(i, 'rev')) this.isReversed = true;
+      else if (mayChoose && this.kind === 'rank' && request.isWord(i, 'byscore')) this.kind = 'score';
+      else if (mayChoose && this.kind === 'rank' && request.isWord(i, 'bylex')) this.kind = 'member';
+      else error = SYNTAX_ERROR;
     }
-    case 'member': {
-      const low = memberBound(lowText);
-      const high = memberBound(highText);
-      if (low !== null && high !== null) return { kind, low, high };
-      client.reply.error('ERR min or max not valid string range item');
-      return null;
-    }
+    if (this.limit !== -1 && this.kind === 'rank')
+      error ??= 'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX';
+    if (this.withScores && this.kind === 'member')
+      error ??= 'ERR syntax error, WITHSCORES not supported in combination with BYLEX';
+    if (error !== null) client.reply.error(error);
+    return error === null;
+  }
+
+  /** A rank or a score; for a member 0, or an infinity for `-` and `+`. NaN if the argument is invalid. */
+  private boundAt(request: Request, index: number): number {
+    if (this.kind === 'rank') return request.integer(index);
+    const { buffer } = request;
+    const start = request.startOf(index);
+    const end = request.endOf(index);
+    // An empty argument begins with its line end.
+    const mark = buffer[start];
+    if (this.kind === 'score') return scoreBoundIn(buffer, mark === EXCLUSIVE ? start + 1 : start, end);
+    if (mark === EXCLUSIVE || mark === INCLUSIVE) return 0;
+    return end - start !== 1 ? NaN : mark === FIRST ? -Infinity : mark === LAST ? Infinity : NaN;
+  }
+
+  /** The number of members before the range or, with its upper bound, before its end. */
+  private countBefore(
+    set: SortedSet,
+    request: Request,
+    index: number,
+    bound: number,
+    isUpper: boolean,
+  ): number {
+    const { buffer } = request;
+    const start = request.startOf(index);
+    const followsEqual = (buffer[start] === EXCLUSIVE) !== isUpper;
+    if (this.kind === 'member' && bound === 0)
+      return set.countBefore(searched.at(NaN, buffer, start + 1, request.endOf(index), followsEqual));
+    if (bound === Infinity && (followsEqual || this.kind === 'member')) return set.size;
+    if (bound === -Infinity && (!followsEqual || this.kind === 'member')) return 0;
+    return set.countBefore(searched.atScore(bound, followsEqual));
   }
 }
 
-function scoreBound(text: string): ScoreBound | null {
-  const exclusive = text.charCodeAt(0) === 40;
-  const score = boundScore(exclusive ? text.slice(1) : text);
-  return Number.isNaN(score) ? null : { score, exclusive };
-}
-
-/** A bound that exceeds the range of a double becomes infinite or zero. */
-function boundScore(text: string): number {
+/** Unlike a score, a bound that exceeds the range of a double becomes infinite or zero. */
+function scoreBoundIn(bytes: Buffer, start: number, end: number): number {
+  const plain = doubleIn(bytes, start, end);
+  if (!Number.isNaN(plain)) return plain;
+  const text = sliceBytes(bytes, start, end - start);
   const score = parseLenientDouble(text);
-  return Number.isNaN(score) && UNROUNDED.test(text) ? Number(text) : score;
-}
-
-function memberBound(text: string): MemberBound | null {
-  if (text === '-') return 'first';
-  if (text === '+') return 'last';
-  if (text[0] !== '(' && text[0] !== '[') return null;
-  return { member: text.slice(1), exclusive: text[0] === '(' };
-}
-
-/** The ranks of the members in a range. With `reverse`, a range of ranks counts from the end. */
-export function intervalOf(set: SortedSetValue, range: Range, reverse = false): RankInterval {
-  const { size } = set;
-  switch (range.kind) {
-    case 'rank': {
-      const start = Math.max(0, range.start < 0 ? size + range.start : range.start);
-      const end = Math.min(size, (range.stop < 0 ? size + range.stop : range.stop) + 1);
-      return reverse ? { start: size - end, end: size - start } : { start, end };
-    }
-    case 'score': {
-      const { low, high } = range;
-      return {
-        start: set.countBelowScore(low.score, low.exclusive),
-        end: set.countBelowScore(high.score, !high.exclusive),
-      };
-    }
-    case 'member':
-      return {
-        start: rankOfBound(
-          set,
-          range.low,
-          range.low !== 'first' && range.low !== 'last' && range.low.exclusive,
-        ),
-        end: rankOfBound(
-          set,
-          range.high,
-          range.high !== 'first' && range.high !== 'last' && !range.high.exclusive,
-        ),
-      };
-  }
-}
-
-/** The number of members before a bound. `withEqual` includes the members that equal it. */
-function rankOfBound(set: SortedSetValue, bound: MemberBound, withEqual: boolean): number {
-  if (bound === 'first') return 0;
-  return bound === 'last' ? set.size : set.countBelowMember(bound.member, withEqual);
-}
-
-export function intervalSize({ start, end }: RankInterval): number {
-  return Math.max(0, end - start);
+  return Number.isNaN(score) && WITH_EXPONENT.test(text) ? Number(text) : score;
 }

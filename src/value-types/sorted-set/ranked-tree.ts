@@ -1,359 +1,324 @@
 /**
- * A counted B-tree of scored members, ordered by score and member. It provides the order of a large sorted set. Every
- * branch stores the number of members below each child, so finding a member by rank and finding its rank take logarithmic
- * time.
+ * The order of a large sorted set: a counted B-tree of scores with the addresses of their members. It finds the member at a
+ * rank and the rank of a boundary in logarithmic time, and reads a member only to compare equal scores.
  *
  * Redis uses a skip list. With millions of members, both structures mostly wait for memory. A skip list accesses several
- * places in each of its many steps, while a tree of four levels searches a few contiguous arrays.
+ * places in each of its many steps, while a tree of four levels searches a few contiguous blocks.
  *
- * The tree holds scores and the addresses of the members' entries, and reads a member only to compare equal scores. In a
- * branch, the bound of child i is its first member. The bound of the first child is never read. Only the root may be empty.
+ * A frozen tree shares the nodes. A node is copied before its first change after that. Only the root may be empty.
  */
-import { compareRanges } from '../../resp/byte-ranges.js';
-import type { EntryBytes } from '../store/entry-segments.js';
+import {
+  allocateBlock,
+  BLOCK_OVERHEAD_BYTES,
+  freeBlock,
+  freeSharedBlock,
+  relocateBlock,
+} from '../../keyspace/store/blocks.js';
+import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
+import type { EntrySegments } from '../dictionary/entry-segments.js';
+import type { Boundary } from './boundary.js';
 
-/** The greatest number of entries in a leaf, or of children in a branch. One more is there before the node is split. */
-const CAPACITY = 64;
-const PLACES = CAPACITY + 1;
-/** Two neighbours are joined when one has at most SPARSE elements and both together at most ROOMY. */
-const SPARSE = CAPACITY / 4;
-const ROOMY = (CAPACITY * 3) / 4;
-const PLACE_BYTES = 12;
-/** The objects of a leaf. */
-const LEAF_OBJECT_BYTES = 400;
+/** A node with this many slots is split. */
+const SLOTS = 128;
+/** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
+const SPARSE = SLOTS / 4;
+const ROOMY = (SLOTS * 3) / 4;
+/** A slot has a score and an address. */
+const SLOT_BYTES = 12;
+const ADDRESS_OFFSET = 8;
+/** The block, the node's object and its places in the parent. */
+const NODE_BYTES = SLOTS * SLOT_BYTES + BLOCK_OVERHEAD_BYTES + 160;
+/** The generation of a frozen tree, which no node has. */
+const FROZEN = -1;
 
-/** Scores with the addresses of members, in order. */
-class Places {
-  readonly scores: Float64Array;
-  readonly addresses: Int32Array;
+/** The slots of a leaf are members. Those of a branch are the first members below its children. */
+class Node {
+  block = allocateBlock(SLOTS * SLOT_BYTES);
+  view = viewOf(this.block);
   count = 0;
+  children: Node[] = [];
+  /** For each child: the number of members below it and below the children before it. */
+  ends: number[] = [];
 
-  constructor() {
-    const buffer = new ArrayBuffer(PLACES * PLACE_BYTES);
-    this.scores = new Float64Array(buffer, 0, PLACES);
-    this.addresses = new Int32Array(buffer, PLACES * 8, PLACES);
+  constructor(
+    readonly isLeaf: boolean,
+    readonly generation: number,
+  ) {}
+
+  get size(): number {
+    return this.isLeaf ? this.count : this.rankOf(this.count);
   }
 
-  insert(position: number, score: number, address: number): void {
-    const { scores, addresses } = this;
-    for (let i = this.count++; i > position; i--) {
-      scores[i] = scores[i - 1];
-      addresses[i] = addresses[i - 1];
+  scoreAt(slot: number): number {
+    return this.view.getFloat64(slot * SLOT_BYTES, true);
+  }
+
+  addressAt(slot: number): number {
+    return this.view.getInt32(slot * SLOT_BYTES + ADDRESS_OFFSET, true);
+  }
+
+  put(slot: number, score: number, address: number): void {
+    this.view.setFloat64(slot * SLOT_BYTES, score, true);
+    this.view.setInt32(slot * SLOT_BYTES + ADDRESS_OFFSET, address, true);
+  }
+
+  /** Moves the slots from one on: by 1 to make room, by -1 over the slot before them. */
+  shift(from: number, by: 1 | -1): void {
+    if (from < this.count)
+      this.block.copyWithin((from + by) * SLOT_BYTES, from * SLOT_BYTES, this.count * SLOT_BYTES);
+    this.count += by;
+  }
+
+  /** Appends the slots of another node from one on, with their children. */
+  append(source: Node, from: number): void {
+    const count = source.count - from;
+    copyBytes(source.block, from * SLOT_BYTES, this.block, this.count * SLOT_BYTES, count * SLOT_BYTES);
+    if (!this.isLeaf) {
+      const difference = this.size - source.rankOf(from);
+      this.children = this.children.concat(source.children.slice(from));
+      this.ends = this.ends.concat(source.ends.slice(from).map((end) => end + difference));
     }
-    scores[position] = score;
-    addresses[position] = address;
+    this.count += count;
   }
 
-  remove(position: number): void {
-    const { scores, addresses } = this;
-    const last = --this.count;
-    for (let i = position; i < last; i++) {
-      scores[i] = scores[i + 1];
-      addresses[i] = addresses[i + 1];
-    }
+  /** The number of members before a child. */
+  rankOf(child: number): number {
+    return child === 0 ? 0 : this.ends[child - 1];
   }
 
-  /** Moves the places from a position on to the end of another node. */
-  moveTail(from: number, target: Places): void {
-    for (let i = from; i < this.count; i++) {
-      target.scores[target.count] = this.scores[i];
-      target.addresses[target.count++] = this.addresses[i];
-    }
-    this.count = from;
-  }
-}
-
-class Leaf extends Places {
-  previous: Leaf | null = null;
-  next: Leaf | null = null;
-}
-
-/** The places of a branch are the bounds of its children. */
-class Branch extends Places {
-  readonly children: Node[] = [];
-  /** The number of members below each child. */
-  readonly sizes: number[] = [];
-}
-
-type Node = Leaf | Branch;
-
-export class RankedTree {
-  private root: Node = new Leaf();
-  private memberCount = 0;
-  private leaves = 1;
-
-  /** @param entries where the members are */
-  constructor(private readonly entries: EntryBytes) {}
-
-  get length(): number {
-    return this.memberCount;
-  }
-
-  /** The estimated memory of the tree. */
-  get sizeBytes(): number {
-    return this.leaves * (LEAF_OBJECT_BYTES + PLACES * PLACE_BYTES);
-  }
-
-  /** Inserts a member, which must not be in the tree. */
-  insert(score: number, address: number): void {
-    this.memberCount++;
-    const split = this.insertInto(this.root, score, address);
-    if (split === null) return;
-    const root = new Branch();
-    addChild(root, 0, this.root, this.memberCount - sizeOf(split));
-    addChild(root, 1, split, sizeOf(split));
-    this.root = root;
-  }
-
-  /** Removes a member, which must be in the tree with this score. */
-  remove(score: number, address: number): void {
-    this.memberCount--;
-    this.removeFrom(this.root, score, address);
-    while (this.root instanceof Branch && this.root.count === 1) this.root = this.root.children[0];
-  }
-
-  /** The entry of a member has moved to another address. The old one can still be read. */
-  moved(score: number, from: number, to: number): void {
-    let node = this.root;
-    while (node instanceof Branch) {
-      const index = this.firstAbove(node, 1, score, from) - 1;
-      if (node.addresses[index] === from) node.addresses[index] = to;
-      node = node.children[index];
-    }
-    node.addresses[this.firstAbove(node, 0, score, from) - 1] = to;
-  }
-
-  /** The address of the member at a rank, which must be from 0 to below the length. */
-  at(rank: number): number {
-    const { leaf, position } = this.find(rank);
-    return leaf.addresses[position];
-  }
-
-  /**
-   * Visits members from a rank on, upwards (1) or downwards (-1), while `visit` returns true. `visit` must not change the
-   * tree.
-   */
-  walk(fromRank: number, step: 1 | -1, visit: (address: number, score: number) => boolean): void {
-    if (fromRank < 0 || fromRank >= this.memberCount) return;
-    const place = this.find(fromRank);
-    let leaf: Leaf | null = place.leaf;
-    let position = place.position;
-    while (leaf !== null) {
-      for (; position >= 0 && position < leaf.count; position += step) {
-        if (!visit(leaf.addresses[position], leaf.scores[position])) return;
-      }
-      leaf = step === 1 ? leaf.next : leaf.previous;
-      position = step === 1 || leaf === null ? 0 : leaf.count - 1;
-    }
-  }
-
-  /** The number of members for which `isBefore` is true. They must precede all others. */
-  countBefore(isBefore: (score: number, address: number) => boolean): number {
-    let node = this.root;
-    let rank = 0;
-    while (node instanceof Branch) {
-      const index = firstNotBefore(node, 1, isBefore) - 1;
-      rank += sizeBefore(node, index);
-      node = node.children[index];
-    }
-    return rank + firstNotBefore(node, 0, isBefore);
-  }
-
-  /** The rank of a member, which must be in the tree with this score. */
-  rankOf(score: number, address: number): number {
-    let node = this.root;
-    let rank = 0;
-    while (node instanceof Branch) {
-      const index = this.firstAbove(node, 1, score, address) - 1;
-      rank += sizeBefore(node, index);
-      node = node.children[index];
-    }
-    return rank + this.firstAbove(node, 0, score, address) - 1;
-  }
-
-  private find(rank: number): { readonly leaf: Leaf; readonly position: number } {
-    let node = this.root;
-    let left = rank;
-    while (node instanceof Branch) {
-      let index = 0;
-      while (left >= node.sizes[index]) left -= node.sizes[index++];
-      node = node.children[index];
-    }
-    return { leaf: node, position: left };
-  }
-
-  /**
-   * Inserts a member below a node. When a full node is split, its new right neighbour is returned, and the parent must add
-   * it.
-   */
-  private insertInto(node: Node, score: number, address: number): Node | null {
-    if (node instanceof Leaf) return this.insertIntoLeaf(node, score, address);
-    const index = this.firstAbove(node, 1, score, address) - 1;
-    const split = this.insertInto(node.children[index], score, address);
-    node.sizes[index]++;
-    if (split === null) return null;
-    const splitSize = sizeOf(split);
-    node.sizes[index] -= splitSize;
-    addChild(node, index + 1, split, splitSize);
-    return node.count > CAPACITY ? splitBranch(node) : null;
-  }
-
-  private insertIntoLeaf(leaf: Leaf, score: number, address: number): Leaf | null {
-    const position = this.firstAbove(leaf, 0, score, address);
-    leaf.insert(position, score, address);
-    const { count } = leaf;
-    if (count <= CAPACITY) return null;
-    this.leaves++;
-    // An insertion at either end of the set is often followed by others beyond it, so the split leaves a full leaf behind.
-    if (leaf.next === null && position === count - 1) return splitLeaf(leaf, count - 1);
-    if (leaf.previous === null && position === 0) return splitLeaf(leaf, 1);
-    return splitLeaf(leaf, count >>> 1);
-  }
-
-  private removeFrom(node: Node, score: number, address: number): void {
-    if (node instanceof Leaf) {
-      node.remove(this.firstAbove(node, 0, score, address) - 1);
-      return;
-    }
-    const index = this.firstAbove(node, 1, score, address) - 1;
-    const child = node.children[index];
-    this.removeFrom(child, score, address);
-    node.sizes[index]--;
-    if (node.addresses[index] === address && node.sizes[index] > 0) setBound(node, index);
-    if (child.count > SPARSE) return;
-    if (index > 0) this.joinIfSparse(node, index - 1);
-    if (index < node.count - 1 && node.children[index] === child) this.joinIfSparse(node, index);
-  }
-
-  /** Joins the child at `index` with the next one if both fit into one node. A child without members is removed. */
-  private joinIfSparse(branch: Branch, index: number): void {
-    const left = branch.children[index];
-    const right = branch.children[index + 1];
-    if (branch.sizes[index] === 0) {
-      this.removeChild(branch, index);
-    } else if (branch.sizes[index + 1] === 0) {
-      this.removeChild(branch, index + 1);
-    } else if (left.count + right.count <= ROOMY) {
-      const joint = left.count;
-      right.moveTail(0, left);
-      if (left instanceof Branch && right instanceof Branch) {
-        left.children.push(...right.children);
-        left.sizes.push(...right.sizes);
-        // In `right` this was the first bound, which is not kept up to date.
-        setBound(left, joint);
-      }
-      branch.sizes[index] += branch.sizes[index + 1];
-      this.removeChild(branch, index + 1);
-    }
-  }
-
-  /** Removes a child without members. It has one leaf, or its leaves belong to its neighbour now. */
-  private removeChild(branch: Branch, index: number): void {
-    const child = branch.children[index];
-    branch.remove(index);
-    branch.children.splice(index, 1);
-    branch.sizes.splice(index, 1);
-    let leaf = child;
-    while (leaf instanceof Branch) leaf = leaf.children[0];
-    if (leaf.count > 0) return;
-    this.leaves--;
-    if (leaf.previous !== null) leaf.previous.next = leaf.next;
-    if (leaf.next !== null) leaf.next.previous = leaf.previous;
-  }
-
-  /** The first position from `low` on whose member sorts after the given one. */
-  private firstAbove(
-    { scores, addresses, count }: Places,
-    low: number,
-    score: number,
-    address: number,
-  ): number {
-    let high = count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const other = scores[middle];
-      if (other < score || (other === score && !this.isAbove(addresses[middle], address))) low = middle + 1;
+  /** The child that has a rank; the last child for the rank after all members. */
+  childAt(rank: number): number {
+    let low = 0;
+    for (let high = this.count - 1; low < high;) {
+      const middle = (low + high) >> 1;
+      if (this.ends[middle] <= rank) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  /** Whether one member sorts after another. */
-  private isAbove(address: number, other: number): boolean {
-    if (address === other) return false;
+  /** Follows a child that has gained or lost members. */
+  update(child: number, addedMembers: number): void {
+    const { ends, count } = this;
+    for (let i = child; i < count; i++) ends[i] += addedMembers;
+    this.copyFirstOf(child);
+  }
+
+  copyFirstOf(child: number): void {
+    this.put(child, this.children[child].scoreAt(0), this.children[child].addressAt(0));
+  }
+
+  addChild(index: number, child: Node, end: number): void {
+    this.shift(index, 1);
+    this.children.splice(index, 0, child);
+    this.ends.splice(index, 0, end);
+    this.copyFirstOf(index);
+  }
+}
+
+export class RankedTree {
+  sizeBytes = NODE_BYTES;
+  /** The leaf that {@link addressAt} found last, and the rank of its first member. A change forgets it. */
+  private leaf: Node | null = null;
+  private leafRank = 0;
+
+  /** @param generation the number of frozen trees so far; older nodes are shared */
+  constructor(
+    private readonly entries: EntrySegments,
+    private root = new Node(true, 0),
+    private generation = 0,
+  ) {}
+
+  /** The address of the member at a rank. Neighbouring ranks take constant time. */
+  addressAt(rank: number): number {
+    return this.leafAt(rank).addressAt(rank - this.leafRank);
+  }
+
+  scoreAt(rank: number): number {
+    return this.leafAt(rank).scoreAt(rank - this.leafRank);
+  }
+
+  countBefore(boundary: Boundary): number {
+    let node = this.root;
+    let rank = 0;
+    while (!node.isLeaf) {
+      const child = this.slotsBefore(node, 1, boundary) - 1;
+      rank += node.rankOf(child);
+      node = node.children[child];
+    }
+    rank += this.slotsBefore(node, 0, boundary);
+    boundary.clear();
+    return rank;
+  }
+
+  insert(rank: number, score: number, address: number): void {
+    const root = this.writableRoot();
+    const { size } = root;
+    // An insertion at either end of the set is often followed by others beyond it, so the split leaves a full leaf behind.
+    const splitSlot = rank === size ? SLOTS - 1 : rank === 0 ? 1 : SLOTS / 2;
+    const right = this.insertBelow(root, rank, score, address, splitSlot);
+    if (right === null) return;
+    this.root = this.newNode(false);
+    this.root.addChild(0, root, root.size);
+    this.root.addChild(1, right, size + 1);
+  }
+
+  /** Gives the member at a rank another score or address, which must keep the order. */
+  replace(rank: number, score: number, address: number): void {
+    let node = this.writableRoot();
+    while (!node.isLeaf) {
+      const child = node.childAt(rank);
+      rank -= node.rankOf(child);
+      if (rank === 0) node.put(child, score, address);
+      node = this.writableChild(node, child);
+    }
+    node.put(rank, score, address);
+  }
+
+  remove(rank: number): void {
+    this.removeBelow(this.writableRoot(), rank);
+    while (!this.root.isLeaf && this.root.count === 1) {
+      this.release(this.root);
+      this.root = this.root.children[0];
+    }
+  }
+
+  /** The present order, for reading. @param entries the frozen members */
+  freeze(entries: EntrySegments): RankedTree {
+    this.generation++;
+    return new RankedTree(entries, this.root, FROZEN);
+  }
+
+  relocate(node = this.root): void {
+    node.block = relocateBlock(node.block);
+    node.view = viewOf(node.block);
+    for (const child of node.children) this.relocate(child);
+  }
+
+  free(node = this.root): void {
+    for (const child of node.children) this.free(child);
+    this.release(node);
+  }
+
+  private leafAt(rank: number): Node {
+    const { leaf, leafRank } = this;
+    if (leaf !== null && rank >= leafRank && rank < leafRank + leaf.count) return leaf;
+    let node = this.root;
+    for (this.leafRank = 0; !node.isLeaf;) {
+      const child = node.childAt(rank - this.leafRank);
+      this.leafRank += node.rankOf(child);
+      node = node.children[child];
+    }
+    return (this.leaf = node);
+  }
+
+  /** The number of slots before a boundary; at least `low`. */
+  private slotsBefore(node: Node, low: number, boundary: Boundary): number {
+    const { score } = boundary;
+    for (let high = node.count; low < high;) {
+      const middle = (low + high) >> 1;
+      const other = node.scoreAt(middle);
+      if (other < score || (!(other > score) && this.isBefore(node.addressAt(middle), boundary)))
+        low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  private isBefore(address: number, boundary: Boundary): boolean {
     const { entries } = this;
-    const bytes = entries.bytesOf(address);
-    const otherBytes = entries.bytesOf(other);
-    const start = entries.keyStart(address);
-    const otherStart = entries.keyStart(other);
-    const length = entries.keyLength(address);
-    const otherLength = entries.keyLength(other);
-    const difference = compareRanges(
-      bytes,
-      start,
-      start + length,
-      otherBytes,
-      otherStart,
-      otherStart + otherLength,
+    return boundary.follows(entries.bytesOf(address), entries.keyStart(address), entries.valueStart(address));
+  }
+
+  /** Returns the new right neighbour of a node that was split. */
+  private insertBelow(
+    node: Node,
+    rank: number,
+    score: number,
+    address: number,
+    splitSlot: number,
+  ): Node | null {
+    if (node.isLeaf) {
+      node.shift(rank, 1);
+      node.put(rank, score, address);
+      return node.count < SLOTS ? null : this.split(node, splitSlot);
+    }
+    const child = node.childAt(rank);
+    const right = this.insertBelow(
+      this.writableChild(node, child),
+      rank - node.rankOf(child),
+      score,
+      address,
+      splitSlot,
     );
-    return difference === 0 ? length > otherLength : difference > 0;
+    node.update(child, 1);
+    if (right === null) return null;
+    node.addChild(child + 1, right, node.ends[child]);
+    node.ends[child] -= right.size;
+    return node.count < SLOTS ? null : this.split(node, SLOTS / 2);
   }
-}
 
-function splitLeaf(leaf: Leaf, from: number): Leaf {
-  const right = new Leaf();
-  leaf.moveTail(from, right);
-  right.previous = leaf;
-  right.next = leaf.next;
-  if (leaf.next !== null) leaf.next.previous = right;
-  leaf.next = right;
-  return right;
-}
-
-function splitBranch(branch: Branch): Branch {
-  const right = new Branch();
-  const from = branch.count >>> 1;
-  branch.moveTail(from, right);
-  right.children.push(...branch.children.splice(from));
-  right.sizes.push(...branch.sizes.splice(from));
-  return right;
-}
-
-function addChild(branch: Branch, index: number, child: Node, size: number): void {
-  branch.insert(index, 0, 0);
-  branch.children.splice(index, 0, child);
-  branch.sizes.splice(index, 0, size);
-  setBound(branch, index);
-}
-
-/** Makes the first member below a child its bound. */
-function setBound(branch: Branch, index: number): void {
-  let node = branch.children[index];
-  while (node instanceof Branch) node = node.children[0];
-  branch.scores[index] = node.scores[0];
-  branch.addresses[index] = node.addresses[0];
-}
-
-function sizeOf(node: Node): number {
-  return node instanceof Leaf ? node.count : sizeBefore(node, node.sizes.length);
-}
-
-function sizeBefore(branch: Branch, index: number): number {
-  let size = 0;
-  for (let i = 0; i < index; i++) size += branch.sizes[i];
-  return size;
-}
-
-function firstNotBefore(
-  { scores, addresses, count }: Places,
-  low: number,
-  isBefore: (score: number, address: number) => boolean,
-): number {
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(scores[middle], addresses[middle])) low = middle + 1;
-    else high = middle;
+  private split(node: Node, slot: number): Node {
+    const right = this.newNode(node.isLeaf);
+    right.append(node, slot);
+    node.count = slot;
+    if (!node.isLeaf) node.children.length = node.ends.length = slot;
+    return right;
   }
-  return low;
+
+  private removeBelow(node: Node, rank: number): void {
+    if (node.isLeaf) return node.shift(rank + 1, -1);
+    const index = node.childAt(rank);
+    const child = this.writableChild(node, index);
+    this.removeBelow(child, rank - node.rankOf(index));
+    node.update(index, -1);
+    if (child.count === 0) this.removeChild(node, index, index);
+    else if (child.count <= SPARSE && !this.join(node, index)) this.join(node, index - 1);
+  }
+
+  /** Joins a child with the next one, if both exist and fit into one node. */
+  private join(branch: Node, index: number): boolean {
+    if (index < 0 || index + 1 >= branch.count) return false;
+    const right = branch.children[index + 1];
+    if (branch.children[index].count + right.count > ROOMY) return false;
+    this.writableChild(branch, index).append(right, 0);
+    this.removeChild(branch, index + 1, index);
+    return true;
+  }
+
+  /** @param endIndex the element of `ends` that goes with the child */
+  private removeChild(branch: Node, index: number, endIndex: number): void {
+    this.release(branch.children[index]);
+    branch.shift(index + 1, -1);
+    branch.children.splice(index, 1);
+    branch.ends.splice(endIndex, 1);
+  }
+
+  private writableRoot(): Node {
+    this.leaf = null;
+    return this.root.generation === this.generation ? this.root : (this.root = this.unshared(this.root));
+  }
+
+  private writableChild({ children }: Node, index: number): Node {
+    const child = children[index];
+    return child.generation === this.generation ? child : (children[index] = this.unshared(child));
+  }
+
+  private unshared(shared: Node): Node {
+    const copy = this.newNode(shared.isLeaf);
+    copy.append(shared, 0);
+    this.release(shared);
+    return copy;
+  }
+
+  private newNode(isLeaf: boolean): Node {
+    this.sizeBytes += NODE_BYTES;
+    return new Node(isLeaf, this.generation);
+  }
+
+  private release(node: Node): void {
+    this.sizeBytes -= NODE_BYTES;
+    if (node.generation === this.generation) freeBlock(node.block);
+    else freeSharedBlock(node.block);
+  }
 }

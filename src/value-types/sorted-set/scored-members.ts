@@ -1,122 +1,118 @@
-/**
- * The members of a large sorted set: a dictionary with the score as the value of each member, and a tree of their order.
- * Members are given as bytes.
- */
-import { scratchBytesOf, viewOf } from '../../resp/byte-ranges.js';
-import { ByteDictionary, NO_ENTRY } from '../store/byte-dictionary.js';
-import type { EntryBytes } from '../store/entry-segments.js';
+/** The large form of a sorted set: a dictionary with the score as the value of each member, and a tree of their order. */
+import type { HashSeed } from '../../keyspace/store/key-hash.js';
+import { LargeValue } from '../../keyspace/store/large-value.js';
+import { viewOf } from '../../resp/byte-ranges.js';
+import { ByteDictionary } from '../dictionary/byte-dictionary.js';
+import { searched } from './boundary.js';
 import { RankedTree } from './ranked-tree.js';
-import type { ScoreChange, ScoredMember } from './sorted-set-value.js';
 
-const SCORE_BYTES = Float64Array.BYTES_PER_ELEMENT;
+const SCORE_BYTES = 8;
 
-export class ScoredMembers {
-  private readonly members: ByteDictionary;
-  private readonly order: RankedTree;
+export class ScoredMembers extends LargeValue {
+  readonly dictionary: ByteDictionary;
+  readonly order: RankedTree;
 
-  constructor(private readonly hashSeed: number) {
-    this.members = new ByteDictionary(hashSeed, (from, to) => this.order.moved(this.scoreOf(to), from, to));
-    this.order = new RankedTree(this.members.entries);
+  /** @param original makes this a frozen value with the same content */
+  constructor(
+    private readonly hashSeed: HashSeed,
+    original: ScoredMembers | null = null,
+  ) {
+    super();
+    this.dictionary =
+      original?.dictionary.freeze() ?? new ByteDictionary(hashSeed, (_from, to) => this.moved(to));
+    const { entries } = this.dictionary;
+    this.order = original?.order.freeze(entries) ?? new RankedTree(entries);
   }
 
   get size(): number {
-    return this.members.size;
+    return this.dictionary.size;
   }
 
   get sizeBytes(): number {
-    return this.members.sizeBytes + this.order.sizeBytes;
+    return this.dictionary.sizeBytes + this.order.sizeBytes;
   }
 
-  /** The address of a member, or {@link NO_ENTRY}. */
-  find(bytes: Buffer, start: number, length: number): number {
-    return this.members.find(bytes, start, length);
+  override get members(): ByteDictionary {
+    return this.dictionary;
   }
 
   scoreOf(address: number): number {
-    return scoreIn(this.members.entries, address);
+    const { entries } = this.dictionary;
+    return viewOf(entries.bytesOf(address)).getFloat64(entries.valueStart(address), true);
   }
 
-  set(bytes: Buffer, start: number, length: number, score: number): ScoreChange {
-    const { members, order } = this;
-    const address = members.place(bytes, start, length, SCORE_BYTES);
-    const { isNew, entries } = members;
-    if (!isNew) {
-      const former = this.scoreOf(address);
-      // -0 and 0 compare equal, so the existing one stays, as in Redis.
-      if (former === score) return 'unchanged';
-      order.remove(former, address);
-    }
-    viewOf(entries.bytesOf(address)).setFloat64(entries.valueStart(address), score, true);
-    order.insert(score, address);
-    return isNew ? 'added' : 'updated';
-  }
-
-  delete(bytes: Buffer, start: number, length: number): boolean {
-    const address = this.members.find(bytes, start, length);
-    if (address === NO_ENTRY) return false;
-    this.order.remove(this.scoreOf(address), address);
-    return this.members.remove(bytes, start, length);
-  }
-
-  /** The member at a rank, which must be from 0 to below the size. */
-  at(rank: number): ScoredMember {
-    return memberIn(this.members.entries, this.order.at(rank));
-  }
-
-  /** The rank of a member from 0; -1 when there is no such member. */
-  rank(bytes: Buffer, start: number, length: number): number {
-    const address = this.members.find(bytes, start, length);
-    return address === NO_ENTRY ? -1 : this.order.rankOf(this.scoreOf(address), address);
-  }
-
-  countBelowScore(bound: number, orEqual: boolean): number {
-    return this.order.countBefore((score) => (orEqual ? score <= bound : score < bound));
-  }
-
-  countBelowMember(bound: string, orEqual: boolean): number {
-    const { entries } = this.members;
-    const bytes = scratchBytesOf(bound);
-    return this.order.countBefore((_score, address) => {
-      const start = entries.keyStart(address);
-      const end = start + entries.keyLength(address);
-      const difference = entries.bytesOf(address).compare(bytes, 0, bound.length, start, end);
-      return orEqual ? difference <= 0 : difference < 0;
-    });
-  }
-
-  walk(fromRank: number, step: 1 | -1, visit: (member: string, score: number) => boolean): void {
-    const { entries } = this.members;
-    this.order.walk(fromRank, step, (address, score) => visit(entries.key(address), score));
-  }
-
-  scan(cursor: number, count: number, visit: (member: string, score: number) => void): number {
-    const { entries } = this.members;
-    return this.members.scan(cursor, count, (address) =>
-      visit(entries.key(address), scoreIn(entries, address)),
+  /** The rank of a member. With another score: the number of members before that place, which may include this one. */
+  rankOf(address: number, score = this.scoreOf(address)): number {
+    const { entries } = this.dictionary;
+    const bytes = entries.bytesOf(address);
+    return this.order.countBefore(
+      searched.at(score, bytes, entries.keyStart(address), entries.valueStart(address)),
     );
+  }
+
+  /** Adds a new member. @param isLast it sorts after all others */
+  insert(bytes: Buffer, start: number, end: number, score: number, isLast: boolean): void {
+    const address = this.dictionary.place(bytes, start, end - start, SCORE_BYTES);
+    this.writeScore(address, score);
+    this.order.insert(isLast ? this.size - 1 : this.rankOf(address, score), score, address);
+  }
+
+  rescore(address: number, score: number): void {
+    const { order } = this;
+    const from = this.rankOf(address);
+    const to = this.rankOf(address, score);
+    // This copies a segment that a frozen value shares.
+    this.dictionary.entries.resizeValue(address, SCORE_BYTES);
+    this.writeScore(address, score);
+    if (to === from || to === from + 1) return order.replace(from, score, address);
+    order.remove(from);
+    order.insert(to > from ? to - 1 : to, score, address);
+  }
+
+  remove(rank: number, address = this.order.addressAt(rank)): void {
+    const { entries } = this.dictionary;
+    this.order.remove(rank);
+    this.dictionary.remove(entries.bytesOf(address), entries.keyStart(address), entries.keyLength(address));
   }
 
   copy(): ScoredMembers {
     const copy = new ScoredMembers(this.hashSeed);
-    const { entries } = this.members;
-    this.order.walk(0, 1, (address, score) => {
-      copy.set(entries.bytesOf(address), entries.keyStart(address), entries.keyLength(address), score);
-      return true;
-    });
+    const { entries } = this.dictionary;
+    for (let rank = 0; rank < this.size; rank++) {
+      const address = this.order.addressAt(rank);
+      const score = this.order.scoreAt(rank);
+      copy.insert(
+        entries.bytesOf(address),
+        entries.keyStart(address),
+        entries.valueStart(address),
+        score,
+        true,
+      );
+    }
     return copy;
   }
 
-  /** An immutable view of the members, in no particular order. */
-  freeze(): { readonly size: number; readonly at: (position: number) => ScoredMember } {
-    const { size, entries, addresses } = this.members.freeze();
-    return { size, at: (position) => memberIn(entries, addresses.at(position)) };
+  /** The frozen value has the members by rank, but finds none by its bytes. */
+  freeze(): ScoredMembers {
+    return new ScoredMembers(this.hashSeed, this);
   }
-}
 
-function scoreIn(entries: EntryBytes, address: number): number {
-  return viewOf(entries.bytesOf(address)).getFloat64(entries.valueStart(address), true);
-}
+  relocate(): void {
+    this.dictionary.relocate();
+    this.order.relocate();
+  }
 
-function memberIn(entries: EntryBytes, address: number): ScoredMember {
-  return { key: entries.key(address), score: scoreIn(entries, address) };
+  free(): void {
+    this.dictionary.free();
+    this.order.free();
+  }
+
+  private writeScore(address: number, score: number): void {
+    const { entries } = this.dictionary;
+    viewOf(entries.bytesOf(address)).setFloat64(entries.valueStart(address), score, true);
+  }
+
+  private moved(address: number): void {
+    this.order.replace(this.rankOf(address), this.scoreOf(address), address);
+  }
 }

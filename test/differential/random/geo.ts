@@ -11,6 +11,7 @@ import {
   options,
   type RandomCommand,
 } from './arguments.js';
+import { only } from './sequences.js';
 
 const longitude = fc.oneof(
   fc.integer({ min: -1800, max: 1800 }).map((n) => String(n / 10)),
@@ -25,6 +26,11 @@ const radius = fc.oneof(fc.integer({ min: 0, max: 20000 }).map(String), fc.const
 const shown = ['withcoord', 'withdist', 'withhash', 'asc', 'desc', row('count', count, maybe('any'))];
 const area = fc.oneof(row('byradius', radius, lengthUnit), row('bybox', radius, radius, lengthUnit));
 const from = fc.oneof(row('frommember', member), row('fromlonlat', longitude, latitude));
+const vertex = row(longitude, latitude);
+const polygon = fc.oneof(
+  row('bypolygon', '3', vertex, vertex, vertex),
+  row('bypolygon', fc.constantFrom('4', '4', '4', '2', '5', 'x'), vertex, vertex, vertex, vertex),
+);
 
 /**
  * STOREDIST is omitted: the sine of another C library can differ in the last digit, which is visible only in
@@ -43,5 +49,10 @@ export const geo: Arbitrary<RandomCommand> = fc.oneof(
   command('georadius', key, longitude, latitude, radius, lengthUnit, options(...shown, row('store', key))),
   command('georadiusbymember', key, member, radius, lengthUnit, options(...shown, row('store', key))),
   command('georadius_ro', key, longitude, latitude, radius, lengthUnit, options(...shown)),
+  only(
+    ['valkey9'],
+    command('geosearch', key, polygon, options(...shown, from, area)),
+    command('geosearchstore', key, key, polygon, options('asc', row('count', count))),
+  ),
   command('zrange', key, '0', '-1', 'withscores'),
 );

@@ -16,6 +16,7 @@ import {
   options,
   type RandomCommand,
 } from './arguments.js';
+import { only } from './sequences.js';
 
 const scoreBound = fc.oneof(
   float,
@@ -69,6 +70,25 @@ export const sortedSets: Arbitrary<RandomCommand> = fc.oneof(
   command('zinterstore', key, countedKeys, options(aggregate)),
   command('zdiffstore', key, countedKeys),
   command('zintercard', countedKeys, options(row('limit', index))),
+  only(
+    ['redis8'],
+    command(
+      fc.constantFrom('zunion', 'zinter'),
+      countedKeys,
+      'aggregate',
+      'count',
+      options('withscores', row('weights', float, float)),
+    ),
+    command(
+      fc.constantFrom('zunionstore', 'zinterstore'),
+      key,
+      countedKeys,
+      'aggregate',
+      'COUNT',
+      options(row('weights', float)),
+    ),
+  ),
+  only(['valkey9'], command('zscan', key, '0', 'noscores', options(row('match', pattern)))),
 );
 
 /** Commands on members with equal scores, which ranges by member require. */

@@ -1,8 +1,14 @@
 /** Numbers in buffers follow the same rules as numbers in strings. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { doubleIn, integerIn, integerLength, writeInteger } from '../../../src/resp/number-bytes.js';
-import { parseDouble, parseSafeInteger } from '../../../src/resp/numbers.js';
+import {
+  doubleIn,
+  integerIn,
+  integerLength,
+  writeDouble,
+  writeInteger,
+} from '../../../src/resp/number-bytes.js';
+import { formatDouble, parseDouble, parseSafeInteger } from '../../../src/resp/numbers.js';
 
 const text = fc.oneof(
   fc.string({ unit: fc.constantFrom(...'0123456789012345-.e+ x'), maxLength: 20 }),
@@ -10,6 +16,11 @@ const text = fc.oneof(
   fc.tuple(fc.integer(), fc.nat(99_999_999)).map(([whole, fraction]) => `${whole}.${fraction}`),
   fc.constantFrom(
     '-0',
+    '+inf',
+    '-inf',
+    '+-1',
+    '9007199254740993',
+    '0.00000000000000000000001',
     '0.',
     '.5',
     '.',
@@ -43,5 +54,18 @@ test('integers are written with the digits of their text', () => {
       },
     ),
     { numRuns: 1000 },
+  );
+});
+
+test('doubles are written with the characters of their text', () => {
+  const decimal = fc
+    .tuple(fc.maxSafeInteger(), fc.nat(15), fc.nat(9))
+    .map(([digits, dropped, decimals]) => Math.trunc(digits / 10 ** dropped) / 10 ** decimals);
+  const bytes = Buffer.alloc(40);
+  fc.assert(
+    fc.property(fc.oneof(fc.double(), decimal, decimal), (value) => {
+      expect(bytes.toString('latin1', 1, writeDouble(bytes, 1, value))).toBe(formatDouble(value));
+    }),
+    { seed: 28, numRuns: 5000 },
   );
 });

@@ -1,0 +1,139 @@
+/** The union, intersection and difference of sorted sets and sets. A member of a set has the score 1. */
+import type { HashSeed } from '../../keyspace/store/key-hash.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../../server/clients/client.js';
+import type { MemberSet } from '../../value-types/set/member-set.js';
+import { SET } from '../../value-types/set/type.js';
+import { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import { SORTED_SET } from '../../value-types/sorted-set/type.js';
+import { asType } from '../lookups.js';
+import { auxiliary, type ScoredList } from './scored-list.js';
+
+export const AGGREGATES = ['sum', 'min', 'max', 'count'] as const;
+type Aggregate = (typeof AGGREGATES)[number];
+
+export interface Combination {
+  readonly operands: Operand[];
+  readonly hashSeed: HashSeed;
+  aggregate: Aggregate;
+  withScores: boolean;
+  /** The greatest number of common members to count; 0 for no limit. */
+  limit: number;
+}
+
+/** Adds the members of the result to an empty list. */
+export type Operation = (combination: Combination, result: ScoredList) => unknown;
+
+/** A sorted set or a set, with the weight of its scores. */
+class Operand {
+  weight = 1;
+  /** The current member. {@link find} gives only its score. */
+  bytes = NO_BYTES;
+  start = 0;
+  end = 0;
+  score = 1;
+  readonly size: number;
+  private rank = 0;
+
+  constructor(private readonly set: SortedSet | MemberSet) {
+    this.size = set.rewind().size;
+  }
+
+  next(): boolean {
+    const { set } = this;
+    if (this.rank === this.size) return false;
+    if (set instanceof SortedSet) {
+      set.seekRank(this.rank);
+      this.score = set.score;
+    } else set.next();
+    this.rank++;
+    this.bytes = set.bytes;
+    this.start = set.start;
+    this.end = set.end;
+    return true;
+  }
+
+  /** Looks for the current member of another operand. */
+  find({ bytes, start, end }: Operand): boolean {
+    const { set } = this;
+    if (!(set instanceof SortedSet)) return set.has(bytes, start, end);
+    const isFound = set.find(bytes, start, end);
+    this.score = set.score;
+    return isFound;
+  }
+
+  weighted(aggregate: Aggregate): number {
+    return aggregate === 'count' ? this.weight : this.score * this.weight;
+  }
+}
+
+/** The operand in an argument; null after an error. */
+export function operandAt(client: Client, request: Request, index: number): Operand | null {
+  const entry = client.database.at(request, index).forRead();
+  const set = entry.type === TypeCode.Set ? asType(client, entry, SET) : asType(client, entry, SORTED_SET);
+  return set === null ? null : new Operand(set);
+}
+
+export function unite({ operands, aggregate, hashSeed }: Combination, result: ScoredList): void {
+  for (const operand of bySize(operands)) {
+    while (operand.next()) {
+      const score = orZero(operand.weighted(aggregate));
+      const item = result.findOrAdd(operand.bytes, operand.start, operand.end, score, hashSeed);
+      if (item !== -1) result.scores[item] = combine(aggregate, result.scores[item], score);
+    }
+  }
+}
+
+/** Returns the number of common members. */
+export function intersect({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
+  const smallest = bySize(operands)[0];
+  let count = 0;
+  while (smallest.next()) {
+    let score = orZero(smallest.weighted(aggregate));
+    let i = 1;
+    for (; i < operands.length && operands[i].find(smallest); i++)
+      score = combine(aggregate, score, operands[i].weighted(aggregate));
+    if (i < operands.length) continue;
+    result?.add(smallest.bytes, smallest.start, smallest.end, score);
+    if (++count === limit) break;
+  }
+  return count;
+}
+
+/** Looks for each member in each other operand, or in their union if building it takes less time. */
+export function subtract({ operands, hashSeed }: Combination, result: ScoredList): void {
+  const first = operands[0];
+  let otherMembers = 0;
+  for (let i = 1; i < operands.length; i++) otherMembers += operands[i].size;
+  const usesUnion = 2 * (first.size + otherMembers) < first.size * (operands.length - 1);
+  if (usesUnion)
+    unite(
+      { operands: operands.slice(1), aggregate: 'sum', withScores: false, limit: 0, hashSeed },
+      auxiliary.clear(),
+    );
+  while (first.next()) {
+    let isKept = !usesUnion || auxiliary.findOrAdd(first.bytes, first.start, first.end, 0, hashSeed) === -1;
+    for (let i = 1; !usesUnion && isKept && i < operands.length; i++) isKept = !operands[i].find(first);
+    if (isKept) result.add(first.bytes, first.start, first.end, first.score);
+  }
+  auxiliary.clear();
+}
+
+/** Sorts the operands by size, as Redis does, because the sum of doubles depends on the order. */
+function bySize(operands: Operand[]): Operand[] {
+  const isSorted = operands.length === 2 && operands[0].size <= operands[1].size;
+  return isSorted ? operands : operands.sort((a, b) => a.size - b.size);
+}
+
+/** Infinity times zero, and the sum of both infinities, are zero in Redis. */
+function orZero(score: number): number {
+  return Number.isNaN(score) ? 0 : score;
+}
+
+function combine(aggregate: Aggregate, a: number, b: number): number {
+  if (aggregate === 'min') return b < a ? b : a;
+  if (aggregate === 'max') return b > a ? b : a;
+  return orZero(a + b);
+}

@@ -1,0 +1,53 @@
+/** Makes a reply or a new sorted set of members with their scores. */
+import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Client } from '../../server/clients/client.js';
+import { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+
+/** Members in an order: a sorted set after `rewind`, or a sorted ScoredList. */
+export type Ranked = Readonly<Pick<SortedSet, 'size' | 'bytes' | 'start' | 'end' | 'score' | 'seekRank'>>;
+
+/** Members alone, members and scores in turn, or an array for each member with its score. */
+export type Layout = 'members' | 'flat' | 'pairs';
+
+export function layoutFor({ protocol }: ReplySink, withScores: boolean): Layout {
+  return !withScores ? 'members' : protocol === 3 ? 'pairs' : 'flat';
+}
+
+/** Writes an array of so many members from a rank on. */
+export function writeRange(
+  reply: ReplySink,
+  source: Ranked,
+  rank: number,
+  count: number,
+  isReversed: boolean,
+  layout: Layout,
+): void {
+  reply.arrayHeader(layout === 'flat' ? 2 * count : count);
+  for (let i = 0; i < count; i++)
+    writeMember(reply, source, isReversed ? rank + count - 1 - i : rank + i, layout);
+}
+
+export function writeMember(reply: ReplySink, source: Ranked, rank: number, layout: Layout): void {
+  source.seekRank(rank);
+  if (layout === 'pairs') reply.arrayHeader(2);
+  reply.bulkBuffer(source.bytes, source.start, source.end);
+  if (layout !== 'members') reply.double(source.score);
+}
+
+/** A new sorted set of so many members from a rank on. They must be distinct, and in the order of a sorted set. */
+export function collect(
+  { server }: Client,
+  source: Ranked,
+  rank: number,
+  count: number,
+  longestBytes = 0,
+): Value {
+  const set = new SortedSet(new DetachedValue(TypeCode.SortedSet, server.keyspace.limits));
+  set.expect(count, longestBytes);
+  for (let i = rank; i < rank + count; i++) {
+    source.seekRank(i);
+    set.insert(source.bytes, source.start, source.end, source.score, true);
+  }
+  return set.value;
+}

@@ -1,0 +1,159 @@
+/**
+ * Members with scores that a command collects and then sorts: the result of a union, of a search on the map or of SORT. It
+ * takes no memory on V8's heap for each member. Long members are not copied, so their values must not change meanwhile.
+ */
+import { HashIndex } from '../../keyspace/store/hash-index.js';
+import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
+import { allocateBytes, compareRanges, copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
+import { LONGEST_INTEGER } from '../../resp/number-bytes.js';
+
+/** Room for so many items is kept for the next command. */
+const KEPT_ITEMS = 2048;
+const CHUNK_BYTES = 32 * 1024;
+/** The merge sort begins with runs of this length, which it sorts by insertion. */
+const RUN_LENGTH = 8;
+
+export class ScoredList {
+  size = 0;
+  longestBytes = 0;
+  /** The current member, and its item: the number of members that were added before it. */
+  bytes = NO_BYTES;
+  start = 0;
+  end = 0;
+  score = NaN;
+  item = 0;
+  /** The scores by item, which the caller may change before it sorts. */
+  scores = new Float64Array(KEPT_ITEMS);
+  /** Three words for each item: the index of its buffer in {@link sources}, its start and its end. */
+  private ranges = new Uint32Array(3 * KEPT_ITEMS);
+  private sources: Buffer[] = [];
+  /** The items by rank, and room for merging. */
+  private order = new Int32Array(KEPT_ITEMS);
+  private merged = new Int32Array(KEPT_ITEMS);
+  /** Short members are copied, because the digits of an integer in a set lie only in its handle. */
+  private chunk = allocateBytes(CHUNK_BYTES);
+  private chunkUsed = 0;
+  private index: HashIndex | null = null;
+  private direction: 1 | -1 = 1;
+  private comparesMembers = true;
+
+  /** Empties the list, and lets go of all large buffers. */
+  clear(): this {
+    if (this.scores.length > KEPT_ITEMS) this.resize(KEPT_ITEMS, 0);
+    this.size = this.longestBytes = this.chunkUsed = 0;
+    if (this.sources.length > 0) this.sources = [];
+    this.bytes = NO_BYTES;
+    this.index = null;
+    return this;
+  }
+
+  add(bytes: Buffer, start: number, end: number, score: number): void {
+    const item = this.size++;
+    const length = end - start;
+    if (item === this.scores.length) this.resize(2 * item, item);
+    if (length <= LONGEST_INTEGER) {
+      if (this.chunkUsed + length > CHUNK_BYTES) {
+        this.chunk = allocateBytes(CHUNK_BYTES);
+        this.chunkUsed = 0;
+      }
+      copyBytes(bytes, start, this.chunk, this.chunkUsed, length);
+      bytes = this.chunk;
+      start = this.chunkUsed;
+      this.chunkUsed += length;
+    }
+    const { sources, ranges } = this;
+    if (sources.length === 0 || sources[sources.length - 1] !== bytes) sources.push(bytes);
+    ranges[3 * item] = sources.length - 1;
+    ranges[3 * item + 1] = start;
+    ranges[3 * item + 2] = start + length;
+    this.scores[item] = score;
+    this.order[item] = item;
+    if (length > this.longestBytes) this.longestBytes = length;
+  }
+
+  /** Returns the item of a member that this method has added before. Otherwise it adds the member and returns -1. */
+  findOrAdd(bytes: Buffer, start: number, end: number, score: number, seed: HashSeed): number {
+    const { ranges } = this;
+    const index = (this.index ??= new HashIndex());
+    const hash = hashBytes(bytes, start, end, seed);
+    for (let slot = index.find(hash, -1); slot !== -1; slot = index.find(hash, slot + 1)) {
+      const item = index.referenceAt(hash, slot) - 1;
+      const from = ranges[3 * item + 1];
+      const isSameLength = ranges[3 * item + 2] - from === end - start;
+      if (isSameLength && equalBytes(this.sources[ranges[3 * item]], from, bytes, start, end - start))
+        return item;
+    }
+    this.add(bytes, start, end, score);
+    index.insert(hash, this.size);
+    return -1;
+  }
+
+  /** Sorts by score and, if asked, then by member. Items that compare equal keep their order in both directions. */
+  sort(direction: 1 | -1 = 1, comparesMembers = true): this {
+    const { size } = this;
+    this.direction = direction;
+    this.comparesMembers = comparesMembers;
+    for (let from = 0; from < size; from += RUN_LENGTH) this.sortRun(from, Math.min(size, from + RUN_LENGTH));
+    for (let length = RUN_LENGTH; length < size; length *= 2)
+      for (let from = 0; from + length < size; from += 2 * length)
+        this.merge(from, from + length, Math.min(size, from + 2 * length));
+    return this;
+  }
+
+  /** Goes to the member at a rank. Until the list is sorted, that is the item with this number. */
+  seekRank(rank: number): void {
+    const { ranges } = this;
+    const item = (this.item = this.order[rank]);
+    this.bytes = this.sources[ranges[3 * item]];
+    this.start = ranges[3 * item + 1];
+    this.end = ranges[3 * item + 2];
+    this.score = this.scores[item];
+  }
+
+  private sortRun(from: number, to: number): void {
+    const { order } = this;
+    for (let i = from + 1; i < to; i++) {
+      const item = order[i];
+      let at = i;
+      for (; at > from && this.isAfter(order[at - 1], item); at--) order[at] = order[at - 1];
+      order[at] = item;
+    }
+  }
+
+  private merge(from: number, middle: number, to: number): void {
+    const { order, merged } = this;
+    if (!this.isAfter(order[middle - 1], order[middle])) return;
+    for (let i = from; i < middle; i++) merged[i] = order[i];
+    for (let left = from, right = middle, at = from; left < middle; at++)
+      order[at] = right < to && this.isAfter(merged[left], order[right]) ? order[right++] : merged[left++];
+  }
+
+  private isAfter(first: number, second: number): boolean {
+    const { scores, ranges, sources, direction } = this;
+    if (scores[first] !== scores[second]) return scores[first] > scores[second] === (direction === 1);
+    if (!this.comparesMembers) return false;
+    const a = 3 * first;
+    const b = 3 * second;
+    const difference = compareRanges(
+      sources[ranges[a]],
+      ranges[a + 1],
+      ranges[a + 2],
+      sources[ranges[b]],
+      ranges[b + 1],
+      ranges[b + 2],
+    );
+    return direction === 1 ? difference > 0 : difference < 0;
+  }
+
+  private resize(capacity: number, keptItems: number): void {
+    const { scores, ranges, order } = this;
+    (this.scores = new Float64Array(capacity)).set(scores.subarray(0, keptItems));
+    (this.ranges = new Uint32Array(3 * capacity)).set(ranges.subarray(0, 3 * keptItems));
+    (this.order = new Int32Array(capacity)).set(order.subarray(0, keptItems));
+    this.merged = new Int32Array(capacity);
+  }
+}
+
+/** The lists of the running command, which clears them before and after their use. */
+export const collected = new ScoredList();
+export const auxiliary = new ScoredList();
