@@ -15,7 +15,7 @@ import { setCommands } from './sets/index.js';
 
 import { sortedSetCommands } from './sorted-sets/index.js';
 
-// TO CONVERT: import { streamCommands } from './streams/index.js';
+import { streamCommands } from './streams/index.js';
 
 import { stringCommands } from './strings/index.js';
 import { transactionCommands } from './transactions.js';
@@ -36,7 +36,7 @@ export const dataCommands: readonly CommandSpec[] = [
 
   ...geoCommands,
 
-  // TO CONVERT: ...streamCommands,
+  ...streamCommands,
 
   ...transactionCommands,
   ...pubsubCommands,

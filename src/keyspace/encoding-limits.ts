@@ -22,6 +22,9 @@ export interface EncodingLimits {
   readonly streamNodeMaxBytes: number;
   /** 0 means no limit. */
   readonly streamNodeMaxEntries: number;
+  /** For streams without limits of their own: how long, and how many, message ids of a producer are remembered. */
+  readonly streamIdmpDurationSeconds: number;
+  readonly streamIdmpMaxSize: number;
 }
 
 export const DEFAULT_ENCODING_LIMITS: EncodingLimits = {
@@ -36,4 +39,6 @@ export const DEFAULT_ENCODING_LIMITS: EncodingLimits = {
   zsetMaxListpackValue: 64,
   streamNodeMaxBytes: 4096,
   streamNodeMaxEntries: 100,
+  streamIdmpDurationSeconds: 100,
+  streamIdmpMaxSize: 100,
 };

@@ -155,7 +155,7 @@ export abstract class Value {
     this.showOutside(long);
   }
 
-  private copyTo(detached: DetachedValue, outside: LargeValue | undefined): DetachedValue {
+  protected copyTo(detached: DetachedValue, outside: LargeValue | undefined): DetachedValue {
     detached.variant = this.variant;
     if (outside !== undefined) detached.setLarge(outside);
     else {
@@ -180,6 +180,17 @@ export class DetachedValue extends Value {
   setLarge(large: LargeValue): void {
     this.outside?.free();
     this.showOutside(large);
+  }
+
+  /** As {@link LargeValue.freeze}, for a value that is a part of a large one. */
+  freezePart(): DetachedValue {
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.freeze());
+  }
+
+  /** As {@link LargeValue.relocate}. */
+  relocate(): void {
+    this.outside?.relocate();
+    this.showOutside(this.outside);
   }
 
   /** Gives the memory back at once, if no key has taken the value. */

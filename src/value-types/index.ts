@@ -11,21 +11,11 @@ import { SET } from './set/type.js';
 
 import { SORTED_SET } from './sorted-set/type.js';
 
-// TO CONVERT: import { STREAM } from './stream/type.js';
+import { STREAM } from './stream/type.js';
 import { STRING } from './string/type.js';
 import type { LoadStep, ValueType } from './value-type.js';
 
-const TYPES: readonly ValueType[] = [
-  STRING,
-  LIST,
-
-  SET,
-
-  SORTED_SET,
-
-  HASH,
-  // TO CONVERT: STREAM,
-];
+const TYPES: readonly ValueType[] = [STRING, LIST, SET, SORTED_SET, HASH, STREAM];
 
 const BY_CODE: ValueType[] = [];
 for (const type of TYPES) BY_CODE[type.code] = type;

@@ -43,8 +43,8 @@ const DATA_COMMANDS: readonly Difference[] = [
     changesState: true,
   },
   {
-    oracles: CURRENT_ORACLES,
-    reason: 'Only they know the id `+` of XREAD.',
+    oracles: ['redis'],
+    reason: 'It does not know the id `+` of XREAD.',
     subjects: [/^xread .*\+/i],
   },
   {

@@ -1,247 +1,182 @@
-/** XADD, XTRIM, XDEL, XLEN and XSETID. */
-import {
-  formatStreamId,
-  makeStreamId,
-  MAX_STREAM_ID,
-  MIN_STREAM_ID,
-  nextStreamId,
-  streamIdMs,
-  type StreamId,
-} from '../../keyspace/values/stream-id.js';
-import { LARGEST_NODE_BYTES, StreamValue } from '../../keyspace/values/stream-value.js';
-import { isWord } from '../../resp/ascii.js';
+/** XADD, and XSETID, which sets the id that the next entry must exceed. */
+import type { Entry } from '../../keyspace/entry.js';
+import { keyEvent } from '../../keyspace/key-events.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { EventClass } from '../../server/keys/notifications.js';
-import { integerArgument } from '../arguments.js';
+import { StreamId } from '../../value-types/stream/stream-id.js';
+import { LARGEST_NODE_BYTES, type Stream } from '../../value-types/stream/stream.js';
+import { STREAM } from '../../value-types/stream/type.js';
+import { integerAt } from '../arguments.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
-import { collectionForWrite, notify, readCollection } from '../lookups.js';
-import { streamIdArgument } from './ids.js';
-import { greatestId, writeStreamId } from './replies.js';
-import { rewriteTrim, trim, trimOptions } from './trim.js';
+import { writeAs } from '../lookups.js';
+import { idempotence } from './idempotence.js';
+import { idAt, INVALID_ID, refuse } from './ids.js';
+import { withId } from './propagation.js';
+import { MODE_SYNTAX } from './references.js';
+import { writeId } from './replies.js';
+import { GROWS, updates, VARIES } from './traits.js';
+import { REFUSED, TRIM_SYNTAX, trimming, XTRIM } from './trimming.js';
+
+const XADD = keyEvent('Stream', 'xadd');
+const XSETID = keyEvent('Stream', 'xsetid');
+
+export const addCommands = [
+  updates(
+    `xadd key@0 [NOMKSTREAM^6.2.0] ${MODE_SYNTAX} [idmp<IDMPAUTO=pid|IDMP=idmp{pid iid}>^8.6.0] [trim{${TRIM_SYNTAX}}] id-selector<*(auto-id)|id> data{field value}...`,
+    -5,
+    '5.0.0',
+    'Appends an entry to a stream.',
+    xadd,
+    {
+      ...GROWS,
+      ...VARIES,
+      complexity: 'O(1), O(N) in the entries trimmed',
+      changes: [
+        '6.2.0 `NOMKSTREAM`, `MINID` and `LIMIT`',
+        '7.0.0 ids of the form `<ms>-*`',
+        '8.2.0 `KEEPREF`, `DELREF` and `ACKED`',
+      ],
+    },
+  ),
+  updates(
+    'xsetid key@0 last-id [ENTRIESADDED=entries-added:integer^7.0.0] [MAXDELETEDID=max-deleted-id^7.0.0]',
+    -3,
+    '5.0.0',
+    'Sets the last id of a stream.',
+    xsetid,
+    { ...GROWS, changes: ['7.0.0 the options `ENTRIESADDED` and `MAXDELETEDID`'] },
+  ),
+];
 
 /** The id argument of XADD: `*`, `<ms>-*` or a complete id. */
-type WantedId = 'next' | { readonly sequenceOf: StreamId } | { readonly exact: StreamId };
+type IdForm = 'next' | 'next-sequence' | 'exact';
 
-const ID_TOO_SMALL = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
+const DASH = 45;
+const ASTERISK = 42;
 
-export function addEntry(client: Client, args: string[]): void {
-  const { database, reply, server } = client;
-  const key = args[1];
-  const options = trimOptions(client, args, true);
-  if (options === null) return;
-  const { trimming, next: idIndex, makeStream } = options;
-  const wanted = wantedId(client, args[idIndex]);
-  if (wanted === null) return;
-  if (options.problem !== null) {
-    reply.error(options.problem);
-    return;
+const id = new StreamId();
+const maxDeletedId = new StreamId();
+
+function xadd(client: Client, request: Request): void {
+  trimming.reset();
+  idempotence.reset();
+  let makesStream = true;
+  let idIndex = 2;
+  while (idIndex < request.count && !request.is(idIndex, '*')) {
+    let next = trimming.readOption(client, request, idIndex);
+    if (next === idIndex) next = idempotence.readOption(client, request, idIndex);
+    if (next === REFUSED) return;
+    if (next === idIndex && !request.isWord(idIndex, 'nomkstream')) break;
+    if (next === idIndex) makesStream = false;
+    idIndex = Math.max(next, idIndex + 1);
   }
+  const form = idIndex < request.count ? idFormAt(client, request, idIndex) : 'next';
+  if (form === null || !trimming.complete(client, false)) return;
   const first = idIndex + 1;
-  if (args.length - first < 2 || (args.length - first) % 2 === 1) {
-    reply.error(wrongArgumentCount('xadd'));
+  if (request.count - first < 2 || (request.count - first) % 2 === 1)
+    return client.reply.error(wrongArgumentCount('xadd'));
+  if (form === 'exact' && id.isMin)
+    return client.reply.error('ERR The ID specified in XADD must be greater than 0-0');
+  const entry = client.database.at(request, 1);
+  const stream = writeAs(client, entry, STREAM);
+  if (stream === null) return;
+  if (!makesStream && !entry.exists) return client.reply.nullBulk();
+  if (idempotence.isWanted && idempotence.answersDuplicate(client, request, stream, first, form === 'next'))
     return;
-  }
-  if (typeof wanted === 'object' && 'exact' in wanted && wanted.exact === MIN_STREAM_ID) {
-    reply.error('ERR The ID specified in XADD must be greater than 0-0');
-    return;
-  }
-  const known = collectionForWrite(client, key, 'stream');
-  if (known === null) return;
-  if (known === undefined && !makeStream) {
-    reply.nullBulk();
-    return;
-  }
-  const stream = known ?? new StreamValue(server.keyspace.limits);
-  const id = idFor(client, stream, wanted);
-  if (id === null) return;
-  if (!fitsNode(args, first)) {
-    reply.error('ERR Elements are too large to be stored');
-    return;
-  }
-  if (known === undefined) database.add(key, stream);
-  append(stream, id, args, first);
-  writeStreamId(client, id);
-  database.modified(key);
-  notify(client, EventClass.Stream, 'xadd', key);
-  const propagated = [...args];
-  if (trimming !== null) {
-    if (trim(stream, trimming) > 0) notify(client, EventClass.Stream, 'xtrim', key);
-    rewriteTrim(propagated, stream, trimming);
-  }
-  propagated[idIndex] = formatStreamId(id);
-  client.server.dispatcher.propagateTexts(client, propagated);
-  database.ready(key);
+  if (chooseId(client, stream, form)) add(client, request, entry, stream, first);
 }
 
-/**
- * Whether an entry fits into a node of a stream. RDB files store a node as one listpack, whose size is
- * limited.
- */
-function fitsNode(args: readonly string[], first: number): boolean {
-  let sizeBytes = 0;
-  for (let i = first; i < args.length; i++) sizeBytes += args[i].length;
-  return sizeBytes <= LARGEST_NODE_BYTES;
+function add(client: Client, request: Request, entry: Entry, stream: Stream, first: number): void {
+  let argumentBytes = 0;
+  for (let i = first; i < request.count; i++) argumentBytes += request.lengthOf(i);
+  if (argumentBytes > LARGEST_NODE_BYTES)
+    return client.reply.error('ERR Elements are too large to be stored');
+  if (!entry.exists) stream.create();
+  stream.append(id, request, first, argumentBytes);
+  if (idempotence.isWanted) idempotence.record(request, stream, id);
+  writeId(client.reply, id);
+  entry.changed(XADD);
+  if (trimming.trim(client, entry, stream) > 0) entry.notify(XTRIM);
+  const optionCount = trimming.propagatedCount + idempotence.propagatedCount;
+  const writer = client.server.dispatcher.propagateAs(client, 3 + optionCount + request.count - first);
+  if (writer !== null) {
+    idempotence.propagate(writer.text('XADD').copy(request, 1), request);
+    trimming.propagate(writer, request, stream);
+    withId(writer, id).copy(request, first, request.count);
+  }
+  trimming.finish(client, entry, stream);
+  entry.ready();
 }
 
-function append(stream: StreamValue, id: StreamId, args: readonly string[], first: number): void {
-  const fields: string[] = [];
-  const values: string[] = [];
-  for (let i = first; i < args.length; i += 2) {
-    fields.push(args[i]);
-    values.push(args[i + 1]);
-  }
-  stream.append(id, fields, values);
-}
-
-function wantedId(client: Client, text: string | undefined): WantedId | null {
-  if (text === undefined) {
-    client.reply.error(wrongArgumentCount('xadd'));
-    return null;
-  }
-  if (text === '*') return 'next';
-  if (text.endsWith('-*')) {
-    const sequenceOf = streamIdArgument(client, text.slice(0, -2));
-    return sequenceOf === null ? null : { sequenceOf };
-  }
-  const exact = streamIdArgument(client, text);
-  return exact === null ? null : { exact };
-}
-
-/** The id of the entry to add; null after an error. */
-function idFor(client: Client, stream: StreamValue, wanted: WantedId): StreamId | null {
-  const { lastId } = stream;
-  if (lastId === MAX_STREAM_ID) {
-    client.reply.error('ERR The stream has exhausted the last possible ID, unable to add more items');
-    return null;
-  }
-  let id: StreamId | null;
-  if (wanted === 'next') {
-    const now = makeStreamId(client.server.keyspace.nowMs, 0);
-    id = streamIdMs(now) > streamIdMs(lastId) ? now : nextStreamId(lastId);
-  } else if ('exact' in wanted) {
-    id = wanted.exact;
-  } else {
-    const ms = streamIdMs(wanted.sequenceOf);
-    id = streamIdMs(lastId) === ms ? nextStreamId(lastId) : wanted.sequenceOf;
-    // The sequence numbers of this millisecond are exhausted. The client asked for this millisecond, so the
-    // next one is not used.
-    if (id !== null && streamIdMs(id) !== ms) id = null;
-  }
-  if (id !== null && id > lastId) return id;
-  client.reply.error(ID_TOO_SMALL);
+/** Reads as much of the id as the argument has. Null after an error. */
+function idFormAt(client: Client, request: Request, index: number): IdForm | null {
+  if (request.is(index, '*')) return 'next';
+  const { buffer } = request;
+  const [start, end] = [request.startOf(index), request.endOf(index)];
+  const lacksSequence = buffer[end - 1] === ASTERISK && buffer[end - 2] === DASH;
+  if (
+    !id.parse(buffer, start, lacksSequence ? end - 2 : end) ||
+    (lacksSequence && buffer.indexOf(DASH, start) !== end - 2)
+  )
+    client.reply.error(INVALID_ID);
+  else if (idempotence.isWanted && !client.isTrusted)
+    client.reply.error('ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs');
+  else return lacksSequence ? 'next-sequence' : 'exact';
   return null;
 }
 
-export function trimStream(client: Client, args: string[]): void {
-  const key = args[1];
-  const options = trimOptions(client, args, false);
-  if (options === null) return;
-  if (options.problem !== null || options.trimming === null) {
-    client.reply.error(options.problem ?? SYNTAX_ERROR);
-    return;
+/** Completes the id of the new entry. Returns false after an error. */
+function chooseId(client: Client, { lastId }: Stream, form: IdForm): boolean {
+  if (lastId.isMax)
+    return refuse(client, 'ERR The stream has exhausted the last possible ID, unable to add more items');
+  if (form === 'next') {
+    if (id.setParts(client.server.keyspace.nowMs, 0).compare(lastId) <= 0) id.set(lastId).step(1);
+    return true;
   }
-  const stream = collectionForWrite(client, key, 'stream');
-  if (stream === null) return;
-  const removed = stream === undefined ? 0 : trim(stream, options.trimming);
-  if (stream !== undefined && removed > 0) {
-    notify(client, EventClass.Stream, 'xtrim', key);
-    const propagated = [...args];
-    rewriteTrim(propagated, stream, options.trimming);
-    client.server.dispatcher.propagateTexts(client, propagated);
-    client.database.modified(key, removed);
-  }
-  client.reply.integer(removed);
+  const follows = form === 'next-sequence' && id.hasMsOf(lastId);
+  if (follows) id.set(lastId).step(1);
+  // When the sequence numbers of the wanted millisecond are exhausted, the next one is not used.
+  const isValid = follows ? id.hasMsOf(lastId) : id.compare(lastId) > 0;
+  return (
+    isValid ||
+    refuse(client, 'ERR The ID specified in XADD is equal or smaller than the target stream top item')
+  );
 }
 
-export function deleteEntries(client: Client, args: string[]): void {
-  const key = args[1];
-  const stream = collectionForWrite(client, key, 'stream');
-  if (stream === undefined) client.reply.integer(0);
-  if (stream === undefined || stream === null) return;
-  const ids = idsFrom(client, args, 2);
-  if (ids === null) return;
-  let deleted = 0;
-  for (const id of ids) if (stream.delete(id)) deleted++;
-  if (deleted > 0) {
-    client.database.modified(key, deleted);
-    notify(client, EventClass.Stream, 'xdel', key);
-  }
-  client.reply.integer(deleted);
-}
-
-/**
- * The ids from argument `from` on; null after an error, so that the command changes either all entries or
- * none.
- */
-export function idsFrom(client: Client, args: readonly string[], from: number): StreamId[] | null {
-  const ids: StreamId[] = [];
-  for (let i = from; i < args.length; i++) {
-    const id = streamIdArgument(client, args[i]);
-    if (id === null) return null;
-    ids.push(id);
-  }
-  return ids;
-}
-
-export function streamLength(client: Client, args: string[]): void {
-  const stream = readCollection(client, args[1], 'stream');
-  if (stream !== null) client.reply.integer(stream?.length ?? 0);
-}
-
-/**
- * XSETID: sets the last id and the counters of a stream. Replicas and append-only logs need it to restore a
- * stream.
- */
-export function setLastId(client: Client, args: string[]): void {
+function xsetid(client: Client, request: Request): void {
   const { reply } = client;
-  const id = streamIdArgument(client, args[2]);
-  if (id === null) return;
-  let entriesAdded: number | null = null;
-  let maxDeletedId: StreamId | null = null;
-  for (let i = 3; i < args.length; i += 2) {
-    if (isWord(args[i], 'entriesadded') && i + 1 < args.length) {
-      entriesAdded = integerArgument(client, args[i + 1]);
+  if (!idAt(client, request, 2, id)) return;
+  let entriesAdded = -1;
+  maxDeletedId.setParts(0, 0);
+  for (let i = 3; i < request.count; i += 2) {
+    if (i + 1 < request.count && request.isWord(i, 'entriesadded')) {
+      entriesAdded = integerAt(client, request, i + 1);
       if (Number.isNaN(entriesAdded)) return;
-      if (entriesAdded < 0) {
-        reply.error('ERR entries_added must be positive');
-        return;
-      }
-    } else if (isWord(args[i], 'maxdeletedid') && i + 1 < args.length) {
-      maxDeletedId = streamIdArgument(client, args[i + 1]);
-      if (maxDeletedId === null) return;
-      if (id < maxDeletedId) {
-        reply.error('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
-        return;
-      }
-    } else {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+      if (entriesAdded < 0) return reply.error('ERR entries_added must be positive');
+    } else if (i + 1 < request.count && request.isWord(i, 'maxdeletedid')) {
+      if (!idAt(client, request, i + 1, maxDeletedId)) return;
+      if (id.compare(maxDeletedId) < 0)
+        return reply.error(
+          'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
+        );
+    } else return reply.error(SYNTAX_ERROR);
   }
-  const stream = collectionForWrite(client, args[1], 'stream');
-  if (stream === undefined) reply.error(NO_SUCH_KEY);
-  if (stream === undefined || stream === null) return;
-  const problem = problemOfLastId(stream, id, entriesAdded);
-  if (problem !== null) {
-    reply.error(problem);
-    return;
-  }
-  stream.lastId = id;
-  if (entriesAdded !== null) stream.entriesAdded = entriesAdded;
-  if (maxDeletedId !== null && maxDeletedId !== MIN_STREAM_ID) stream.maxDeletedId = maxDeletedId;
+  const entry = client.database.at(request, 1);
+  const stream = writeAs(client, entry, STREAM);
+  if (stream === null) return;
+  if (!entry.exists) return reply.error(NO_SUCH_KEY);
+  if (id.compare(stream.maxDeletedId) < 0)
+    return reply.error('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id');
+  if (stream.cursor.last() && id.compare(stream.cursor.id) < 0)
+    return reply.error('ERR The ID specified in XSETID is smaller than the target stream top item');
+  if (entriesAdded !== -1 && stream.size > entriesAdded)
+    return reply.error('ERR The entries_added specified in XSETID is smaller than the target stream length');
+  stream.setCounters(
+    id,
+    maxDeletedId.isMin ? stream.maxDeletedId : maxDeletedId,
+    entriesAdded === -1 ? stream.entriesAdded : entriesAdded,
+  );
   reply.ok();
-  client.server.keyspace.dirty++;
-  notify(client, EventClass.Stream, 'xsetid', args[1]);
-}
-
-function problemOfLastId(stream: StreamValue, id: StreamId, entriesAdded: number | null): string | null {
-  if (id < stream.maxDeletedId) {
-    return 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id';
-  }
-  const greatest = greatestId(stream);
-  if (greatest === null) return null;
-  if (id < greatest) return 'ERR The ID specified in XSETID is smaller than the target stream top item';
-  return entriesAdded !== null && stream.length > entriesAdded
-    ? 'ERR The entries_added specified in XSETID is smaller than the target stream length'
-    : null;
+  entry.keyspace.dirty++;
+  entry.notify(XSETID);
 }

@@ -1,232 +1,215 @@
 /** XCLAIM and XAUTOCLAIM: move pending entries to another consumer. */
-import type { PendingEntry, StreamConsumer, StreamGroup } from '../../keyspace/values/stream-group.js';
-import {
-  formatStreamId,
-  MIN_STREAM_ID,
-  parseStreamId,
-  type StreamId,
-} from '../../keyspace/values/stream-id.js';
-import type { StreamEntry } from '../../keyspace/values/stream-node.js';
-import type { StreamValue } from '../../keyspace/values/stream-value.js';
-import { isWord } from '../../resp/ascii.js';
+import type { Entry } from '../../keyspace/entry.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { integerArgument, integerInRange } from '../arguments.js';
+import { MARK_LENGTH, type EntryCursor } from '../../value-types/stream/entries/cursor.js';
+import type { Consumer, Group } from '../../value-types/stream/groups/group.js';
+import { MIN_ID, StreamId } from '../../value-types/stream/stream-id.js';
+import { STREAM } from '../../value-types/stream/type.js';
+import { integerAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { collectionForWrite } from '../lookups.js';
-import { findOrAddConsumer } from './consumers.js';
-import { propagateClaim, propagateGroupPosition } from './group-propagation.js';
-import { intervalStart, streamIdArgument } from './ids.js';
-import { writeEntry, writeStreamId } from './replies.js';
+import { writeAs } from '../lookups.js';
+import { groupOfKey, visitConsumer } from './groups.js';
+import { boundAt, idAt, parseId, refuse } from './ids.js';
+import { propagateClaim, propagatePosition } from './propagation.js';
+import { writeEntry, writeId } from './replies.js';
+import { DELETES, updates, VARIES } from './traits.js';
 
-interface ClaimOptions {
-  /** The delivery time to set; null for the current time. */
-  deliveredAtMs: number | null;
-  deliveryCount: number | null;
-  /** FORCE: also claim entries that are not pending. */
-  force: boolean;
-  justIds: boolean;
-  lastId: StreamId;
-}
+export const claimCommands = [
+  updates(
+    'xclaim key@0 group consumer min-idle-time ID:string... [IDLE=ms:integer] [TIME=unix-time-milliseconds:unix-time] [RETRYCOUNT=count:integer] [FORCE] [JUSTID] [LASTID=lastid]',
+    -6,
+    '5.0.0',
+    'Hands pending entries to a consumer.',
+    xclaim,
+    VARIES,
+  ),
+  updates(
+    'xautoclaim key@0 group consumer min-idle-time start [COUNT=count:integer] [JUSTID]',
+    -6,
+    '6.2.0',
+    'Hands idle pending entries to a consumer.',
+    xautoclaim,
+    {
+      ...DELETES,
+      ...VARIES,
+      changes: ['7.0.0 a third element of the reply: entries that were claimed but no longer existed'],
+      complexity: 'O(N) in the count',
+    },
+  ),
+];
 
 /** XAUTOCLAIM examines at most this many entries for each one of its COUNT. */
 const EXAMINATIONS_PER_CLAIM = 10;
 const DEFAULT_COUNT = 100;
 const HIGHEST_COUNT = 2 ** 63 / 16;
 
-/** The stream and group of `args[1]` and `args[2]`; null after an error. */
-function groupOf(
+const id = new StreamId();
+/** The options of the running XCLAIM. A negative `deliveryCount` stands for none. */
+const options = {
+  deliveredAtMs: 0,
+  deliveryCount: -1,
+  isForced: false,
+  justIds: false,
+  lastId: new StreamId(),
+};
+
+/** Makes an entry pending for a consumer, and propagates that. */
+export function deliver(
   client: Client,
-  args: readonly string[],
-): { stream: StreamValue; group: StreamGroup } | null {
-  const stream = collectionForWrite(client, args[1], 'stream');
-  if (stream === null) return null;
-  const group = stream?.group(args[2]);
-  if (stream !== undefined && group !== undefined) return { stream, group };
-  client.reply.error(`NOGROUP No such key '${args[1]}' or consumer group '${args[2]}'`);
-  return null;
+  entry: Entry,
+  group: Group,
+  consumer: Consumer,
+  delivered: StreamId,
+  deliveryCount: number,
+  atMs = entry.keyspace.nowMs,
+): void {
+  group.pending.put(delivered, consumer, atMs, deliveryCount);
+  consumer.activeAtMs = entry.keyspace.nowMs;
+  propagateClaim(client, entry, group, consumer);
 }
 
-export function claim(client: Client, args: string[]): void {
-  const { server } = client;
-  const key = args[1];
-  const found = groupOf(client, args);
-  if (found === null) return;
-  const { stream, group } = found;
-  const minIdleMs = integerArgument(client, args[4], 'ERR Invalid min-idle-time argument for XCLAIM');
-  if (Number.isNaN(minIdleMs)) return;
-  const ids: StreamId[] = [];
-  let next = 5;
-  for (; next < args.length; next++) {
-    const id = parseStreamId(args[next], 0);
-    if (id === null) break;
-    ids.push(id);
+/** Removes the current pending entry, whose entry has been deleted. A replica does the same when it claims it. */
+function drop(client: Client, entry: Entry, group: Group, claimer: Consumer): void {
+  propagateClaim(client, entry, group, group.pending.consumer ?? claimer);
+  group.pending.remove(group.pending.current.id);
+  entry.keyspace.dirty++;
+}
+
+function writeClaimed(
+  reply: ReplySink,
+  cursor: EntryCursor,
+  marks: readonly number[],
+  justIds: boolean,
+): void {
+  reply.arrayHeader(marks.length / MARK_LENGTH);
+  for (let at = 0; at < marks.length; at += MARK_LENGTH) {
+    cursor.returnTo(marks, at);
+    if (justIds) writeId(reply, cursor.id);
+    else writeEntry(reply, cursor);
   }
-  const options = claimOptions(client, args, next);
-  if (options === null) return;
-  server.dispatcher.suppressPropagation();
-  const moved = options.lastId > group.lastDeliveredId;
-  if (moved) group.lastDeliveredId = options.lastId;
-  const { consumer } = findOrAddConsumer(client, key, group, args[3]);
-  consumer.seenAtMs = server.keyspace.nowMs;
-  let changes = 0;
-  const claimed: StreamEntry[] = [];
-  for (const id of ids) {
-    const pending = group.pending.get(id);
-    const entry = stream.get(id);
-    if (entry === undefined) {
-      if (pending === undefined) continue;
-      drop(client, key, group, pending);
-      changes++;
-      continue;
+}
+
+function xclaim(client: Client, request: Request): void {
+  const { keyspace, dispatcher } = client.server;
+  const entry = client.database.at(request, 1);
+  const stream = writeAs(client, entry, STREAM);
+  const group = groupOfKey(client, request, stream);
+  if (stream === null || group === undefined) return;
+  const minIdleMs = integerAt(client, request, 4, 'ERR Invalid min-idle-time argument for XCLAIM');
+  let idsEnd = 5;
+  while (idsEnd < request.count && parseId(request, idsEnd, id)) idsEnd++;
+  if (Number.isNaN(minIdleMs) || !readOptions(client, request, idsEnd)) return;
+  dispatcher.suppressPropagation();
+  const { pending, lastDeliveredId } = group;
+  const { cursor } = stream;
+  const hasMoved = options.lastId.compare(lastDeliveredId) > 0;
+  if (hasMoved) lastDeliveredId.set(options.lastId);
+  const consumer = visitConsumer(entry, group, request, 3);
+  const dirtyBefore = keyspace.dirty;
+  const claimed: number[] = [];
+  for (let i = 5; i < idsEnd; i++) {
+    parseId(request, i, id);
+    const isPending = pending.find(id);
+    if (!cursor.find(id)) {
+      if (isPending) drop(client, entry, group, consumer);
+    } else if (
+      isPending ? minIdleMs <= 0 || pending.current.isIdle(keyspace.nowMs, minIdleMs) : options.isForced
+    ) {
+      const deliveries = (isPending ? pending.current.deliveryCount : 1) + (options.justIds ? 0 : 1);
+      const deliveryCount = options.deliveryCount < 0 ? deliveries : options.deliveryCount;
+      deliver(client, entry, group, consumer, id, deliveryCount, options.deliveredAtMs);
+      cursor.mark(claimed);
+      keyspace.dirty++;
     }
-    if (pending === undefined && !options.force) continue;
-    if (pending !== undefined && minIdleMs > 0 && server.keyspace.nowMs - pending.deliveredAtMs < minIdleMs) {
-      continue;
-    }
-    propagateClaim(client, key, group, take(client, group, consumer, id, pending, options));
-    claimed.push(entry);
-    changes++;
   }
-  if (moved && changes === 0) {
-    propagateGroupPosition(client, key, group);
-    changes++;
+  if (hasMoved && keyspace.dirty === dirtyBefore) {
+    propagatePosition(client, entry, group);
+    keyspace.dirty++;
   }
-  server.keyspace.dirty += changes;
-  writeClaimed(client, claimed, options.justIds);
+  stream.updateVariant();
+  writeClaimed(client.reply, cursor, claimed, options.justIds);
+  // A client that waits in XREADGROUP with CLAIM may get these entries earlier than it has computed.
+  if (options.isForced || options.deliveredAtMs < keyspace.nowMs) entry.ready();
 }
 
-/** Assigns a pending entry to the consumer. */
-function take(
-  client: Client,
-  group: StreamGroup,
-  consumer: StreamConsumer,
-  id: StreamId,
-  pending: PendingEntry | undefined,
-  options: ClaimOptions,
-): PendingEntry {
+function readOptions(client: Client, request: Request, from: number): boolean {
   const { nowMs } = client.server.keyspace;
-  const deliveries = pending?.deliveryCount ?? 1;
-  const deliveryCount = options.deliveryCount ?? (options.justIds ? deliveries : deliveries + 1);
-  consumer.activeAtMs = nowMs;
-  return group.assign(id, consumer, options.deliveredAtMs ?? nowMs, deliveryCount);
-}
-
-/** Removes a pending entry whose stream entry has been deleted. */
-function drop(client: Client, key: string, group: StreamGroup, pending: PendingEntry): void {
-  propagateClaim(client, key, group, pending);
-  group.acknowledge(pending.key);
-}
-
-function writeClaimed(client: Client, claimed: readonly StreamEntry[], justIds: boolean): void {
-  client.reply.arrayHeader(claimed.length);
-  for (const entry of claimed) {
-    if (justIds) writeStreamId(client, entry.id);
-    else writeEntry(client, entry);
-  }
-}
-
-function claimOptions(client: Client, args: readonly string[], from: number): ClaimOptions | null {
-  const { nowMs } = client.server.keyspace;
-  const options: ClaimOptions = {
-    deliveredAtMs: null,
-    deliveryCount: null,
-    force: false,
-    justIds: false,
-    lastId: MIN_STREAM_ID,
-  };
-  for (let i = from; i < args.length; i++) {
-    const hasMore = i + 1 < args.length;
-    if (isWord(args[i], 'force')) {
-      options.force = true;
-    } else if (isWord(args[i], 'justid')) {
-      options.justIds = true;
-    } else if (isWord(args[i], 'idle') && hasMore) {
-      const idleMs = integerArgument(client, args[++i], 'ERR Invalid IDLE option argument for XCLAIM');
-      if (Number.isNaN(idleMs)) return null;
-      options.deliveredAtMs = nowMs - idleMs;
-    } else if (isWord(args[i], 'time') && hasMore) {
-      options.deliveredAtMs = integerArgument(
+  let atMs = nowMs;
+  options.deliveryCount = -1;
+  options.isForced = options.justIds = false;
+  options.lastId.set(MIN_ID);
+  for (let i = from; i < request.count; i++) {
+    const hasMore = i + 1 < request.count;
+    if (request.isWord(i, 'force')) options.isForced = true;
+    else if (request.isWord(i, 'justid')) options.justIds = true;
+    else if (hasMore && request.isWord(i, 'idle'))
+      atMs = nowMs - integerAt(client, request, ++i, 'ERR Invalid IDLE option argument for XCLAIM');
+    else if (hasMore && request.isWord(i, 'time'))
+      atMs = integerAt(client, request, ++i, 'ERR Invalid TIME option argument for XCLAIM');
+    else if (hasMore && request.isWord(i, 'retrycount'))
+      options.deliveryCount = integerAt(
         client,
-        args[++i],
-        'ERR Invalid TIME option argument for XCLAIM',
+        request,
+        ++i,
+        'ERR Invalid RETRYCOUNT option argument for XCLAIM',
       );
-      if (Number.isNaN(options.deliveredAtMs)) return null;
-    } else if (isWord(args[i], 'retrycount') && hasMore) {
-      const count = integerArgument(client, args[++i], 'ERR Invalid RETRYCOUNT option argument for XCLAIM');
-      if (Number.isNaN(count)) return null;
-      options.deliveryCount = count < 0 ? null : count;
-    } else if (isWord(args[i], 'lastid') && hasMore) {
-      const id = streamIdArgument(client, args[++i]);
-      if (id === null) return null;
-      options.lastId = id;
-    } else {
-      client.reply.error(`ERR Unrecognized XCLAIM option '${args[i]}'`);
-      return null;
-    }
+    else if (!hasMore || !request.isWord(i, 'lastid'))
+      return refuse(client, `ERR Unrecognized XCLAIM option '${request.text(i)}'`);
+    else if (!idAt(client, request, ++i, options.lastId)) return false;
+    if (Number.isNaN(atMs + options.deliveryCount)) return false;
   }
-  // A client's clock may differ from this one. A delivery time that is negative or in the future becomes the
-  // current time.
-  const { deliveredAtMs } = options;
-  if (deliveredAtMs !== null && (deliveredAtMs < 0 || deliveredAtMs > nowMs)) options.deliveredAtMs = nowMs;
-  return options;
+  // A client's clock may differ from this one. A time that is negative or in the future becomes the current time.
+  options.deliveredAtMs = atMs < 0 || atMs > nowMs ? nowMs : atMs;
+  return true;
 }
 
-export function autoClaim(client: Client, args: string[]): void {
+function xautoclaim(client: Client, request: Request): void {
   const { reply, server } = client;
-  const key = args[1];
-  const minIdleMs = integerArgument(client, args[4], 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
-  if (Number.isNaN(minIdleMs)) return;
-  const start = intervalStart(client, args[5]);
-  if (start === null) return;
+  const minIdleMs = integerAt(client, request, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
+  if (Number.isNaN(minIdleMs) || !boundAt(client, request, 5, id, 'start')) return;
   let count = DEFAULT_COUNT;
   let justIds = false;
-  for (let i = 6; i < args.length; i++) {
-    if (isWord(args[i], 'count') && i + 1 < args.length) {
-      count = integerInRange(client, args[++i], 1, HIGHEST_COUNT, 'ERR COUNT must be > 0');
-      if (Number.isNaN(count)) return;
-    } else if (isWord(args[i], 'justid')) {
-      justIds = true;
-    } else {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+  for (let i = 6; i < request.count; i++) {
+    if (request.isWord(i, 'count') && i + 1 < request.count) {
+      count = request.integer(++i);
+      if (!(count >= 1 && count <= HIGHEST_COUNT)) return reply.error('ERR COUNT must be > 0');
+    } else if (request.isWord(i, 'justid')) justIds = true;
+    else return reply.error(SYNTAX_ERROR);
   }
-  const found = groupOf(client, args);
-  if (found === null) return;
-  const { stream, group } = found;
+  const entry = client.database.at(request, 1);
+  const stream = writeAs(client, entry, STREAM);
+  const group = groupOfKey(client, request, stream);
+  if (stream === null || group === undefined) return;
   server.dispatcher.suppressPropagation();
-  const { consumer } = findOrAddConsumer(client, key, group, args[3]);
-  consumer.seenAtMs = server.keyspace.nowMs;
-  const options: ClaimOptions = {
-    deliveredAtMs: null,
-    deliveryCount: null,
-    force: false,
-    justIds,
-    lastId: MIN_STREAM_ID,
-  };
-  const claimed: StreamEntry[] = [];
+  const consumer = visitConsumer(entry, group, request, 3);
+  const { pending } = group;
+  const { current } = pending;
+  const claimed: number[] = [];
   const deleted: StreamId[] = [];
-  let cursor: StreamId = MIN_STREAM_ID;
-  let examinationsLeft = count * EXAMINATIONS_PER_CLAIM;
-  group.pending.walk(start, (pending) => {
-    if (examinationsLeft-- === 0 || claimed.length + deleted.length === count) {
-      cursor = pending.key;
-      return false;
+  let has = pending.seek(id);
+  for (
+    let examinations = count * EXAMINATIONS_PER_CLAIM;
+    has && count > 0 && examinations > 0;
+    examinations--
+  ) {
+    if (!stream.cursor.find(current.id)) {
+      drop(client, entry, group, consumer);
+      deleted.push(new StreamId().set(current.id));
+      count--;
+    } else if (minIdleMs <= 0 || current.isIdle(server.keyspace.nowMs, minIdleMs)) {
+      deliver(client, entry, group, consumer, current.id, current.deliveryCount + (justIds ? 0 : 1));
+      stream.cursor.mark(claimed);
+      server.keyspace.dirty++;
+      count--;
     }
-    const entry = stream.get(pending.key);
-    if (entry === undefined) {
-      drop(client, key, group, pending);
-      deleted.push(pending.key);
-    } else if (minIdleMs <= 0 || server.keyspace.nowMs - pending.deliveredAtMs >= minIdleMs) {
-      propagateClaim(client, key, group, take(client, group, consumer, pending.key, pending, options));
-      claimed.push(entry);
-    }
-    return true;
-  });
-  server.keyspace.dirty += claimed.length + deleted.length;
+    has = pending.next();
+  }
+  stream.updateVariant();
   reply.arrayHeader(3);
-  reply.bulk(formatStreamId(cursor));
-  writeClaimed(client, claimed, justIds);
+  writeId(reply, has ? current.id : MIN_ID);
+  writeClaimed(reply, stream.cursor, claimed, justIds);
   reply.arrayHeader(deleted.length);
-  for (const id of deleted) writeStreamId(client, id);
+  for (const dropped of deleted) writeId(reply, dropped);
 }

@@ -1,49 +1,57 @@
-/** Stream ids as arguments: exact ones, and the ends of intervals. */
-import {
-  MAX_STREAM_ID,
-  MIN_STREAM_ID,
-  nextStreamId,
-  parseStreamId,
-  previousStreamId,
-  type StreamId,
-  type Uint64,
-} from '../../keyspace/values/stream-id.js';
+/** Stream ids as arguments. Each reader fills an id and returns true, or returns false after the error reply. */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
+import { MAX_ID, MIN_ID, StreamId } from '../../value-types/stream/stream-id.js';
 
-const MAX_SEQUENCE = 0xffff_ffff_ffff_ffffn;
-const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
+export const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 
-/** An id, whose sequence number may be omitted; null after an error. */
-export function streamIdArgument(client: Client, text: string, missingSequence: Uint64 = 0): StreamId | null {
-  const id = parseStreamId(text, missingSequence);
-  if (id === null) client.reply.error(INVALID_ID);
-  return id;
+const checked = new StreamId();
+
+/** Writes an error reply. */
+export function refuse(client: Client, error: string): false {
+  client.reply.error(error);
+  return false;
 }
 
-/** An id, or `-` or `+` for the lowest or highest one (XGROUP SETID). */
-export function edgeIdArgument(client: Client, text: string, missingSequence: Uint64): StreamId | null {
-  if (text === '-') return MIN_STREAM_ID;
-  return text === '+' ? MAX_STREAM_ID : streamIdArgument(client, text, missingSequence);
+/** Reads an id, whose sequence number may be omitted. It sends no reply. */
+export function parseId(request: Request, index: number, into: StreamId): boolean {
+  return into.parse(request.buffer, request.startOf(index), request.endOf(index));
 }
 
-/** The first id of an interval. The argument is `-`, an id, or `(id` to exclude that id. */
-export function intervalStart(client: Client, text: string): StreamId | null {
-  if (!isExclusive(text)) return edgeIdArgument(client, text, 0);
-  const excluded = streamIdArgument(client, text.slice(1), 0);
-  const start = excluded === null ? null : nextStreamId(excluded);
-  if (excluded !== null && start === null) client.reply.error('ERR invalid start ID for the interval');
-  return start;
+export function idAt(client: Client, request: Request, index: number, into: StreamId): boolean {
+  return parseId(request, index, into) || refuse(client, INVALID_ID);
 }
 
-/** The last id of an interval. The argument is `+`, an id, or `(id` to exclude that id. */
-export function intervalEnd(client: Client, text: string): StreamId | null {
-  if (!isExclusive(text)) return edgeIdArgument(client, text, MAX_SEQUENCE);
-  const excluded = streamIdArgument(client, text.slice(1), MAX_SEQUENCE);
-  const end = excluded === null ? null : previousStreamId(excluded);
-  if (excluded !== null && end === null) client.reply.error('ERR invalid end ID for the interval');
-  return end;
+/** Checks the ids in a range of arguments, so that a command changes either all entries or none. */
+export function areIds(client: Client, request: Request, from: number, to = request.count): boolean {
+  for (let i = from; i < to; i++) if (!idAt(client, request, i, checked)) return false;
+  return true;
 }
 
-function isExclusive(text: string): boolean {
-  return text.length > 1 && text.startsWith('(');
+/** Reads `-` or `+` as the lowest or highest id. It sends no reply. */
+export function parseEdge(request: Request, index: number, into: StreamId): boolean {
+  const isMin = request.is(index, '-');
+  if (!isMin && !request.is(index, '+')) return false;
+  into.set(isMin ? MIN_ID : MAX_ID);
+  return true;
+}
+
+/** An end of an interval: `-`, `+`, an id, or `(id` to exclude that id. */
+export function boundAt(
+  client: Client,
+  request: Request,
+  index: number,
+  into: StreamId,
+  side: 'start' | 'end',
+): boolean {
+  if (parseEdge(request, index, into)) return true;
+  const isExclusive = request.startsWith(index, '(');
+  const start = request.startOf(index) + (isExclusive ? 1 : 0);
+  if (!into.parse(request.buffer, start, request.endOf(index), side === 'end'))
+    return refuse(client, INVALID_ID);
+  return (
+    !isExclusive ||
+    into.step(side === 'end' ? -1 : 1) ||
+    refuse(client, `ERR invalid ${side} ID for the interval`)
+  );
 }

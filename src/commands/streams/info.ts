@@ -1,198 +1,195 @@
 /** XINFO: describes a stream, its groups and their consumers. */
-import type { PendingEntry, StreamConsumer, StreamGroup } from '../../keyspace/values/stream-group.js';
-import { MAX_STREAM_ID, MIN_STREAM_ID } from '../../keyspace/values/stream-id.js';
-import type { StreamValue } from '../../keyspace/values/stream-value.js';
-import { isWord } from '../../resp/ascii.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { integerArgument } from '../arguments.js';
+import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
+import type { Consumer, Group } from '../../value-types/stream/groups/group.js';
+import { lagOf } from '../../value-types/stream/groups/reading-position.js';
+import { MIN_ID, type StreamId } from '../../value-types/stream/stream-id.js';
+import type { Stream } from '../../value-types/stream/stream.js';
+import { STREAM } from '../../value-types/stream/type.js';
+import { integerAt } from '../arguments.js';
+import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
-import { readCollection } from '../lookups.js';
+import { readAs } from '../lookups.js';
 import { wrongSubcommandUse } from '../subcommand-use.js';
-import { lagOf } from './reading-position.js';
-import { entriesBetween, writeEntries, writeEntry, writeStreamId } from './replies.js';
+import { groupOfSubcommand } from './groups.js';
+import { writeCounter, writeEntries, writeEntry, writeId } from './replies.js';
+import { CONTAINER, describes, VARIES } from './traits.js';
+
+const tells = commandsWith({
+  group: 'stream',
+  complexity: 'O(N) in the items shown',
+  flags: ['readonly'],
+  keys: [keyAt(2, 'RO', 'access')],
+});
+
+export const infoCommand: CommandSpec = {
+  ...CONTAINER,
+  name: 'xinfo',
+  summary: 'Tells about streams, groups and consumers.',
+  subcommands: [
+    tells(
+      'stream key@0 [full-block{FULL [COUNT=count:integer]}]',
+      -3,
+      '5.0.0',
+      'Tells about a stream.',
+      streamInfo,
+      {
+        changes: [
+          '6.0.0 the option `FULL`',
+          '7.0.0 the fields `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag`',
+        ],
+      },
+    ),
+    tells('groups key@0', 3, '5.0.0', 'Lists the consumer groups of a stream.', groupsInfo, {
+      changes: ['7.0.0 the fields `entries-read` and `lag`'],
+    }),
+    tells('consumers key@0 group', 4, '5.0.0', 'Lists the consumers of a group.', consumersInfo, VARIES),
+    describes('help', 2, '5.0.0', 'Describes the subcommands.', help),
+  ],
+};
 
 const DEFAULT_FULL_COUNT = 10;
+const PRODUCER_FIELDS = 6;
 
-function requiredStream(client: Client, key: string): StreamValue | null {
-  const stream = readCollection(client, key, 'stream');
-  if (stream === undefined) client.reply.error(NO_SUCH_KEY);
-  return stream ?? null;
+function existingStream(client: Client, request: Request): Stream | null {
+  const stream = readAs(client, request, 2, STREAM);
+  if (stream?.exists !== false) return stream;
+  client.reply.error(NO_SUCH_KEY);
+  return null;
 }
 
-function writeKnown(client: Client, value: number | null): void {
-  if (value === null) client.reply.nullBulk();
-  else client.reply.integer(value);
+function numberField(reply: ReplySink, name: string, value: number | null): void {
+  reply.bulk(name);
+  writeCounter(reply, value);
 }
 
-export function streamInfo(client: Client, args: string[]): void {
-  const { reply } = client;
-  const stream = requiredStream(client, args[2]);
-  if (stream === null) return;
-  const isFull = args.length > 3;
-  let count = DEFAULT_FULL_COUNT;
-  if (isFull) {
-    const hasCount = args.length === 6 && isWord(args[4], 'count');
-    if (!isWord(args[3], 'full') || (args.length !== 4 && !hasCount)) {
-      reply.error(wrongSubcommandUse('xinfo', args[1]));
-      return;
-    }
-    if (hasCount) count = integerArgument(client, args[5]);
-    if (Number.isNaN(count)) return;
-    if (count < 0) count = DEFAULT_FULL_COUNT;
-  }
-  reply.mapHeader(isFull ? 9 : 10);
-  writeHead(client, stream);
-  if (isFull) writeFull(client, stream, count);
-  else writeEdges(client, stream);
+function idField(reply: ReplySink, name: string, id: StreamId): void {
+  reply.bulk(name);
+  writeId(reply, id);
 }
 
-function writeHead(client: Client, stream: StreamValue): void {
-  const { reply } = client;
-  reply.bulk('length');
-  reply.integer(stream.length);
-  reply.bulk('radix-tree-keys');
-  reply.integer(stream.nodeCount);
-  reply.bulk('radix-tree-nodes');
-  // Streams have no radix tree here. A small tree in Redis has a root and one node per key.
-  reply.integer(stream.nodeCount + 1);
-  reply.bulk('last-generated-id');
-  writeStreamId(client, stream.lastId);
-  reply.bulk('max-deleted-entry-id');
-  writeStreamId(client, stream.maxDeletedId);
-  reply.bulk('entries-added');
-  reply.integer(stream.entriesAdded);
-  reply.bulk('recorded-first-entry-id');
-  writeStreamId(client, stream.firstId);
-}
-
-function writeEdges(client: Client, stream: StreamValue): void {
-  const { reply } = client;
-  reply.bulk('groups');
-  reply.integer(stream.groupCount);
-  for (const [name, backwards] of [
-    ['first-entry', false],
-    ['last-entry', true],
-  ] as const) {
-    const [entry] = entriesBetween(stream, MIN_STREAM_ID, MAX_STREAM_ID, 1, backwards);
-    reply.bulk(name);
-    if (entry === undefined) reply.nullBulk();
-    else writeEntry(client, entry);
-  }
-}
-
-function writeFull(client: Client, stream: StreamValue, count: number): void {
-  const { reply } = client;
-  reply.bulk('entries');
-  writeEntries(client, entriesBetween(stream, MIN_STREAM_ID, MAX_STREAM_ID, count));
-  reply.bulk('groups');
-  const { groups } = stream;
-  reply.arrayHeader(groups.length);
-  for (const group of groups) writeFullGroup(client, stream, group, count);
-}
-
-function writeFullGroup(client: Client, stream: StreamValue, group: StreamGroup, count: number): void {
-  const { reply } = client;
-  reply.mapHeader(7);
+function beginItem(reply: ReplySink, fields: number, name: string): void {
+  reply.mapHeader(fields);
   reply.bulk('name');
-  reply.bulk(group.name);
-  reply.bulk('last-delivered-id');
-  writeStreamId(client, group.lastDeliveredId);
-  reply.bulk('entries-read');
-  writeKnown(client, group.entriesRead);
-  reply.bulk('lag');
-  writeKnown(client, lagOf(stream, group));
-  reply.bulk('pel-count');
-  reply.integer(group.pending.size);
-  reply.bulk('pending');
-  writePending(client, group, count, true);
-  reply.bulk('consumers');
-  const { consumers } = group;
-  reply.arrayHeader(consumers.length);
-  for (const consumer of consumers) {
-    reply.mapHeader(5);
-    reply.bulk('name');
-    reply.bulk(consumer.name);
-    reply.bulk('seen-time');
-    reply.integer(consumer.seenAtMs);
-    reply.bulk('active-time');
-    reply.integer(consumer.activeAtMs);
-    reply.bulk('pel-count');
-    reply.integer(consumer.pending.size);
-    reply.bulk('pending');
-    writePending(client, consumer, count, false);
-  }
+  reply.bulk(name);
 }
 
-function writePending(
-  client: Client,
-  { pending }: StreamGroup | StreamConsumer,
-  count: number,
-  withConsumer: boolean,
-): void {
+function streamInfo(client: Client, request: Request): void {
   const { reply } = client;
-  const shown: PendingEntry[] = [];
-  pending.walk(MIN_STREAM_ID, (entry) => shown.push(entry) !== count);
-  reply.arrayHeader(shown.length);
-  for (const entry of shown) {
-    reply.arrayHeader(withConsumer ? 4 : 3);
-    writeStreamId(client, entry.key);
-    if (withConsumer) reply.bulk(entry.consumer.name);
-    reply.integer(entry.deliveredAtMs);
-    reply.integer(entry.deliveryCount);
-  }
-}
-
-export function groupsInfo(client: Client, args: string[]): void {
-  const { reply } = client;
-  const stream = requiredStream(client, args[2]);
+  const stream = existingStream(client, request);
   if (stream === null) return;
-  const { groups } = stream;
-  reply.arrayHeader(groups.length);
-  for (const group of groups) {
-    reply.mapHeader(6);
-    reply.bulk('name');
-    reply.bulk(group.name);
+  const isFull = request.count > 3;
+  const hasCount = request.count === 6 && request.isWord(4, 'count');
+  if (isFull && (!request.isWord(3, 'full') || (request.count !== 4 && !hasCount)))
+    return reply.error(wrongSubcommandUse('xinfo', request.text(1)));
+  const count = hasCount ? integerAt(client, request, 5) : DEFAULT_FULL_COUNT;
+  if (Number.isNaN(count)) return;
+  reply.mapHeader((isFull ? 9 : 10) + (stream.producers === null ? 0 : PRODUCER_FIELDS));
+  writeHead(reply, stream);
+  if (isFull) return writeFull(reply, stream, count < 0 ? DEFAULT_FULL_COUNT : count || Infinity);
+  const { cursor } = stream;
+  numberField(reply, 'groups', stream.groups.size);
+  reply.bulk('first-entry');
+  if (cursor.first()) writeEntry(reply, cursor);
+  else reply.nullBulk();
+  reply.bulk('last-entry');
+  if (cursor.last()) writeEntry(reply, cursor);
+  else reply.nullBulk();
+}
+
+/** Only a stream that has used producers gets their fields, because some clients refuse a reply with unknown ones. */
+function writeHead(reply: ReplySink, stream: Stream): void {
+  const { nodeCount, producers } = stream;
+  numberField(reply, 'length', stream.size);
+  numberField(reply, 'radix-tree-keys', nodeCount);
+  // Streams have no radix tree here. A small tree in Redis has a root and one node per key.
+  numberField(reply, 'radix-tree-nodes', nodeCount + 1);
+  idField(reply, 'last-generated-id', stream.lastId);
+  idField(reply, 'max-deleted-entry-id', stream.maxDeletedId);
+  numberField(reply, 'entries-added', stream.entriesAdded);
+  idField(reply, 'recorded-first-entry-id', stream.firstId);
+  if (producers === null) return;
+  numberField(reply, 'idmp-duration', producers.durationSeconds);
+  numberField(reply, 'idmp-maxsize', producers.maxSize);
+  numberField(reply, 'pids-tracked', producers.byName.size);
+  numberField(reply, 'iids-tracked', producers.idCount);
+  numberField(reply, 'iids-added', producers.idsAdded);
+  numberField(reply, 'iids-duplicates', producers.duplicates);
+}
+
+function writePosition(reply: ReplySink, stream: Stream, group: Group): void {
+  idField(reply, 'last-delivered-id', group.lastDeliveredId);
+  numberField(reply, 'entries-read', group.entriesRead);
+  numberField(reply, 'lag', lagOf(stream, group));
+}
+
+function writeFull(reply: ReplySink, stream: Stream, most: number): void {
+  reply.bulk('entries');
+  stream.cursor.first();
+  writeEntries(reply, stream.cursor, Math.min(most, stream.size));
+  reply.bulk('groups');
+  reply.arrayHeader(stream.groups.size);
+  for (const group of stream.groups.inOrder()) {
+    beginItem(reply, group.pending.releasedCount > 0 ? 8 : 7, group.name);
+    writePosition(reply, stream, group);
+    writePending(reply, group, null, most);
     reply.bulk('consumers');
-    reply.integer(group.consumerCount);
-    reply.bulk('pending');
-    reply.integer(group.pending.size);
-    reply.bulk('last-delivered-id');
-    writeStreamId(client, group.lastDeliveredId);
-    reply.bulk('entries-read');
-    writeKnown(client, group.entriesRead);
-    reply.bulk('lag');
-    writeKnown(client, lagOf(stream, group));
+    reply.arrayHeader(group.consumers.size);
+    for (const consumer of group.consumers.inOrder()) {
+      beginItem(reply, 5, consumer.name);
+      numberField(reply, 'seen-time', consumer.seenAtMs);
+      numberField(reply, 'active-time', consumer.activeAtMs);
+      writePending(reply, group, consumer, most);
+    }
   }
 }
 
-export function consumersInfo(client: Client, args: string[]): void {
-  const { reply, server } = client;
-  const [, , key, name] = args;
-  const stream = requiredStream(client, key);
+function writePending(reply: ReplySink, { pending }: Group, of: Consumer | null, most: number): void {
+  const size = of?.pendingCount ?? pending.size;
+  numberField(reply, 'pel-count', size);
+  if (of === null && pending.releasedCount > 0) numberField(reply, 'nacked-count', pending.releasedCount);
+  reply.bulk('pending');
+  reply.arrayHeader(Math.min(most, size));
+  for (let has = pending.seek(MIN_ID, of), left = most; has && left-- > 0; has = pending.next(of)) {
+    reply.arrayHeader(of === null ? 4 : 3);
+    writeId(reply, pending.current.id);
+    if (of === null) reply.bulk(pending.consumer?.name ?? '');
+    writeCounter(reply, pending.current.deliveredAtMs);
+    writeCounter(reply, pending.current.deliveryCount);
+  }
+}
+
+function groupsInfo(client: Client, request: Request): void {
+  const { reply } = client;
+  const stream = existingStream(client, request);
   if (stream === null) return;
-  const group = stream.group(name);
-  if (group === undefined) {
-    reply.error(`NOGROUP No such consumer group '${name}' for key name '${key}'`);
-    return;
-  }
-  const { nowMs } = server.keyspace;
-  const { consumers } = group;
-  reply.arrayHeader(consumers.length);
-  for (const consumer of consumers) {
-    reply.mapHeader(4);
-    reply.bulk('name');
-    reply.bulk(consumer.name);
-    reply.bulk('pending');
-    reply.integer(consumer.pending.size);
-    reply.bulk('idle');
-    reply.integer(Math.max(0, nowMs - consumer.seenAtMs));
-    reply.bulk('inactive');
-    reply.integer(consumer.activeAtMs === -1 ? -1 : nowMs - consumer.activeAtMs);
+  reply.arrayHeader(stream.groups.size);
+  for (const group of stream.groups.inOrder()) {
+    beginItem(reply, 6, group.name);
+    numberField(reply, 'consumers', group.consumers.size);
+    numberField(reply, 'pending', group.pending.size);
+    writePosition(reply, stream, group);
   }
 }
 
-export function infoHelp(client: Client): void {
+function consumersInfo(client: Client, request: Request): void {
+  const { reply, server } = client;
+  const { nowMs } = server.keyspace;
+  const group = groupOfSubcommand(client, request, existingStream(client, request));
+  if (group === undefined) return;
+  reply.arrayHeader(group.consumers.size);
+  for (const { name, pendingCount, seenAtMs, activeAtMs } of group.consumers.inOrder()) {
+    beginItem(reply, 4, name);
+    numberField(reply, 'pending', pendingCount);
+    numberField(reply, 'idle', Math.max(0, nowMs - seenAtMs));
+    numberField(reply, 'inactive', activeAtMs === -1 ? -1 : nowMs - activeAtMs);
+  }
+}
+
+function help(client: Client): void {
   writeHelp(client, 'xinfo', [
     ['CONSUMERS <key> <groupname>', 'Show the consumers of a group.'],
     ['GROUPS <key>', 'Show the consumer groups of a stream.'],

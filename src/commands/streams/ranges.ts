@@ -1,33 +1,64 @@
-/** XRANGE and XREVRANGE. */
-import { isWord } from '../../resp/ascii.js';
+/** XLEN, XRANGE and XREVRANGE. */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { integerArgument } from '../arguments.js';
+import { keyAt } from '../../server/dispatch/command.js';
+import { StreamId } from '../../value-types/stream/stream-id.js';
+import { STREAM } from '../../value-types/stream/type.js';
+import { integerAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readCollection } from '../lookups.js';
-import { intervalEnd, intervalStart } from './ids.js';
-import { entriesBetween, writeEntries } from './replies.js';
+import { readAs, sizeOf } from '../lookups.js';
+import { boundAt } from './ids.js';
+import { writeEntries } from './replies.js';
+import { reads } from './traits.js';
 
-/** XREVRANGE takes the end of the interval first. */
-export function entryRange(backwards: boolean): (client: Client, args: string[]) => void {
-  return (client, args) => {
-    const { reply } = client;
-    const start = intervalStart(client, args[backwards ? 3 : 2]);
-    if (start === null) return;
-    const end = intervalEnd(client, args[backwards ? 2 : 3]);
-    if (end === null) return;
-    let count: number | null = null;
-    for (let i = 4; i < args.length; i += 2) {
-      if (!isWord(args[i], 'count') || i + 1 === args.length) {
-        reply.error(SYNTAX_ERROR);
-        return;
-      }
-      count = integerArgument(client, args[i + 1]);
-      if (Number.isNaN(count)) return;
-    }
-    const stream = readCollection(client, args[1], 'stream');
-    if (stream === null) return;
-    if (stream === undefined) reply.arrayHeader(0);
-    else if (count !== null && count <= 0) reply.nullArray();
-    else writeEntries(client, entriesBetween(stream, start, end, count ?? 0, backwards));
-  };
+const OPEN_ENDS = { changes: ['6.2.0 ranges without their ends'] };
+
+export const rangeCommands = [
+  reads('xlen key@0', 2, '5.0.0', 'Counts the entries of a stream.', sizeOf(STREAM), {
+    complexity: 'O(1)',
+    flags: ['readonly', 'fast'],
+    keys: [keyAt(1, 'RO')],
+  }),
+  reads(
+    'xrange key@0 start end [COUNT=count:integer]',
+    -4,
+    '5.0.0',
+    'Lists the entries in an interval of ids.',
+    (client, request) => range(client, request, false),
+    OPEN_ENDS,
+  ),
+  reads(
+    'xrevrange key@0 end start [COUNT=count:integer]',
+    -4,
+    '5.0.0',
+    'Lists the entries in an interval of ids, last first.',
+    (client, request) => range(client, request, true),
+    OPEN_ENDS,
+  ),
+];
+
+const start = new StreamId();
+const end = new StreamId();
+
+function range(client: Client, request: Request, isBackwards: boolean): void {
+  const { reply } = client;
+  if (!boundAt(client, request, isBackwards ? 3 : 2, start, 'start')) return;
+  if (!boundAt(client, request, isBackwards ? 2 : 3, end, 'end')) return;
+  let most = Infinity;
+  for (let i = 4; i < request.count; i += 2) {
+    if (!request.isWord(i, 'count') || i + 1 === request.count) return reply.error(SYNTAX_ERROR);
+    most = integerAt(client, request, i + 1);
+    if (Number.isNaN(most)) return;
+  }
+  const stream = readAs(client, request, 1, STREAM);
+  if (stream === null) return;
+  if (most <= 0 && stream.exists) return reply.nullArray();
+  const { cursor } = stream;
+  const has = isBackwards ? cursor.seekBack(end) : cursor.seek(start);
+  writeEntries(
+    reply,
+    cursor,
+    has ? cursor.countTo(isBackwards ? start : end, most, isBackwards) : 0,
+    isBackwards,
+  );
 }

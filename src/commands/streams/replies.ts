@@ -1,53 +1,48 @@
-/** Writes stream entries to replies. */
-import type { StreamEntry } from '../../keyspace/values/stream-node.js';
-import {
-  formatStreamId,
-  MAX_STREAM_ID,
-  MIN_STREAM_ID,
-  type StreamId,
-} from '../../keyspace/values/stream-id.js';
-import type { StreamValue } from '../../keyspace/values/stream-value.js';
-import type { Client } from '../../server/clients/client.js';
+/** Writes the ids, entries and counters of streams to replies. */
+import { ByteRange } from '../../resp/byte-range.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { exactCounter } from '../../value-types/stream/counter.js';
+import type { EntryCursor } from '../../value-types/stream/entries/cursor.js';
+import type { StreamId } from '../../value-types/stream/stream-id.js';
 
-export function writeStreamId(client: Client, id: StreamId): void {
-  client.reply.bulk(formatStreamId(id));
+const idText = new ByteRange();
+
+export function writeId(reply: ReplySink, id: StreamId): void {
+  const { bytes, start, end } = id.format(idText);
+  reply.bulkBuffer(bytes, start, end);
 }
 
-/** Writes an entry: its id, then fields and values alternately. */
-export function writeEntry(client: Client, { id, fields, values }: StreamEntry): void {
-  const { reply } = client;
-  reply.arrayHeader(2);
-  writeStreamId(client, id);
-  reply.arrayHeader(fields.length * 2);
-  for (let i = 0; i < fields.length; i++) {
-    reply.bulk(fields[i]);
-    reply.bulk(values[i]);
+/** @param counter null if it is unknown */
+export function writeCounter(reply: ReplySink, counter: number | null): void {
+  if (counter === null) reply.nullBulk();
+  else if (Number.isSafeInteger(counter)) reply.integer(counter);
+  else reply.bigInteger(exactCounter(counter));
+}
+
+/** Writes the current entry: its id, then fields and values in turn. The caller writes any further elements. */
+export function writeEntry(reply: ReplySink, cursor: EntryCursor, elements = 2): void {
+  const { bytes, fieldCount } = cursor;
+  reply.arrayHeader(elements);
+  writeId(reply, cursor.id);
+  reply.arrayHeader(2 * fieldCount);
+  for (let i = 0; i < fieldCount; i++) {
+    cursor.nextField();
+    reply.bulkBuffer(bytes, cursor.fieldStart, cursor.fieldEnd);
+    reply.bulkBuffer(bytes, cursor.valueStart, cursor.valueEnd);
   }
 }
 
-export function writeEntries(client: Client, entries: readonly StreamEntry[]): void {
-  client.reply.arrayHeader(entries.length);
-  for (const entry of entries) writeEntry(client, entry);
-}
-
-/**
- * The entries from `start` to `end`, at most `count` (0 for no limit), in descending order when `backwards`.
- */
-export function entriesBetween(
-  stream: StreamValue,
-  start: StreamId,
-  end: StreamId,
+/** Writes an array of entries, which must exist, from the current one on. */
+export function writeEntries(
+  reply: ReplySink,
+  cursor: EntryCursor,
   count: number,
-  backwards = false,
-): StreamEntry[] {
-  const entries: StreamEntry[] = [];
-  const collect = (entry: StreamEntry): boolean => entries.push(entry) !== count;
-  if (backwards) stream.walkBackwards(start, end, collect);
-  else stream.walk(start, end, collect);
-  return entries;
-}
-
-/** The id of the last existing entry; null when the stream is empty. */
-export function greatestId(stream: StreamValue): StreamId | null {
-  return entriesBetween(stream, MIN_STREAM_ID, MAX_STREAM_ID, 1, true)[0]?.id ?? null;
+  isBackwards = false,
+): void {
+  reply.arrayHeader(count);
+  for (let i = 0; i < count; i++) {
+    if (i > 0 && isBackwards) cursor.previous();
+    else if (i > 0) cursor.next();
+    writeEntry(reply, cursor);
+  }
 }

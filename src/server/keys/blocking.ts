@@ -39,7 +39,7 @@ export interface BlockedState {
   readonly onTimeout: ((client: Client) => void) | null;
   /** The client's count of errors when the wait began. */
   readonly errorsBefore: number;
-  /** Called at the end of an `other` wait, so that its owner removes the client. */
+  /** Called at the end of the wait, so that its owner removes the client or a timer. */
   readonly onRelease: ((client: Client) => void) | null;
 }
 
@@ -50,6 +50,7 @@ export interface BlockOnKeysOptions {
   readonly timeoutMs: number;
   readonly wakeOnDelete?: boolean;
   readonly keepsWaiting?: KeepsWaiting;
+  readonly onRelease?: () => void;
   /** The arguments for the next execution, if they differ from the first. */
   readonly request?: Request;
   readonly onTimeout: (client: Client) => void;
@@ -114,7 +115,7 @@ export class Blocking {
       keepsWaiting: options.keepsWaiting ?? null,
       timer: this.timeout(client, options.timeoutMs),
       onTimeout: options.onTimeout,
-      onRelease: null,
+      onRelease: options.onRelease ?? null,
       errorsBefore: client.reply.errorCount,
     };
     this.blockedClients++;

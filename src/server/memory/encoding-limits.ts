@@ -41,5 +41,11 @@ export function encodingLimitsOf(config: ServerConfig, hashSeed: HashSeed): Enco
     get streamNodeMaxEntries() {
       return values['stream-node-max-entries'];
     },
+    get streamIdmpDurationSeconds() {
+      return values['stream-idmp-duration'];
+    },
+    get streamIdmpMaxSize() {
+      return values['stream-idmp-maxsize'];
+    },
   };
 }

@@ -8,6 +8,8 @@ import type { Entry } from '../../keyspace/entry.js';
 import { TypeCode } from '../../keyspace/value.js';
 import { Digest } from '../../value-types/digest.js';
 import { typeOf } from '../../value-types/index.js';
+import { MIN_ID } from '../../value-types/stream/stream-id.js';
+import { Stream } from '../../value-types/stream/stream.js';
 import { textOf as stringOf } from '../../value-types/string/string.js';
 import { NodeHashing } from '../../platform/node/hashing.js';
 import type { Hashing } from '../../platform/platform.js';
@@ -65,8 +67,17 @@ function textOf(entry: Entry, hash: Hashing): string {
  * ahead of its own clock, as in Redis.
  */
 function textOfGroups(entry: Entry): string {
-  // TO CONVERT (streams)
-  return entry.type === TypeCode.Stream ? 'stream' : '';
+  if (entry.type !== TypeCode.Stream) return '';
+  const { groups, lastId, maxDeletedId, entriesAdded } = new Stream(entry);
+  const texts = [`${String(lastId)} ${String(maxDeletedId)} ${entriesAdded}`];
+  for (const { name, lastDeliveredId, pending } of groups.inOrder()) {
+    texts.push(`${name} ${String(lastDeliveredId)}`);
+    for (let has = pending.seek(MIN_ID); has; has = pending.next())
+      texts.push(
+        `${String(pending.current.id)} ${pending.consumer?.name ?? ''} ${pending.current.deliveryCount}`,
+      );
+  }
+  return texts.join();
 }
 
 const HASH_BYTES = 20;

@@ -1,107 +1,169 @@
 /**
- * Stream ids: 128 bits, made of a time in milliseconds and a sequence number, both unsigned.
- *
- * An id is stored as a string of its 16 bytes, the most significant first. Comparing such strings compares
- * the ids, a map can use them as keys, and RDB files store the same bytes. The two parts are numbers while
- * they are safe integers, otherwise bigints.
+ * Stream ids: a time in milliseconds and a sequence number, both unsigned with 64 bits. An id is four 32-bit words in an
+ * object that is reused, so it needs neither strings nor bigints. As bytes it has 16, the most significant first.
  */
-
-import { narrowInteger, parseSafeInteger, parseUint64 } from '../../resp/numbers.js';
-
-declare const streamIdBrand: unique symbol;
-/** A string of exactly 16 bytes. Only the functions of this file create one. */
-export type StreamId = string & { readonly [streamIdBrand]: true };
+import type { ByteRange } from '../../resp/byte-range.js';
+import { allocateBytes, viewOf, writeLatin1 } from '../../resp/byte-ranges.js';
+import { integerLength, LONGEST_INTEGER, writeInteger } from '../../resp/number-bytes.js';
+import { SAFE_DIGITS } from '../../resp/numbers.js';
 
 /** An unsigned 64-bit integer: a number while it is a safe integer. */
 export type Uint64 = number | bigint;
 
-const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
-const WORD = 0x1_0000_0000;
+export const ID_BYTES = 16;
+export const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
+export const WORD = 0x1_0000_0000;
+/** The bits of the high word of a safe integer. */
+const SAFE_HIGH_BITS = 21;
+/** Redis reads no longer text as an id. */
+const LONGEST_ID = 127;
+const DASH = 45;
+const ZERO = 48;
 
-export const MIN_STREAM_ID = '\0'.repeat(16) as StreamId;
-export const MAX_STREAM_ID = '\xff'.repeat(16) as StreamId;
+const text = allocateBytes(2 * LONGEST_INTEGER + 1);
 
-export function makeStreamId(ms: Uint64, sequence: Uint64): StreamId {
-  return (bytesOfUint64(ms) + bytesOfUint64(sequence)) as StreamId;
-}
+export class StreamId {
+  /** The words are stored as signed integers, which V8 does not box. */
+  msHigh = 0;
+  msLow = 0;
+  sequenceHigh = 0;
+  sequenceLow = 0;
 
-/** Creates an id from the 16 bytes in an RDB file. */
-export function streamIdFromBytes(bytes: string): StreamId {
-  if (bytes.length !== 16) throw new Error('stream id: not 16 bytes');
-  return bytes as StreamId;
-}
-
-export function streamIdMs(id: StreamId): Uint64 {
-  return uint64At(id, 0);
-}
-
-export function streamIdSequence(id: StreamId): Uint64 {
-  return uint64At(id, 8);
-}
-
-/** The text of an id: `ms-sequence`. */
-export function formatStreamId(id: StreamId): string {
-  return `${streamIdMs(id)}-${streamIdSequence(id)}`;
-}
-
-/**
- * Parses `ms-sequence`, or `ms` alone with the given sequence number.
- * @returns null when the text has neither form
- */
-export function parseStreamId(text: string, missingSequence: Uint64): StreamId | null {
-  const dash = text.indexOf('-');
-  const ms = parseUnsigned(dash === -1 ? text : text.slice(0, dash));
-  const sequence = dash === -1 ? missingSequence : parseUnsigned(text.slice(dash + 1));
-  return ms === null || sequence === null ? null : makeStreamId(ms, sequence);
-}
-
-/** The next greater id; null after the greatest one. */
-export function nextStreamId(id: StreamId): StreamId | null {
-  const sequence = BigInt(streamIdSequence(id));
-  if (sequence < UINT64_MAX) return makeStreamId(streamIdMs(id), narrowInteger(sequence + 1n));
-  const ms = BigInt(streamIdMs(id));
-  return ms < UINT64_MAX ? makeStreamId(narrowInteger(ms + 1n), 0) : null;
-}
-
-/** The next smaller id; null before 0-0. */
-export function previousStreamId(id: StreamId): StreamId | null {
-  const sequence = BigInt(streamIdSequence(id));
-  if (sequence > 0n) return makeStreamId(streamIdMs(id), narrowInteger(sequence - 1n));
-  const ms = BigInt(streamIdMs(id));
-  return ms > 0n ? makeStreamId(narrowInteger(ms - 1n), UINT64_MAX) : null;
-}
-
-function parseUnsigned(text: string): Uint64 | null {
-  const small = parseSafeInteger(text);
-  if (!Number.isNaN(small)) return small < 0 ? null : small;
-  const wide = parseUint64(text);
-  return wide === null ? null : narrowInteger(wide);
-}
-
-function bytesOfUint64(value: Uint64): string {
-  if (typeof value === 'bigint') {
-    return bytesOfWord(Number(value >> 32n)) + bytesOfWord(Number(value & 0xffff_ffffn));
+  get ms(): Uint64 {
+    return joined(this.msHigh, this.msLow);
   }
-  return bytesOfWord(Math.floor(value / WORD)) + bytesOfWord(value % WORD);
+
+  get sequence(): Uint64 {
+    return joined(this.sequenceHigh, this.sequenceLow);
+  }
+
+  get isMin(): boolean {
+    return (this.msHigh | this.msLow | this.sequenceHigh | this.sequenceLow) === 0;
+  }
+
+  get isMax(): boolean {
+    return (this.msHigh & this.msLow & this.sequenceHigh & this.sequenceLow) === -1;
+  }
+
+  setWords(msHigh: number, msLow: number, sequenceHigh: number, sequenceLow: number): this {
+    this.msHigh = msHigh | 0;
+    this.msLow = msLow | 0;
+    this.sequenceHigh = sequenceHigh | 0;
+    this.sequenceLow = sequenceLow | 0;
+    return this;
+  }
+
+  set(other: StreamId): this {
+    return this.setWords(other.msHigh, other.msLow, other.sequenceHigh, other.sequenceLow);
+  }
+
+  setParts(ms: Uint64, sequence: Uint64): this {
+    return this.setWords(highOf(ms), lowOf(ms), highOf(sequence), lowOf(sequence));
+  }
+
+  /** Negative if this id is the lower one, 0 if both are equal. */
+  compare(other: StreamId): number {
+    if (this.msHigh !== other.msHigh) return compareWords(this.msHigh, other.msHigh);
+    if (this.msLow !== other.msLow) return compareWords(this.msLow, other.msLow);
+    if (this.sequenceHigh !== other.sequenceHigh) return compareWords(this.sequenceHigh, other.sequenceHigh);
+    return this.sequenceLow === other.sequenceLow ? 0 : compareWords(this.sequenceLow, other.sequenceLow);
+  }
+
+  hasMsOf(other: StreamId): boolean {
+    return this.msHigh === other.msHigh && this.msLow === other.msLow;
+  }
+
+  /** Goes to the next greater or smaller id. Returns false if there is none. */
+  step(by: 1 | -1): boolean {
+    if (by === 1 ? this.isMax : this.isMin) return false;
+    const wrapped = by === 1 ? 0 : -1;
+    if ((this.sequenceLow = (this.sequenceLow + by) | 0) !== wrapped) return true;
+    if ((this.sequenceHigh = (this.sequenceHigh + by) | 0) !== wrapped) return true;
+    if ((this.msLow = (this.msLow + by) | 0) === wrapped) this.msHigh = (this.msHigh + by) | 0;
+    return true;
+  }
+
+  read(bytes: Buffer, at: number): this {
+    const view = viewOf(bytes);
+    return this.setWords(
+      view.getInt32(at),
+      view.getInt32(at + 4),
+      view.getInt32(at + 8),
+      view.getInt32(at + 12),
+    );
+  }
+
+  write(bytes: Buffer, at: number): void {
+    const view = viewOf(bytes);
+    view.setInt32(at, this.msHigh);
+    view.setInt32(at + 4, this.msLow);
+    view.setInt32(at + 8, this.sequenceHigh);
+    view.setInt32(at + 12, this.sequenceLow);
+  }
+
+  /**
+   * Reads `ms-sequence`, or `ms` alone. Returns false when the bytes have neither form.
+   * @param isUpperBound `ms` alone stands for the last id of that millisecond
+   */
+  parse(bytes: Buffer, start: number, end: number, isUpperBound = false): boolean {
+    if (end - start > LONGEST_ID) return false;
+    let dash = start;
+    while (dash < end && bytes[dash] !== DASH) dash++;
+    const ms = unsignedIn(bytes, start, dash);
+    const sequence = dash === end ? 0 : unsignedIn(bytes, dash + 1, end);
+    if (ms === -1 || sequence === -1) return false;
+    this.setParts(ms, sequence);
+    if (dash === end && isUpperBound) this.sequenceHigh = this.sequenceLow = -1;
+    return true;
+  }
+
+  /** Sets a range to `ms-sequence`. The range is valid until another id is formatted. */
+  format(into: ByteRange): ByteRange {
+    if ((this.msHigh | this.sequenceHigh) >>> SAFE_HIGH_BITS !== 0)
+      return into.set(text, 0, writeLatin1(text, 0, this.toString()));
+    const ms = this.msHigh * WORD + (this.msLow >>> 0);
+    const sequence = this.sequenceHigh * WORD + (this.sequenceLow >>> 0);
+    const dash = writeInteger(text, 0, ms, integerLength(ms));
+    text[dash] = DASH;
+    return into.set(text, 0, writeInteger(text, dash + 1, sequence, integerLength(sequence)));
+  }
+
+  toString(): string {
+    return `${this.ms}-${this.sequence}`;
+  }
 }
 
-function bytesOfWord(word: number): string {
-  return String.fromCharCode(word >>> 24, (word >>> 16) & 0xff, (word >>> 8) & 0xff, word & 0xff);
+/** Nobody may change these two. */
+export const MIN_ID = new StreamId();
+export const MAX_ID = new StreamId().setParts(UINT64_MAX, UINT64_MAX);
+
+/** Orders two words that differ, as unsigned integers. */
+export function compareWords(first: number, second: number): number {
+  return first >>> 0 < second >>> 0 ? -1 : 1;
 }
 
-function uint64At(bytes: string, offset: number): Uint64 {
-  const high = wordAt(bytes, offset);
-  const low = wordAt(bytes, offset + 4);
-  if (high < 0x20_0000) return high * WORD + low;
-  return (BigInt(high) << 32n) | BigInt(low);
+function joined(high: number, low: number): Uint64 {
+  if (high >>> SAFE_HIGH_BITS === 0) return high * WORD + (low >>> 0);
+  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
 }
 
-function wordAt(bytes: string, offset: number): number {
-  return (
-    ((bytes.charCodeAt(offset) << 24) |
-      (bytes.charCodeAt(offset + 1) << 16) |
-      (bytes.charCodeAt(offset + 2) << 8) |
-      bytes.charCodeAt(offset + 3)) >>>
-    0
-  );
+function highOf(value: Uint64): number {
+  return typeof value === 'number' ? (value / WORD) | 0 : Number(value >> 32n);
+}
+
+function lowOf(value: Uint64): number {
+  return typeof value === 'number' ? value | 0 : Number(BigInt.asIntN(32, value));
+}
+
+/** -1 if the bytes are not the digits of a number with 64 bits. */
+function unsignedIn(bytes: Buffer, start: number, end: number): Uint64 {
+  let value = 0;
+  for (let at = start; at < end; at++) {
+    const digit = bytes[at] - ZERO;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  if (end - start <= SAFE_DIGITS) return start === end ? -1 : value;
+  const wide = BigInt(bytes.latin1Slice(start, end));
+  return wide > UINT64_MAX ? -1 : wide;
 }

@@ -32,10 +32,16 @@ export const streamCases = [
   { before: ADD, run: DELIVER, after: [ACKNOWLEDGE, TRIM] },
   { before: [ADD, DELIVER], run: ACKNOWLEDGE, after: TRIM },
   { before: ADD, run: 'XDEL <stream> <n>-0' },
+  { before: ADD, run: 'XDELEX <stream> DELREF IDS 1 <n>-0' },
+  { before: [ADD, DELIVER], run: 'XACKDEL <stream> group IDS 1 <n>-0' },
+  { before: [ADD, DELIVER], run: 'XNACK <stream> group FAIL IDS 1 <n>-0', after: [ACKNOWLEDGE, TRIM] },
+  { before: ADD, run: 'XIDMPRECORD <stream> producer message<n> <n>-0', after: TRIM },
+  'XCFGSET <stream> IDMP-MAXSIZE 50',
   { before: 'COPY <stream> new:<n>', run: 'XTRIM new:<n> MAXLEN <middle>', after: 'DEL new:<n>' },
   // These make ids from the clock, which are higher than all ids of the cases above.
   { run: 'XADD <stream> * sensor 17 state running', after: TRIM },
   { name: 'xadd-maxlen', run: 'XADD <stream> MAXLEN <count> * sensor 17 state running' },
   { name: 'xadd-value', run: 'XADD log MAXLEN ~ 1000 * field <value>' },
+  { name: 'xadd-idmp', run: 'XADD <stream> IDMP producer message<n> * sensor 17', after: TRIM },
   { run: 'XSETID <stream> 99999999999999-0', spoilsData: true },
 ];

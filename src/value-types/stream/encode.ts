@@ -1,0 +1,157 @@
+/**
+ * Writes a stream in the RDB format. A node is a listpack:
+ *
+ *     count deleted N field_1 … field_N 0
+ *     then per entry: flags ms-delta sequence-delta
+ *                     value_1 … value_N                          with the node's fields, or
+ *                     M field_1 value_1 … field_M value_M        with its own
+ *                     number of elements of this entry before this one
+ */
+import type { Value } from '../../keyspace/value.js';
+import { StreamEntryFlag, ValueTypeCode } from '../../rdb/format.js';
+import type { RdbOutput } from '../../rdb/output.js';
+import { allocateBytes } from '../../resp/byte-ranges.js';
+import { elementEnd, elementStart } from '../packed-elements.js';
+import { STEP_BYTES, type Steps } from '../value-type.js';
+import { exactCounter } from './counter.js';
+import type { EntryCursor } from './entries/cursor.js';
+import { difference, Node, wordIn } from './entries/layout.js';
+import type { Consumer, Group } from './groups/group.js';
+import { Producers } from './producers.js';
+import { ID_BYTES, MIN_ID, StreamId, UINT64_MAX } from './stream-id.js';
+import { Stream } from './stream.js';
+
+/** The first version with the time at which a consumer was active. */
+const ACTIVE_TIME_VERSION = 11;
+
+const idBytes = allocateBytes(ID_BYTES);
+
+export function rdbType(value: Value, { version }: RdbOutput): ValueTypeCode {
+  const { extension } = new Stream(value);
+  if (extension === 'released-entries') return ValueTypeCode.StreamWithReleased;
+  if (extension !== null) return ValueTypeCode.StreamWithProducers;
+  return version >= ACTIVE_TIME_VERSION ? ValueTypeCode.Stream3 : ValueTypeCode.Stream2;
+}
+
+export function* encode(value: Value, output: RdbOutput): Steps {
+  const stream = new Stream(value);
+  const { cursor } = stream;
+  const type = rdbType(value, output);
+  output.lengthOf(stream.nodeCount);
+  for (let has = cursor.first(); has; has = cursor.next()) {
+    encodeNode(cursor, output);
+    if (output.length >= STEP_BYTES) yield;
+  }
+  output.lengthOf(stream.size);
+  for (const id of [stream.lastId, stream.firstId, stream.maxDeletedId]) writeId(output, id);
+  writeCounter(output, stream.entriesAdded);
+  output.lengthOf(stream.groups.size);
+  for (const group of stream.groups.inOrder()) yield* encodeGroup(group, type, output);
+  if (type >= ValueTypeCode.StreamWithProducers)
+    yield* encodeProducers(
+      stream.producers ?? new Producers({ partBytes: 0, releasedEntries: 0 }, value.limits),
+      output,
+    );
+}
+
+/** Leaves the cursor at the last entry of its node. */
+function encodeNode(cursor: EntryCursor, output: RdbOutput): void {
+  const { listpack } = output;
+  const { bytes, node, id, baseId, nodeEntries } = cursor;
+  const nodeFields = wordIn(bytes, node + Node.Fields);
+  listpack.appendInteger(nodeEntries);
+  listpack.appendInteger(0);
+  listpack.appendInteger(nodeFields);
+  for (let i = 0, at = node + Node.HeaderBytes; i < nodeFields; i++, at = elementEnd(bytes, at))
+    listpack.appendRange(bytes, elementStart(bytes, at), elementEnd(bytes, at));
+  listpack.appendInteger(0);
+  do {
+    const { hasOwnFields, fieldCount } = cursor;
+    listpack.appendInteger(hasOwnFields ? 0 : StreamEntryFlag.SameFields);
+    listpack.appendInteger(difference(id.ms, baseId.ms));
+    listpack.appendInteger(difference(id.sequence, baseId.sequence));
+    if (hasOwnFields) listpack.appendInteger(fieldCount);
+    for (let i = 0; i < fieldCount; i++) {
+      cursor.nextField();
+      if (hasOwnFields) listpack.appendRange(bytes, cursor.fieldStart, cursor.fieldEnd);
+      listpack.appendRange(bytes, cursor.valueStart, cursor.valueEnd);
+    }
+    listpack.appendInteger(hasOwnFields ? 2 * fieldCount + 4 : fieldCount + 3);
+  } while (!cursor.isLastOfNode && cursor.next());
+  output.lengthOf(ID_BYTES);
+  writeRawId(output, baseId);
+  output.blob(listpack.finish());
+}
+
+function* encodeGroup(group: Group, type: ValueTypeCode, output: RdbOutput): Steps {
+  const { pending } = group;
+  output.string(group.name);
+  writeId(output, group.lastDeliveredId);
+  writeCounter(output, group.entriesRead);
+  yield* encodePending(group, null, output);
+  output.lengthOf(group.consumers.size);
+  for (const consumer of group.consumers.inOrder()) {
+    output.string(consumer.name);
+    output.int64(consumer.seenAtMs);
+    if (type !== ValueTypeCode.Stream2) output.int64(consumer.activeAtMs);
+    yield* encodePending(group, consumer, output);
+  }
+  if (type !== ValueTypeCode.StreamWithReleased) return;
+  output.lengthOf(pending.releasedCount);
+  for (let i = 0; i < pending.releasedCount && (i === 0 ? pending.oldest() : pending.nextOldest()); i++) {
+    writeRawId(output, pending.current.id);
+    if (output.length >= STEP_BYTES) yield;
+  }
+}
+
+/** The entries of the group with their details, or the ids of one consumer. */
+function* encodePending({ pending }: Group, of: Consumer | null, output: RdbOutput): Steps {
+  output.lengthOf(of?.pendingCount ?? pending.size);
+  for (let has = pending.seek(MIN_ID, of); has; has = pending.next(of)) {
+    const { id, deliveredAtMs, deliveryCount } = pending.current;
+    writeRawId(output, id);
+    if (of === null) {
+      output.int64(deliveredAtMs);
+      writeCounter(output, deliveryCount);
+    }
+    if (output.length < STEP_BYTES) continue;
+    // Commands choose other entries during the pause.
+    const written = new StreamId().set(id);
+    yield;
+    pending.find(written);
+  }
+  if (output.length >= STEP_BYTES) yield;
+}
+
+function* encodeProducers(producers: Producers, output: RdbOutput): Steps {
+  output.lengthOf(producers.durationSeconds);
+  output.lengthOf(producers.maxSize);
+  output.lengthOf(producers.byName.size);
+  for (const producer of producers.byName.inOrder()) {
+    output.string(producer.name);
+    output.lengthOf(producer.queue.count);
+    for (const [{ bytes, start, end }, id] of producers.messagesOf(producer)) {
+      output.range(bytes, start, end);
+      writeId(output, id);
+      if (output.length >= STEP_BYTES) yield;
+    }
+  }
+  output.lengthOf(producers.idsAdded);
+  output.lengthOf(producers.duplicates);
+}
+
+/** @param counter null if it is unknown */
+function writeCounter(output: RdbOutput, counter: number | null): void {
+  if (counter === null) output.lengthOf(UINT64_MAX);
+  else output.lengthOf(Number.isSafeInteger(counter) ? counter : exactCounter(counter));
+}
+
+function writeId(output: RdbOutput, id: StreamId): void {
+  output.lengthOf(id.ms);
+  output.lengthOf(id.sequence);
+}
+
+function writeRawId(output: RdbOutput, id: StreamId): void {
+  id.write(idBytes, 0);
+  output.raw(idBytes);
+}
