@@ -25,6 +25,7 @@ import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
 import { chooseMigration } from './rules/migration-choice.js';
 import type { KnownNode } from './view/node.js';
+import { slotOwnerAtShutdown } from './shutdown-options.js';
 import { setBusTls } from './view/ports.js';
 import type { ClusterView } from './view/cluster-view.js';
 import { WorkScheduler } from './work-scheduler.js';
@@ -144,6 +145,7 @@ export class Cluster implements BusHandler {
         server.shutdown.recheck();
       });
     };
+    server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
     server.config.onChange('tls-cluster', (isTls) => {
       setBusTls(this.view, isTls);
       this.store.save();

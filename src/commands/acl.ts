@@ -80,7 +80,7 @@ function getUser(client: Client, request: Request): void {
     return;
   }
   const [root, ...others] = user.selectors;
-  reply.mapHeader(6);
+  reply.mapHeader(3 + fieldCountOf(root));
   reply.bulk('flags');
   const flags = user.describeFlags();
   reply.setHeader(flags.length);
@@ -91,9 +91,14 @@ function getUser(client: Client, request: Request): void {
   reply.bulk('selectors');
   reply.arrayHeader(others.length);
   for (const selector of others) {
-    reply.mapHeader(3);
+    reply.mapHeader(fieldCountOf(selector));
     writeSelector(client, selector);
   }
+}
+
+/** Valkey's field `databases` is shown only where it restricts, so that other users look as in Redis. */
+function fieldCountOf({ databases }: Selector): number {
+  return databases.allowsAll ? 3 : 4;
 }
 
 function writeSelector({ reply }: Client, selector: Selector): void {
@@ -103,6 +108,9 @@ function writeSelector({ reply }: Client, selector: Selector): void {
   reply.bulk(selector.describeKeys());
   reply.bulk('channels');
   reply.bulk(selector.describeChannels());
+  if (selector.databases.allowsAll) return;
+  reply.bulk('databases');
+  reply.bulk(selector.databases.describeList());
 }
 
 function listCategory(client: Client, request: Request): void {
@@ -209,7 +217,7 @@ function dryRun(client: Client, request: Request): void {
     reply.error(wrongArgumentCount(command.fullName));
     return;
   }
-  const denial = server.acl.check(user, command, given);
+  const denial = server.acl.check(user, command, given, client.database.index);
   if (denial === null) reply.ok();
   else reply.bulk(describeDenial(user, command, denial, given));
 }

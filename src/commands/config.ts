@@ -31,7 +31,8 @@ function set(client: Client, request: Request): void {
     if (config.isSensitive(args[i])) client.hideArgument(i + 1);
     pairs.push([args[i], args[i + 1]]);
   }
-  if (!blocking.mayBlock(client) && config.mayTakeTime(pairs.map(([name]) => name))) {
+  const names = pairs.map(([name]) => name);
+  if (!blocking.mayBlock(client) && config.mayTakeTime(names)) {
     reply.error(
       'ERR CONFIG SET of a directive that takes time to apply is not possible inside a transaction',
     );
@@ -44,6 +45,9 @@ function set(client: Client, request: Request): void {
   let isSettled = false;
   config.set(pairs, permissions, (error) => {
     isSettled = true;
+    if (error === null) {
+      for (const sentence of config.ineffectiveDirectives(names)) server.log.warning(sentence);
+    }
     if (client.closed) return;
     if (error === null) reply.ok();
     else reply.error(error);

@@ -3,6 +3,7 @@ import type { CommandSpec } from '../server/dispatch/command.js';
 import { aclCommand } from './acl.js';
 import { clientCommand } from './client/index.js';
 import { commandCommand } from './command-introspection.js';
+import { commandLogCommands } from './command-logs.js';
 import { configCommand } from './config.js';
 import { connectionCommands } from './connection.js';
 import { debugCommand } from './debug/index.js';
@@ -11,7 +12,6 @@ import { latencyCommand } from './latency.js';
 import { memoryCommand } from './memory.js';
 import { moduleCommand } from './modules.js';
 import { serverControlCommands } from './server-control.js';
-import { slowlogCommand } from './slowlog.js';
 
 export const serverCommands: readonly CommandSpec[] = [
   ...connectionCommands,
@@ -25,5 +25,5 @@ export const serverCommands: readonly CommandSpec[] = [
   latencyCommand,
   memoryCommand,
   moduleCommand,
-  slowlogCommand,
+  ...commandLogCommands,
 ];

@@ -1,26 +1,21 @@
 /** Commands about the server as a whole: SHUTDOWN, MONITOR, TIME, LOLWUT. */
+import { SHUTDOWN_OPTIONS } from '../config/special-types.js';
 import { REDIS_VERSION, VEDETTE_VERSION } from '../config/version.js';
-import { BytesSet } from '../resp/bytes-map.js';
 import type { Request } from '../resp/request.js';
 import { isWord } from '../resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
-import type { ShutdownOptions } from '../server/shutdown.js';
+import { shutdownOptionsOf, type ShutdownOptions } from '../server/shutdown.js';
 import { wallMicroseconds } from '../server/statistics/wall-clock.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
 /** The options of SHUTDOWN; null when they are invalid. */
 function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null {
-  const words = new BytesSet();
-  for (const arg of args.slice(1)) {
-    const word = ['nosave', 'save', 'now', 'force', 'abort'].find((known) => isWord(arg, known));
-    if (word === undefined) return null;
-    words.add(word);
-  }
-  if (words.has('abort')) return words.size === 1 ? 'abort' : null;
-  if (words.has('save') && words.has('nosave')) return null;
-  const save = words.has('save') ? 'save' : words.has('nosave') ? 'nosave' : 'default';
-  return { save, now: words.has('now'), force: words.has('force') };
+  const words = args.slice(1);
+  if (words.length > 0 && words.every((word) => isWord(word, 'abort'))) return 'abort';
+  const options = words.flatMap((word) => SHUTDOWN_OPTIONS.filter((known) => isWord(word, known)));
+  if (options.length < words.length || (options.includes('save') && options.includes('nosave'))) return null;
+  return shutdownOptionsOf(options);
 }
 
 /** SHUTDOWN. The client is blocked and gets a reply only if the shutdown fails. */
@@ -34,6 +29,10 @@ function shutdown(client: Client, request: Request): void {
   if (asked === 'abort') {
     if (server.shutdown.abort()) reply.ok();
     else reply.error('ERR No shutdown in progress.');
+    return;
+  }
+  if (asked.failover === true && !server.config.values['cluster-enabled']) {
+    reply.error('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
     return;
   }
   if (server.suspension.isActive) {
@@ -92,10 +91,11 @@ function lolwut(client: Client): void {
 
 export const shutdownCommand: CommandSpec = {
   name: 'shutdown',
-  syntax: '[save-selector<NOSAVE|SAVE>] [NOW^7.0.0] [FORCE^7.0.0] [ABORT^7.0.0]',
+  syntax:
+    '[save-selector<NOSAVE|SAVE>] [NOW^7.0.0] [FORCE^7.0.0] [ABORT^7.0.0] [SAFE^9.0.0] [FAILOVER^9.0.0]',
   summary: 'Saves the dataset and ends the server.',
   since: '1.0.0',
-  changes: ['7.0.0 the options `NOW`, `FORCE` and `ABORT`'],
+  changes: ['7.0.0 the options `NOW`, `FORCE` and `ABORT`', '9.0.0 the options `SAFE` and `FAILOVER`'],
   group: 'server',
   complexity: 'O(N) in the keys when saving, otherwise O(1)',
   arity: -1,

@@ -57,7 +57,9 @@ function executeFrom(client: Client, transaction: Transaction, from: number): vo
     const command = transaction.commands[i];
     const request = transaction.requestAt(i);
     const isExempt = client.isTrusted || client.user.allowsEverything;
-    const denial = isExempt ? null : server.acl.denialFor(client, command, request, 'multi');
+    const denial = isExempt
+      ? null
+      : server.acl.denialFor(client, command, request, 'multi', client.database.index);
     if (denial === null) server.dispatcher.execute(client, command, request);
     else reply.error(changedRulesText(denial));
     // The replies may exceed the client's output limit. Further replies are then dropped.

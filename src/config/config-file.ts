@@ -46,8 +46,9 @@ export interface LoadedLines extends OtherLines {
 
 type OnMistake = (mistake: ConfigFileError) => void;
 
-/** Directives that Redis has removed. Files that still have them are accepted. */
+/** Directives that Redis or Valkey has removed. Files that still have them are accepted. */
 const RETIRED: ReadonlySet<string> = new Set([
+  'events-per-io-thread',
   'list-max-ziplist-entries',
   'list-max-ziplist-value',
   'lua-replicate-commands',
@@ -140,7 +141,10 @@ class ConfigReader implements LoadedLines {
       this.places.set(directive, line);
       return this.config.configure(name, wordsOfLine(name, words), line.includedFrom !== null);
     }
-    if (RETIRED.has(name) && words.length === 1) return null;
+    if (RETIRED.has(name) && words.length === 1) {
+      this.warnings.push(`The directive '${name}' is accepted, but has no effect in this server`);
+      return null;
+    }
     if (name === 'include' && words.length === 1) return this.include(words[0] ?? '', openFiles);
     if (name === 'rename-command' && words.length === 2) {
       this.renamedCommands.push(line);

@@ -30,8 +30,11 @@ const DEFAULT_MODE = 0o644;
 /** First words of lines that are not in the table of directives. */
 const OTHER_OPTIONS: ReadonlySet<string> = new Set(['include', 'rename-command', 'user', 'loadmodule']);
 
-/** Old names of sentinel options. Lines with an old name are replaced by lines with the new one. */
-const SENTINEL_ALIASES: Readonly<Record<string, string>> = { 'known-slave': 'known-replica' };
+/** Second names of sentinel options. Their lines are replaced by lines with the name that all servers read. */
+const SENTINEL_ALIASES: Readonly<Record<string, string>> = {
+  'known-slave': 'known-replica',
+  'primary-reboot-down-after-period': 'master-reboot-down-after-period',
+};
 
 /** The least number of words in a sentinel's line about a master. `sentinel myid x` has fewer. */
 const MASTER_LINE_WORDS = 4;

@@ -69,6 +69,13 @@ export interface Traits {
   readonly appliesAgain?: boolean;
   /** `full` when absent. */
   readonly effect?: Effect;
+  /** Returns the part of a value that has no effect, such as some of its letters; empty if there is none. */
+  readonly ineffectivePart?: (value: string) => string;
+  /**
+   * Redis 7.2 does not know it, and perhaps only one of Redis 8.8 and Valkey 9.1 does. A rewritten file has no line with
+   * the default value, so that the file suits as many servers as possible.
+   */
+  readonly isRecent?: boolean;
   /**
    * Returns the reason if a cluster node cannot use a value, otherwise null. A server without cluster mode accepts
    * such a value at start.

@@ -42,6 +42,12 @@ const LETTERS: readonly (readonly [string, number])[] = [
 /** The classes of the letter A: all except new keys and misses, which are very frequent. */
 const ALL = LETTERS.reduce((bits, [, bit]) => bits | bit, 0);
 
+/**
+ * Redis 8.8's letters for events that this server does not send: of arrays, of overwritten keys, of changed types, and
+ * those that name the fields of a hash.
+ */
+const UNSENT_LETTERS = [...'aocSTIV'].map((letter, index) => [letter, 1 << (20 + index)] as const);
+
 const BIT_OF_LETTER: ReadonlyMap<string, number> = new Map([
   ...LETTERS,
   ['A', ALL],
@@ -49,6 +55,7 @@ const BIT_OF_LETTER: ReadonlyMap<string, number> = new Map([
   ['K', KeyspaceEvents.Keyspace],
   ['E', KeyspaceEvents.Keyevent],
   ['m', KeyspaceEvents.KeyMiss],
+  ...UNSENT_LETTERS,
 ]);
 
 function parse(words: readonly string[]): Parsed<number> {
@@ -71,6 +78,7 @@ function format(bits: number): string {
       ['K', KeyspaceEvents.Keyspace],
       ['E', KeyspaceEvents.Keyevent],
       ['m', KeyspaceEvents.KeyMiss],
+      ...UNSENT_LETTERS,
     ])
   );
 }
@@ -80,6 +88,8 @@ export function keyspaceEvents(traits: Traits = {}): Directive<number> {
   return {
     ...traits,
     defaultValue: 0,
+    ineffectivePart: (letters) =>
+      UNSENT_LETTERS.map(([letter]) => (letters.includes(letter) ? letter : '')).join(''),
     type: {
       severalWords: false,
       parse,

@@ -298,21 +298,39 @@ export class ServerConfig {
     return options;
   }
 
-  /** Directives without effect in this server whose value is not the default, as one sentence each for the log. */
-  ineffectiveDirectives(): string[] {
+  /**
+   * One sentence for the log about each of these directives whose value has no effect in this server. A default value
+   * counts only for a recent directive in the configuration, because the sample file of Redis 7.2 names all others.
+   */
+  ineffectiveDirectives(names: readonly string[] = Object.keys(DIRECTIVES)): string[] {
     const sentences: string[] = [];
-    for (const { name, foundAs, directive } of BY_NAME.values()) {
-      const { effect = 'full', type, defaultValue } = directive;
-      if (foundAs !== name || effect === 'full' || type.equals(this.settable[name], defaultValue)) continue;
-      sentences.push(`The directive '${name}' is accepted, but has no effect in this server`);
+    for (const given of names) {
+      const found = BY_NAME.get(toLowerAscii(given));
+      if (found === undefined) continue;
+      const { name, directive } = found;
+      const { effect, type, defaultValue, isRecent = false } = directive;
+      const isSet =
+        !type.equals(this.settable[name], defaultValue) || (isRecent && this.setAtStart.has(name));
+      const part = directive.ineffectivePart?.(this.format(found)) ?? '';
+      if (effect === 'none' && isSet) {
+        sentences.push(`The directive '${name}' is accepted, but has no effect in this server`);
+      } else if (part !== '') {
+        sentences.push(
+          `The directive '${name}' is accepted, but '${part}' in it has no effect in this server`,
+        );
+      }
     }
     return sentences;
   }
 
-  private linesOf(name: DirectiveName, { type, defaultValue }: Directive<unknown>): readonly RewriteLine[] {
+  private linesOf(
+    name: DirectiveName,
+    { type, defaultValue, isRecent }: Directive<unknown>,
+  ): readonly RewriteLine[] {
     const value = this.settable[name];
     const lines = type.rewrite(value, defaultValue);
-    if (!this.includedValues.has(name)) return lines;
+    if (!this.includedValues.has(name))
+      return isRecent === true && type.equals(value, defaultValue) ? [] : lines;
     // The included file is read again at the next start. These lines restore the values that have changed since.
     const hasChanged = !type.equals(this.includedValues.get(name), value);
     const needsClearing = type.linesAddUp === true || (hasChanged && lines.length === 0);

@@ -3,7 +3,7 @@
  * limits, percentiles, signal options, OOM scores, the working directory.
  */
 
-import { asWord, isWord, quoteBytes } from '../resp/ascii.js';
+import { asWord, isWord, quoteBytes, toLowerAscii } from '../resp/ascii.js';
 import { parseDouble } from '../resp/numbers.js';
 import { accepted, refused } from './directive.js';
 import type { Directive, ParseContext, Parsed, RewriteLine, Traits } from './directive.js';
@@ -241,11 +241,18 @@ export function percentiles(
   };
 }
 
-export type ShutdownOption = 'save' | 'nosave' | 'now' | 'force';
+export type ShutdownOption = 'save' | 'nosave' | 'now' | 'force' | 'safe' | 'failover';
 
-const SHUTDOWN_OPTIONS: readonly ShutdownOption[] = ['save', 'nosave', 'now', 'force'];
+export const SHUTDOWN_OPTIONS: readonly ShutdownOption[] = [
+  'save',
+  'nosave',
+  'now',
+  'force',
+  'safe',
+  'failover',
+];
 
-/** The shutdown options of a signal: any of save, nosave, now, force. `default` means no option. */
+/** The shutdown options of a signal: any of those of SHUTDOWN. `default` means no option. */
 export function shutdownOptions(traits: Traits = {}): Directive<readonly ShutdownOption[]> {
   const parse = (words: readonly string[]): Parsed<readonly ShutdownOption[]> => {
     const known = ['default', ...SHUTDOWN_OPTIONS];
@@ -262,12 +269,37 @@ export function shutdownOptions(traits: Traits = {}): Directive<readonly Shutdow
   return {
     ...traits,
     defaultValue: [],
+    // The master of a durable group hands over by `shutdown-hand-over`, and other masters cannot.
+    ineffectivePart: (words) => (words.includes('failover') ? 'failover' : ''),
     type: {
       severalWords: true,
       parse,
       format,
       equals: equalLists,
       rewrite: (options) => [{ text: format(options), force: options.length > 0 }],
+    },
+  };
+}
+
+/** One or more of several words, as one text. */
+export function someOf(
+  known: readonly string[],
+  defaultValue: string,
+  traits: Traits = {},
+): Directive<string> {
+  const parse = (words: readonly string[]): Parsed<string> =>
+    words.length > 0 && words.every((word) => known.includes(toLowerAscii(word)))
+      ? accepted(toLowerAscii(words.join(' ')))
+      : notOneOf(known);
+  return {
+    ...traits,
+    defaultValue,
+    type: {
+      severalWords: true,
+      parse,
+      format: (value) => value,
+      equals: (a, b) => a === b,
+      rewrite: (value) => [{ text: value, force: value !== defaultValue }],
     },
   };
 }

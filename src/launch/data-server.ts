@@ -18,7 +18,9 @@ import { replicationPortOf } from '../cluster/view/ports.js';
 import { Migration } from '../migration/migration.js';
 import { Persistence } from '../persistence/persistence.js';
 import { Replication } from '../replication/replication.js';
+import { toLowerAscii } from '../resp/ascii.js';
 import { Scripting } from '../scripting/scripting.js';
+import { isAbsentCommand } from '../server/acl/absent-commands.js';
 import { Server } from '../server/server.js';
 import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
@@ -116,6 +118,7 @@ export function renameCommands(server: Server, lines: readonly ConfigLine[]): vo
   for (const line of lines) {
     const [, name = '', newName = ''] = line.words;
     if (server.commands.find(name) === undefined) {
+      if (isAbsentCommand(toLowerAscii(name))) continue;
       throw new ConfigFileError('No such command in rename-command', line);
     }
     if (newName !== '' && server.commands.find(newName) !== undefined) {

@@ -163,6 +163,7 @@ class Launch {
       file: values.logfile === '' ? '' : platform.disk.absolutePath(textFromBytes(values.logfile)),
       role: config.mode === 'sentinel' ? 'X' : values.replicaof === null ? 'M' : 'S',
       format: values['log-format'],
+      timestampFormat: values['log-timestamp-format'],
     });
   }
 

@@ -4,15 +4,9 @@
  */
 
 import type { ServerConfig } from '../config/server-config.js';
-import type { ShutdownOption } from '../config/special-types.js';
 import type { Logger } from '../log/logger.js';
 import type { Processes } from '../platform/platform.js';
-import type { Shutdown, ShutdownOptions } from '../server/shutdown.js';
-
-function shutdownOptions(words: readonly ShutdownOption[]): ShutdownOptions {
-  const save = words.includes('save') ? 'save' : words.includes('nosave') ? 'nosave' : 'default';
-  return { save, now: words.includes('now'), force: words.includes('force') };
-}
+import { shutdownOptionsOf, type Shutdown } from '../server/shutdown.js';
 
 /** Shuts the server down at a signal. A second SIGINT ends the process at once. */
 export function shutDownOnSignals(
@@ -24,7 +18,7 @@ export function shutDownOnSignals(
   processes.onSignal('SIGHUP', () => undefined);
   processes.onSignal('SIGTERM', () => {
     log.warning('Received SIGTERM scheduling shutdown...');
-    shutdown.schedule(shutdownOptions(config.values['shutdown-on-sigterm']));
+    shutdown.schedule(shutdownOptionsOf(config.values['shutdown-on-sigterm']));
   });
   processes.onSignal('SIGINT', () => {
     if (shutdown.isInProgress) {
@@ -33,6 +27,6 @@ export function shutDownOnSignals(
       return;
     }
     log.warning('Received SIGINT scheduling shutdown...');
-    shutdown.schedule(shutdownOptions(config.values['shutdown-on-sigint']));
+    shutdown.schedule(shutdownOptionsOf(config.values['shutdown-on-sigint']));
   });
 }

@@ -19,6 +19,12 @@ const LEVEL_CHARACTERS: ReadonlyMap<number, string> = new Map([
   [LEVEL_NUMBERS.warning, '#'],
 ]);
 
+export function levelName(levelNumber: number): string {
+  return (
+    Object.entries(LEVEL_NUMBERS).find(([, number]) => number === levelNumber)?.[0] ?? String(levelNumber)
+  );
+}
+
 export function levelCharacter(levelNumber: number): string {
   const character = LEVEL_CHARACTERS.get(levelNumber);
   if (character === undefined) throw new RangeError(`no such log level: ${levelNumber}`);

@@ -1,7 +1,7 @@
 /**
  * The log of one server or sentinel: pino with synchronous writes, in Redis's line format or as JSON.
  *
- * The level and the role can change at run time. Time and output come from the platform. The logger installs no
+ * The level, the role and the format can change at run time. Time and output come from the platform. The logger installs no
  * handlers in the process.
  */
 import { pino, type Logger as PinoInstance } from 'pino';
@@ -10,6 +10,7 @@ import { bytesFromText, textFromBytes } from '../resp/ascii.js';
 import { LogDestination, type LogFormat, type RoleCharacter } from './destination.js';
 import { LEVEL_NUMBERS, type LineLevel, type LogLevel } from './levels.js';
 import { oneLine } from './one-line.js';
+import type { TimestampFormat } from './timestamp.js';
 
 export type { LogFormat, RoleCharacter } from './destination.js';
 export type { LineLevel, LogLevel } from './levels.js';
@@ -40,6 +41,8 @@ export interface LoggerOptions {
   readonly file: string;
   readonly role: RoleCharacter;
   readonly format: LogFormat;
+  /** `legacy` when absent. JSON always has milliseconds. */
+  readonly timestampFormat?: TimestampFormat;
 }
 
 export function createLogger(options: LoggerOptions): ServerLog {
@@ -62,6 +65,7 @@ export class ServerLog implements Logger {
       processes.pid,
       clock,
     );
+    this.destination.timestampFormat = options.timestampFormat ?? 'legacy';
     this.pino = pino<LineLevel, true>(
       {
         level: pinoLevel(options.level),
@@ -91,6 +95,11 @@ export class ServerLog implements Logger {
 
   set role(role: RoleCharacter) {
     this.destination.role = role;
+  }
+
+  setFormat(format: LogFormat, timestampFormat: TimestampFormat): void {
+    this.destination.format = format;
+    this.destination.timestampFormat = timestampFormat;
   }
 
   debug(text: string, fields?: LogFields): void {

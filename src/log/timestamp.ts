@@ -1,8 +1,10 @@
 /**
- * The timestamp of a log line: `dd Mon yyyy HH:MM:SS.mmm`.
+ * The timestamp of a log line: `dd Mon yyyy HH:MM:SS.mmm`, or another form by `log-timestamp-format`.
  *
  * Computed with the proleptic Gregorian calendar. The platform provides the offset of local time.
  */
+
+export type TimestampFormat = 'legacy' | 'iso8601' | 'milliseconds';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'] as const;
 
@@ -14,7 +16,12 @@ const DAYS_FROM_MARCH_0000_TO_1970 = 719_468;
  * @param epochMs wall-clock time since the Unix epoch
  * @param utcOffsetMs local time minus UTC
  */
-export function formatTimestamp(epochMs: number, utcOffsetMs: number): string {
+export function formatTimestamp(
+  epochMs: number,
+  utcOffsetMs: number,
+  format: TimestampFormat = 'legacy',
+): string {
+  if (format === 'milliseconds') return String(Math.floor(epochMs));
   const localMs = Math.floor(epochMs + utcOffsetMs);
   const days = Math.floor(localMs / DAY_MS);
   const msOfDay = localMs - days * DAY_MS;
@@ -22,11 +29,19 @@ export function formatTimestamp(epochMs: number, utcOffsetMs: number): string {
   const minutes = Math.floor(msOfDay / 60_000) % 60;
   const seconds = Math.floor(msOfDay / 1000) % 60;
   const time = `${twoDigits(hours)}:${twoDigits(minutes)}:${twoDigits(seconds)}`;
-  return `${formatDate(days)} ${time}.${String(msOfDay % 1000).padStart(3, '0')}`;
+  const exactTime = `${time}.${String(msOfDay % 1000).padStart(3, '0')}`;
+  const { year, month, day } = dateOf(days);
+  if (format === 'legacy') return `${twoDigits(day)} ${MONTHS[month]} ${year} ${exactTime}`;
+  return `${year}-${twoDigits(month + 1)}-${twoDigits(day)}T${exactTime}${formatOffset(utcOffsetMs)}`;
+}
+
+function formatOffset(utcOffsetMs: number): string {
+  const minutes = Math.round(Math.abs(utcOffsetMs) / 60_000);
+  return `${utcOffsetMs < 0 ? '-' : '+'}${twoDigits(Math.floor(minutes / 60))}:${twoDigits(minutes % 60)}`;
 }
 
 /** Converts a day number to a date. The year starts in March, so that the leap day is its last day. */
-function formatDate(daysSince1970: number): string {
+function dateOf(daysSince1970: number): { year: number; month: number; day: number } {
   const days = daysSince1970 + DAYS_FROM_MARCH_0000_TO_1970;
   const era = Math.floor(days / DAYS_PER_ERA);
   const dayOfEra = days - era * DAYS_PER_ERA;
@@ -42,7 +57,7 @@ function formatDate(daysSince1970: number): string {
   const day = dayOfYear - Math.floor((153 * monthFromMarch + 2) / 5) + 1;
   const month = (monthFromMarch + 2) % 12;
   const year = yearOfEra + era * 400 + (month < 2 ? 1 : 0);
-  return `${twoDigits(day)} ${MONTHS[month]} ${year}`;
+  return { year, month, day };
 }
 
 function twoDigits(value: number): string {

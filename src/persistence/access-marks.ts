@@ -23,7 +23,7 @@ export const NO_ACCESS_VALUES: Access = { idleSeconds: -1, frequency: -1 };
 /** Returns a function that reads the access values of an entry for a snapshot, under a `maxmemory-policy`. */
 export function accessReader(policy: string, nowMark: number): (entry: Entry) => Access {
   if (policy.includes('lfu')) return (entry) => ({ idleSeconds: -1, frequency: entry.access & 0xff });
-  if (!policy.includes('lru')) return () => NO_ACCESS_VALUES;
+  if (!/-lr[um]$/.test(policy)) return () => NO_ACCESS_VALUES;
   return (entry) => ({ idleSeconds: (nowMark - entry.access) & CLOCK_MASK, frequency: -1 });
 }
 

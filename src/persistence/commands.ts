@@ -45,10 +45,10 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
     },
     {
       name: 'bgsave',
-      syntax: '[SCHEDULE^3.2.2]',
+      syntax: '[operation<SCHEDULE^3.2.2|CANCEL^8.1.0>]',
       summary: 'Saves the dataset to the snapshot file in the background.',
       since: '1.0.0',
-      changes: ['3.2.2 the option `SCHEDULE`'],
+      changes: ['3.2.2 the option `SCHEDULE`', '8.1.0 the option `CANCEL`'],
       group: 'server',
       complexity: 'O(1)',
       arity: -1,
@@ -151,7 +151,9 @@ function obstacleText({ obstacle }: Persistence['saving']): string | null {
 function backgroundSave({ saving, aof }: Persistence, client: Client, args: readonly string[]): void {
   const { reply, server } = client;
   const obstacle = obstacleText(saving);
-  if (args.length > 2 || (args.length === 2 && !isWord(args[1], 'schedule'))) {
+  if (args.length === 2 && isWord(args[1], 'cancel')) {
+    cancelSave(saving, client);
+  } else if (args.length > 2 || (args.length === 2 && !isWord(args[1], 'schedule'))) {
     reply.error(SYNTAX_ERROR);
   } else if (server.persistenceStatus.isDatasetLost) {
     reply.error(`ERR ${DATASET_LOST}`);
@@ -176,6 +178,15 @@ function backgroundSave({ saving, aof }: Persistence, client: Client, args: read
     saving.begin();
     reply.simple('Background saving started');
   }
+}
+
+function cancelSave(saving: Persistence['saving'], { reply }: Client): void {
+  const wasScheduled = saving.unschedule();
+  if (saving.isRunning) {
+    saving.abort('cancelled by BGSAVE CANCEL');
+    reply.simple('Background saving cancelled');
+  } else if (wasScheduled) reply.simple('Scheduled background saving cancelled');
+  else reply.error('ERR Background saving is currently not in progress or scheduled');
 }
 
 function dump({ snapshots }: Persistence, client: Client, args: readonly string[]): void {

@@ -150,6 +150,13 @@ export class Saving {
     this.isScheduled = true;
   }
 
+  /** Takes {@link schedule} back. False if no save was scheduled. */
+  unschedule(): boolean {
+    const wasScheduled = this.isScheduled;
+    this.isScheduled = false;
+    return wasScheduled;
+  }
+
   /** Aborts a running background save. */
   abort(reason: string): void {
     const { running } = this;

@@ -9,7 +9,7 @@ import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
 import { LocalExpiry } from './replica/local-expiry.js';
 import type { ReplicaRole } from './replica/replica-role.js';
-import { enoughReplicasGate, readOnlyGate, staleGate } from './role-gates.js';
+import { enoughReplicasGate, readOnlyGate, redirectGate, staleGate } from './role-gates.js';
 
 const UNBLOCKED =
   'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)';
@@ -83,7 +83,8 @@ export class RoleEffects {
   private gatesFor(replicaRole: ReplicaRole | null): Gate[] {
     const { server } = this;
     const { values } = server.config;
-    if (replicaRole !== null) return [readOnlyGate(server.config), staleGate(server.config, replicaRole)];
+    if (replicaRole !== null)
+      return [redirectGate(server), readOnlyGate(server.config), staleGate(server.config, replicaRole)];
     const needsReplicas = values['min-replicas-to-write'] > 0 && values['min-replicas-max-lag'] > 0;
     return needsReplicas ? [enoughReplicasGate(server, this.replicas)] : [];
   }

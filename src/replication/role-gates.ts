@@ -20,6 +20,24 @@ export function writesKeys(client: Client, command: Command): boolean {
   return command.name === 'exec' && client.transaction?.writesKeys === true;
 }
 
+/** Outside a cluster, a replica sends clients with CLIENT CAPA REDIRECT to its master. After READONLY they may read here. */
+export function redirectGate(server: Server): Gate {
+  return {
+    rank: GateRank.Redirect,
+    refusal: (client, command) => {
+      if (!client.followsRedirects) return null;
+      const { replicaof: master, 'cluster-enabled': isInCluster } = server.config.values;
+      const queued = command.name === 'exec' ? client.transaction : null;
+      const reads = command.isReadOnly || queued?.commands.some(({ isReadOnly }) => isReadOnly) === true;
+      const needsMaster = writesKeys(client, command) || (reads && !client.isReadOnlyMode);
+      if (master === null || isInCluster || !needsMaster) return null;
+      // Without its transaction EXEC gets this error itself instead of EXECABORT.
+      if (queued !== null) server.discardTransaction(client);
+      return `REDIRECT ${master.host}:${master.port}`;
+    },
+  };
+}
+
 /** `replica-read-only` */
 export function readOnlyGate(config: ServerConfig): Gate {
   return {

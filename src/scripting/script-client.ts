@@ -38,6 +38,11 @@ export class ScriptClient {
     this.client.isScript = true;
   }
 
+  /** The database that the script has selected. */
+  get databaseIndex(): number {
+    return this.client.database.index;
+  }
+
   set protocol(version: ProtocolVersion) {
     this.collector.protocol = version;
   }
@@ -106,7 +111,7 @@ export class ScriptClient {
     const { server } = this;
     const caller = run.client;
     if (!caller.user.allowsEverything && !caller.isTrusted) {
-      const denial = server.acl.denialFor(caller, command, request, 'lua');
+      const denial = server.acl.denialFor(caller, command, request, 'lua', this.databaseIndex);
       if (denial !== null) return denial.replace(/^NOPERM /, 'NOPERM ACL failure in script: ');
     }
     if ((command.isWrite || command.mayReplicate) && run.parts.isReadOnly) {
@@ -150,6 +155,7 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
   switch (rank) {
     // The call of the script has passed these gates. The slot rules check the keys of each command.
     case GateRank.Cluster:
+    case GateRank.Redirect:
     case GateRank.Loading:
     case GateRank.Busy:
       return 'ignore';

@@ -101,7 +101,7 @@ export class ScriptRun implements ScriptSlots {
     const request = requestOf(words);
     const command = server.commands.findCalled(request);
     if (command === undefined) return null;
-    return server.acl.check(user, command, request) === null;
+    return server.acl.check(user, command, request, this.parts.engine.scriptClient.databaseIndex) === null;
   }
 
   setProtocol(version: ProtocolVersion): void {

@@ -50,7 +50,7 @@ import { PubSub } from './pubsub.js';
 import { Shutdown } from './shutdown.js';
 import { LatencyMonitor } from './statistics/latency-monitor.js';
 import { formatForMonitor } from './statistics/shown-arguments.js';
-import { SlowLog } from './statistics/slow-log.js';
+import { createCommandLogs, type CommandLogs } from './statistics/command-log.js';
 import { Statistics } from './statistics/statistics.js';
 import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
@@ -117,7 +117,7 @@ export class Server {
   readonly suspension: Suspension;
   readonly activeExpiry: ActiveExpiry;
   readonly slotDeletion: SlotDeletion;
-  readonly slowLog = new SlowLog();
+  readonly commandLogs: CommandLogs;
   readonly latencyMonitor = new LatencyMonitor();
   readonly persistenceStatus = new PersistenceStatus();
   readonly memory: MemoryUsage;
@@ -161,6 +161,11 @@ export class Server {
    * A command that takes at least this long goes to the slow log or to the latency monitor. Infinity: both are off.
    */
   slowCommandMs = Infinity;
+  /** A command with a larger request or reply goes to COMMANDLOG. */
+  largeRequestBytes = Infinity;
+  largeReplyBytes = Infinity;
+  /** Keys are evicted by the time of their last change, so reads leave their access marks alone. */
+  marksOnlyWrites = false;
   /** `proto-max-bulk-len` and `client-query-buffer-limit`. They are copied here because every read needs them. */
   maxBulkBytes = 0;
   queryBufferLimitBytes = 0;
@@ -216,6 +221,7 @@ export class Server {
       logFactor: this.config.values['lfu-log-factor'],
       decayMinutes: this.config.values['lfu-decay-time'],
     }));
+    this.commandLogs = createCommandLogs(this.config);
     this.acl = new Acl(this);
     this.notifications = new Notifications(this.pubsub, parts.config);
     this.blocking = new Blocking(this);
@@ -364,14 +370,8 @@ export class Server {
     const { values } = this.config;
     this.latencyMonitor.note(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
     const slowerThan = values['slowlog-log-slower-than'];
-    if (command.skipsSlowLog || slowerThan < 0 || elapsedMs * 1000 < slowerThan) return;
-    this.slowLog.add(
-      client.withoutSecrets(request),
-      elapsedMs * 1000,
-      Math.floor(this.nowMs / 1000),
-      { address: addressOf(client.connection, 'remote'), name: client.name },
-      values['slowlog-max-len'],
-    );
+    if (slowerThan < 0 || elapsedMs * 1000 < slowerThan) return;
+    this.commandLogs.slow.add(client, command, request, elapsedMs * 1000);
   }
 
   /** Publishes a keyspace event. */
@@ -480,6 +480,9 @@ export class Server {
       const latencyMs = config.values['latency-monitor-threshold'];
       this.latencyMonitor.thresholdMs = latencyMs;
       this.slowCommandMs = Math.min(slowMs, latencyMs === 0 ? Infinity : latencyMs);
+      const limitOf = (bytes: number): number => (bytes < 0 ? Infinity : bytes);
+      this.largeRequestBytes = limitOf(config.values['commandlog-request-larger-than']);
+      this.largeReplyBytes = limitOf(config.values['commandlog-reply-larger-than']);
       this.tracksLatency = config.values['latency-tracking'];
       this.maxBulkBytes = config.values['proto-max-bulk-len'];
       this.queryBufferLimitBytes = config.values['client-query-buffer-limit'];
@@ -487,6 +490,7 @@ export class Server {
     follow();
     const followPolicy = (): void => {
       const countsAccesses = config.values['maxmemory-policy'].endsWith('-lfu');
+      this.marksOnlyWrites = config.values['maxmemory-policy'].endsWith('-lrm');
       this.keyspace.frequency = countsAccesses ? this.accessFrequency : null;
       this.beginTurn();
     };
@@ -494,6 +498,8 @@ export class Server {
     config.onChange('maxmemory-policy', followPolicy);
     for (const name of [
       'slowlog-log-slower-than',
+      'commandlog-request-larger-than',
+      'commandlog-reply-larger-than',
       'latency-monitor-threshold',
       'latency-tracking',
       'proto-max-bulk-len',
@@ -501,7 +507,6 @@ export class Server {
     ] as const) {
       config.onChange(name, follow);
     }
-    config.onChange('slowlog-max-len', (maxLength) => this.slowLog.trim(maxLength));
   }
 
   private keyspaceHooks(): KeyspaceHooks {

@@ -5,6 +5,7 @@
  * final work, such as saving, and may refuse. Then {@link Shutdown.exit} ends the server. Before that a shutdown
  * can be aborted, and a refusal leaves the server running as before.
  */
+import type { ShutdownOption } from '../config/special-types.js';
 import type { Logger } from '../log/logger.js';
 import type { Timer, Timers } from '../platform/platform.js';
 import type { Pause } from './dispatch/pause.js';
@@ -16,6 +17,17 @@ export interface ShutdownOptions {
   readonly now: boolean;
   /** Exit even if the final work fails. */
   readonly force: boolean;
+  /** A master of a cluster does not exit while it has slots. */
+  readonly safe?: boolean;
+  /** The operator expects that a replica takes over first. */
+  readonly failover?: boolean;
+}
+
+/** The options for the words of SHUTDOWN, `shutdown-on-sigterm` or `shutdown-on-sigint`. */
+export function shutdownOptionsOf(words: readonly ShutdownOption[]): ShutdownOptions {
+  const has = (word: ShutdownOption): boolean => words.includes(word);
+  const save = has('save') ? 'save' : has('nosave') ? 'nosave' : 'default';
+  return { save, now: has('now'), force: has('force'), safe: has('safe'), failover: has('failover') };
 }
 
 /** A part of the server that takes part in its shutdown. Each part writes its own log lines. */

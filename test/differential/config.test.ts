@@ -1,7 +1,7 @@
 /**
- * CONFIG of vedette-server and a stock redis-server: the same directives and defaults, the same replies to valid and
- * invalid values, and files that both can read after either has rewritten them. The differences are listed with their
- * reasons.
+ * CONFIG of vedette-server and of each oracle: the same directives and defaults, the same replies to valid and
+ * invalid values, and files that both can read after either has rewritten them. differences.ts lists the deliberate
+ * differences.
  */
 
 import { readFileSync } from 'node:fs';
@@ -9,8 +9,10 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DIRECTIVES } from '../../src/config/directives/index.js';
 import type { Directive } from '../../src/config/directive.js';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { expectSame, isDeliberate } from './differences.js';
 
 /** A running server of either kind with a client. */
 class ConfiguredServer {
@@ -46,27 +48,18 @@ class ConfiguredServer {
   }
 }
 
-/** Directives of 7.2, which a stock 7.0 does not have. Vedette's own directives are hidden. */
-const NOT_IN_STOCK = new Set([
-  'cluster-announce-human-nodename',
-  'cluster-election-delay',
-  'locale-collate',
-  'set-max-listpack-entries',
-  'set-max-listpack-value',
-]);
-
 /** These directives differ because they depend on the server's location. */
 const OWN_PLACE = ['port', 'dir'];
 
-describe('CONFIG, compared with a stock server', () => {
-  needs('redis');
+describe.each(ORACLES)('CONFIG, compared with %s', (oracle) => {
+  needs(oracle);
   let ours: ConfiguredServer;
   let stock: ConfiguredServer;
 
   beforeAll(async () => {
     [ours, stock] = await Promise.all([
       ConfiguredServer.start(OUR_SERVER),
-      ConfiguredServer.start(STOCK_SERVER),
+      ConfiguredServer.start(oracleProgram(oracle)),
     ]);
   });
 
@@ -77,20 +70,18 @@ describe('CONFIG, compared with a stock server', () => {
   it('both servers have the same directives with the same defaults', async () => {
     const [mine, theirs] = await Promise.all([ours.get('*'), stock.get('*')]);
     for (const name of OWN_PLACE) for (const values of [mine, theirs]) values.delete(name);
-    // Hidden since 7.2.
-    theirs.delete('aof-disable-auto-gc');
-    // A command that cannot be applied is not skipped by default.
-    theirs.set('propagation-error-behavior', 'stop');
-    expect([...mine.keys()].filter((name) => !theirs.has(name)).sort()).toEqual([...NOT_IN_STOCK].sort());
-    const expected = Object.fromEntries([...theirs].sort());
-    const shared = [...mine].filter(([name]) => !NOT_IN_STOCK.has(name));
-    expect(Object.fromEntries(shared.sort())).toEqual(expected);
+    for (const [name, value] of theirs) {
+      // By its name, because 7.0 lists `aof-disable-auto-gc`, which is hidden since 7.2.
+      expectSame(oracle, `default of ${name}`, (await ours.get(name)).get(name), value);
+    }
+    const added = [...mine.keys()].filter((name) => !theirs.has(name));
+    expect(added.filter((name) => !isDeliberate(oracle, `no directive ${name}`))).toEqual([]);
   });
 
   /** Values for every directive: limits of numbers, units, words, lists. */
   const PROBES = [
     ...['', 'abc', 'yes', 'NO', '0', '1', '007', '-1', '+1', ' 1', '5.5', '70000', '2147483648'],
-    ...['10mb', '1Kb', '1g', '1tb', '5%', '101%', '1 2', '1 2 3', 'normal 1 2 3'],
+    ...['10mb', '1Kb', '1g', '1tb', '5%', '101%', '1 2', '1 2 3', 'normal 1gb 2gb 3'],
     ...['slave 1mb 2mb 3', 'KEA', 'always', 'noeviction', 'debug', 'local', 'hostname', 'a b.c', 'a/b'],
     ...['save nosave', 'now FORCE', 'default', '{title}', '{nope}', '3600 1 300 100'],
   ];
@@ -108,36 +99,17 @@ describe('CONFIG, compared with a stock server', () => {
     ['client-query-buffer-limit', 'our bound is the largest exact integer, which its error text shows'],
     ['appendonly', 'starts to write files'],
     ['watchdog-period', 'a signal handler of stock'],
-    ['use-exit-on-panic', 'not in stock 7.0'],
     ['propagation-error-behavior', "the value 'stop' is our own, and the error text shows it"],
-    ['rdb-version', 'our own'],
-    ['rdb-dialect', 'our own'],
-    ['min-replicas-to-acknowledge', 'our own'],
-    ['min-replicas-acknowledge-timeout', 'our own'],
-    ['shutdown-hand-over', 'our own'],
-    ['session-max-reply-bytes', 'our own'],
-    ['session-max-memory', 'our own'],
-    ['session-timeout', 'our own'],
-    ['cluster-databases', 'of Valkey'],
-    ['rdb-version-check', 'of Valkey'],
-    ['cluster-down-when-refused', 'our own'],
-    ['cluster-election-delay', 'our own'],
-    ['cluster-forget-timeout', 'our own'],
-    ['cluster-preferred-zone', 'our own'],
-    ['cluster-replace-unwritable-master', 'our own'],
-    ['aof-resume-replication', 'our own'],
-    ['availability-zone', 'our own'],
-    ['replica-refuse-empty-master', 'our own'],
     ['cluster-announce-ip', 'refused where it would break the file of nodes; that has tests of its own'],
-    ['cluster-ping-interval', 'not in stock 7.0'],
     ['crash-log-enabled', 'signal handlers of stock'],
-    ['loglevel', "7.2 knows the level 'nothing' as well, which the error text shows"],
+    ['io-threads', 'starts threads in Valkey'],
+    ['rdma-port', 'Valkey would listen on it'],
     ['rdb-key-save-delay', 'slows saving down'],
   ]);
 
   const table: Record<string, Directive<unknown>> = DIRECTIVES;
   const probed = Object.entries(table)
-    .filter(([name, { immutable }]) => immutable !== true && !NOT_PROBED.has(name) && !NOT_IN_STOCK.has(name))
+    .filter(([name, { immutable }]) => immutable !== true && !NOT_PROBED.has(name))
     .filter(([name]) => !name.startsWith('tls-'))
     .map(([name]) => name);
 
@@ -146,15 +118,25 @@ describe('CONFIG, compared with a stock server', () => {
     return reply.replace(/\b(9223372036854775807|18446744073709551615|9007199254740991)\b/, 'MAX');
   }
 
-  it.each(probed)('both servers reply in the same way to all values of %s', async (name) => {
-    const initial = (await stock.get(name)).get(name) ?? '';
-    for (const probe of PROBES) {
-      const [mine, theirs] = await Promise.all([ours.set(name, probe), stock.set(name, probe)]);
-      expect([probe, withoutBounds(mine)]).toEqual([probe, withoutBounds(theirs)]);
-      const [value, expected] = await Promise.all([ours.get(name), stock.get(name)]);
-      expect([probe, value.get(name)]).toEqual([probe, expected.get(name)]);
+  /** For each probe the new value, or the error. */
+  function outcomesOf(server: ConfiguredServer, name: string): Promise<string[]> {
+    return Promise.all(
+      PROBES.map(async (probe) => {
+        const [reply, values] = await Promise.all([server.set(name, probe), server.get(name)]);
+        return reply === 'OK' ? String(values.get(name)) : withoutBounds(reply);
+      }),
+    );
+  }
+
+  it('both servers reply in the same way to all values of the directives that both have', async () => {
+    const known = await Promise.all(probed.map((name) => stock.get(name)));
+    const initialValues = known.flatMap((values) => [...values]);
+    expect(initialValues.length).toBeGreaterThan(100);
+    for (const [name, initial] of initialValues) {
+      const [mine, theirs] = await Promise.all([ours, stock].map((server) => outcomesOf(server, name)));
+      PROBES.forEach((probe, at) => expectSame(oracle, `CONFIG SET ${name} ${probe}`, mine[at], theirs[at]));
+      await Promise.all([ours.set(name, initial), stock.set(name, initial)]);
     }
-    expect(await Promise.all([ours.set(name, initial), stock.set(name, initial)])).toEqual(['OK', 'OK']);
   });
 
   it.each([
@@ -170,7 +152,7 @@ describe('CONFIG, compared with a stock server', () => {
     [['maxmemory-clients', '200%']],
   ])('both servers refuse CONFIG SET %j and change nothing', async (args) => {
     const [mine, theirs] = await Promise.all([ours.set(...args), stock.set(...args)]);
-    expect(mine).toBe(theirs);
+    expectSame(oracle, `CONFIG SET ${args.join(' ')}`, mine, theirs);
     expect(mine).toMatch(/^ERR /);
     expect((await ours.get('hz')).get('hz')).toBe('10');
   });
@@ -190,13 +172,13 @@ describe('CONFIG, compared with a stock server', () => {
       const [mine, theirs] = replies.map((flat) =>
         flat.flatMap((name, index) => (index % 2 === 0 ? [`${name}=${flat[index + 1]}`] : [])).sort(),
       );
-      expect(mine).toEqual(theirs);
+      expectSame(oracle, `CONFIG GET ${patterns.join(' ')}`, mine, theirs);
     }
   });
 });
 
-describe('CONFIG REWRITE, compared with a stock server', () => {
-  needs('redis');
+describe.each(ORACLES)('CONFIG REWRITE, compared with %s', (oracle) => {
+  needs(oracle);
   const FILE =
     '# a comment\n\n\nsave 900 1\nsave 300 10\n# another\nhash-max-ziplist-entries 20\nmaxmemory 100mb\n' +
     'slave-priority 50\nclient-output-buffer-limit pubsub 1mb 1mb 10\nloglevel verbose\nunixsocketperm 700\n' +
@@ -226,15 +208,20 @@ describe('CONFIG REWRITE, compared with a stock server', () => {
   it('both servers write the same file', async () => {
     const servers = await Promise.all([
       ConfiguredServer.start(OUR_SERVER, FILE),
-      ConfiguredServer.start(STOCK_SERVER, FILE),
+      ConfiguredServer.start(oracleProgram(oracle), FILE),
     ]);
     try {
       await Promise.all(servers.map(change));
       const [mine, theirs] = servers.map(linesOf);
-      expect(mine?.kept).toEqual(theirs?.kept);
+      expectSame(oracle, 'CONFIG REWRITE', mine?.kept, theirs?.kept);
       // Stock always writes these, even with their defaults.
       const always = /^latency-tracking-info-percentiles/;
-      expect(mine?.appended).toEqual(theirs?.appended.filter((line) => !always.test(line)));
+      expectSame(
+        oracle,
+        'CONFIG REWRITE',
+        mine?.appended,
+        theirs?.appended.filter((line) => !always.test(line)),
+      );
     } finally {
       await Promise.all(servers.map((server) => server.stop()));
     }
@@ -242,8 +229,8 @@ describe('CONFIG REWRITE, compared with a stock server', () => {
 
   it('each server starts with the file of the other and has the same values', async () => {
     for (const [writer, reader] of [
-      [OUR_SERVER, STOCK_SERVER],
-      [STOCK_SERVER, OUR_SERVER],
+      [OUR_SERVER, oracleProgram(oracle)],
+      [oracleProgram(oracle), OUR_SERVER],
     ] as const) {
       const first = await ConfiguredServer.start(writer, FILE);
       let second: ConfiguredServer | null = null;
@@ -256,8 +243,8 @@ describe('CONFIG REWRITE, compared with a stock server', () => {
         second = await ConfiguredServer.start(reader, rewritten);
         const [before, after] = await Promise.all([first.get('*'), second.get('*')]);
         for (const [name, value] of before) {
-          // A file does not name a default, and this one differs.
-          if (name === 'propagation-error-behavior') continue;
+          // A file does not name a default.
+          if (isDeliberate(oracle, `default of ${name}`)) continue;
           if (!OWN_PLACE.includes(name) && after.has(name))
             expect([name, after.get(name)]).toEqual([name, value]);
         }

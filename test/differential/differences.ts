@@ -101,6 +101,11 @@ function named(start: string, names: string, end = ''): string[] {
 }
 
 const INFO_FIELDS: readonly Difference[] = [
+  {
+    oracles: ['redis', 'redis8'],
+    reason: 'It is a field of Valkey.',
+    subjects: ['INFO acl_access_denied_db'],
+  },
   { oracles: ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
   {
     oracles: CURRENT_ORACLES,
@@ -124,6 +129,11 @@ const INFO_FIELDS: readonly Difference[] = [
 ];
 
 const DECLARATIONS: readonly Difference[] = [
+  {
+    oracles: ['valkey9'],
+    reason: 'It had the command before Redis.',
+    subjects: ['COMMAND DOCS cluster|slot-stats'],
+  },
   {
     oracles: ORACLES,
     reason:
@@ -248,7 +258,7 @@ const CLUSTER: readonly Difference[] = [
   {
     oracles: CURRENT_ORACLES,
     reason: 'This server has its own protocol to move whole slots.',
-    subjects: named('no command', 'cluster|migration cluster|slot-stats'),
+    subjects: named('no command', 'cluster|migration'),
   },
   {
     oracles: CURRENT_ORACLES,
@@ -331,13 +341,97 @@ const SENTINEL: readonly Difference[] = [
     subjects: ['INFO sentinel_total_tilt'],
   },
   {
-    oracles: ['valkey9'],
-    reason: 'Only it has them.',
+    oracles: ['redis', 'redis8'],
+    reason: 'They are names of Valkey.',
     subjects: [/^a sentinel's command sentinel\|.*primar/],
   },
 ];
 
-const DIFFERENCES = [DATA_COMMANDS, INFO_FIELDS, DECLARATIONS, OTHER_COMMANDS, CLUSTER, SENTINEL].flat();
+const DIRECTIVES: readonly Difference[] = [
+  {
+    oracles: ORACLES,
+    reason: 'This server has the directives of Redis 7.2, Redis 8.8 and Valkey 9.1, and some of its own.',
+    subjects: [/^no directive /],
+  },
+  {
+    oracles: ORACLES,
+    reason: 'This server has the values of all of them, so its errors list more words.',
+    subjects: [
+      /^CONFIG SET (shutdown-on-sig\w+|loglevel|log-format|maxmemory-policy|repl-diskless-load|cluster-slot-stats-enabled) /,
+    ],
+    onlyIn: /(argument\(s\) must be one of the following|argument must be 'yes' or 'no').*/g,
+  },
+  {
+    oracles: ORACLES,
+    reason: 'This server accepts the letters of Redis 8.8, and shows them in the order of Redis 7.2.',
+    subjects: named('CONFIG SET notify-keyspace-events', 'local hostname'),
+  },
+  {
+    oracles: ['redis8'],
+    reason: 'Its error lists the letters of its new events.',
+    subjects: [/^CONFIG SET notify-keyspace-events /],
+    onlyIn: /ocaSTIV/g,
+  },
+  {
+    oracles: ORACLES,
+    reason: 'This server does not skip a command that it cannot apply.',
+    subjects: ['default of propagation-error-behavior'],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has other defaults than Redis.',
+    subjects: [
+      /^default of .*lazy/,
+      ...named('default of', 'hide-user-data-from-log log-format repl-backlog-size syslog-ident'),
+    ],
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'Their parts of this server are not there yet.',
+    subjects: named('default of', 'stream-idmp-duration stream-idmp-maxsize'),
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'These directives have no effect here, so this server accepts values that they refuse.',
+    subjects: [
+      /^CONFIG SET (locale-collate|cluster-slot-stats-enabled|array-.*|key-memory-histograms|cluster-announce-client-ipv.|rdma-bind) /,
+    ],
+    theirs: /ERR/,
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They accept fewer values than Redis 7.2.',
+    subjects: [/^CONFIG SET (maxmemory-samples|dbfilename) /],
+    theirs: /between 1 and 64|can't be empty/,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It takes a negative time, and names of nodes with blanks, which Redis refuses.',
+    subjects: ['CONFIG SET cluster-blacklist-ttl -1', /^CONFIG SET cluster-announce-human-nodename /],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It has removed `dynamic-hz`.',
+    subjects: ['CONFIG GET MAXMEMORY *hz'],
+    onlyIn: /"dynamic-hz=yes",/g,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'It writes words that Redis refuses. This server writes those that both read.',
+    subjects: ['CONFIG REWRITE'],
+    onlyIn: / alldbs|"(master|primary)auth .*?x01\\"",/g,
+  },
+];
+
+const DIFFERENCES = [
+  DATA_COMMANDS,
+  INFO_FIELDS,
+  DECLARATIONS,
+  OTHER_COMMANDS,
+  CLUSTER,
+  SENTINEL,
+  DIRECTIVES,
+].flat();
 
 function differencesOf(oracle: Oracle, subject: string): Difference[] {
   const names = (each: string | RegExp): boolean =>

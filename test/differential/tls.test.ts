@@ -1,20 +1,22 @@
-/** Compares the TLS directives with a stock redis-server: what CONFIG GET shows, and what CONFIG SET refuses. */
+/** Compares the TLS directives with each oracle: what CONFIG GET shows, and what CONFIG SET refuses. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { freePort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { ErrorReply } from '../support/resp.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, type RawClient } from '../support/running-server.js';
 import { certificates } from '../support/tls-settings.js';
+import { isDeliberate } from './differences.js';
 
 let directory: string;
 let servers: RunningServer[];
 let clients: RawClient[];
 
-describe('this server and a stock one', () => {
-  needs('redis');
+describe.each(ORACLES)('this server and %s', (oracle) => {
+  needs(oracle);
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'vedette-tls-'));
     writeFileSync(join(directory, 'ca.crt'), certificates.ca);
@@ -24,7 +26,7 @@ describe('this server and a stock one', () => {
     }
     const files = ['--tls-cert-file', file('server.crt'), '--tls-key-file', file('server.key')];
     servers = [];
-    for (const program of [OUR_SERVER, STOCK_SERVER]) {
+    for (const program of [OUR_SERVER, oracleProgram(oracle)]) {
       const port = String(await freePort());
       servers.push(
         await RunningServer.start(
@@ -58,7 +60,13 @@ describe('this server and a stock one', () => {
     const [ours, stock] = (await both('CONFIG', 'GET', 'tls-*')) as [string[], string[]];
     const sorted = (reply: string[]): string[] =>
       reply
-        .flatMap((name, at) => (at % 2 === 0 && name !== 'tls-port' ? [`${name} ${reply[at + 1]}`] : []))
+        .flatMap((name, at) =>
+          at % 2 === 0 &&
+          name !== 'tls-port' &&
+          (stock.includes(name) || !isDeliberate(oracle, `no directive ${name}`))
+            ? [`${name} ${reply[at + 1]}`]
+            : [],
+        )
         .sort();
     expect(sorted(ours)).toEqual(sorted(stock));
   });

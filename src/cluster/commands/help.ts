@@ -45,6 +45,10 @@ export function clusterHelp(client: Client): void {
     ['REPLICATE <node-id>', 'Make this node a replica of a master.'],
     ['RESET [HARD|SOFT]', 'Forget the cluster; HARD: take a new id and epoch 0 as well.'],
     ['SAVECONFIG', "Write the node's file."],
+    [
+      'SLOT-STATS (SLOTSRANGE <start slot> <end slot>|ORDERBY key-count [LIMIT <limit>] [ASC|DESC])',
+      'Count the keys in the slots of this shard.',
+    ],
     ['SET-CONFIG-EPOCH <epoch>', 'Set the epoch of a node that knows no other.'],
     [
       'SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)',

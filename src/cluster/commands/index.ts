@@ -10,6 +10,7 @@ import { flushSlotSubcommand, trimSlotsCommand } from './slot-emptying.js';
 import { slotKeySubcommands } from './slot-keys.js';
 import { slotMigrationSubcommands } from './slot-migration.js';
 import { slotMoveSubcommands } from './slot-moves.js';
+import { slotStatisticsSubcommand } from './slot-statistics.js';
 import {
   QUERY_WHILE_LOADING_FLAGS,
   replyingWhenSaved,
@@ -28,6 +29,7 @@ const SUBCOMMANDS: readonly ClusterSubcommand[] = [
   ...topologySubcommands,
   ...slotKeySubcommands,
   flushSlotSubcommand,
+  slotStatisticsSubcommand,
   ...slotAssignmentSubcommands,
   ...slotMoveSubcommands,
   ...slotMigrationSubcommands,
@@ -69,6 +71,16 @@ export function clusterCommands(context: SubcommandContext | null): CommandSpec[
       subcommands: SUBCOMMANDS.map(specOf),
     },
     specOf(trimSlotsCommand),
-    ...clientModeCommands.map((command) => (context === null ? { ...command, handler: refuse } : command)),
+    ...clientModeCommands.map((command) => (context === null ? outsideCluster(command) : command)),
   ];
+}
+
+/** As in Redis these commands are refused, except READONLY and READWRITE after Valkey's CLIENT CAPA REDIRECT. */
+function outsideCluster(command: CommandSpec): CommandSpec {
+  const { name, handler = refuse } = command;
+  if (name === 'asking') return { ...command, handler: refuse };
+  return {
+    ...command,
+    handler: (client, request) => (client.followsRedirects ? handler : refuse)(client, request),
+  };
 }

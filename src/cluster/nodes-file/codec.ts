@@ -1,5 +1,5 @@
 /**
- * The text of nodes.conf: one line per node and one of variables, in the syntax of Redis 7.2; 7.0's is read too.
+ * The text of nodes.conf: one line per node and one of variables, in the syntax of Redis 7.2; those of 7.0 and Valkey are read too.
  *
  * A line that cannot be parsed is an error, because a node with a wrong epoch or vote could vote twice.
  * Reference: the bus of Redis Cluster 7.2.
@@ -26,6 +26,15 @@ const FIELDS_BEFORE_SLOTS = 8;
 const DATASET_SHARD = 'datasetShard';
 /** Not in Redis: see {@link ClusterView.givenAway}. The value is ranges with commas between them. */
 const GIVEN_AWAY = 'givenAway';
+
+/** Valkey's fields after the address. They are skipped, because each node announces them again on the bus. */
+const ANNOUNCED_AGAIN = [
+  'availability-zone',
+  'client-ipv4',
+  'client-ipv6',
+  'client-tcp-port',
+  'client-tls-port',
+];
 
 /** The file is damaged; `line` is the first line that cannot be parsed. */
 export class CorruptNodesFile extends Error {
@@ -180,7 +189,7 @@ class NodeRecord {
         node.shardId = value;
         return;
       default:
-        throw this.corrupt();
+        if (!ANNOUNCED_AGAIN.includes(name)) throw this.corrupt();
     }
   }
 

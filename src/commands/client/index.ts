@@ -6,6 +6,7 @@ import { killClients, listClients, showClient } from './listing.js';
 import {
   getName,
   pauseClients,
+  setCapabilities,
   setInfo,
   setName,
   setNoEvict,
@@ -51,6 +52,10 @@ function subcommand(
 function help(client: Client): void {
   writeHelp(client, 'client', [
     ['CACHING (YES|NO)', 'Say whether what the next command reads is kept in the cache.'],
+    [
+      'CAPA <capability> [<capability> ...]',
+      'With REDIRECT: let a replica send this connection to its master.',
+    ],
     ['GETNAME', 'Show the name of this connection.'],
     ['GETREDIR', 'Show where the invalidation messages of this connection go.'],
     ['ID', 'Show the id of this connection.'],
@@ -58,9 +63,9 @@ function help(client: Client): void {
     ['KILL <ip:port>', 'Close a connection.'],
     [
       'KILL <option> <value> [<option> <value> ...]',
-      'Close connections by ADDR, LADDR, ID, TYPE, USER; SKIPME.',
+      'Close connections by ID, TYPE, USER, ADDR, LADDR, IP, NAME, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, their NOT- forms, MAXAGE, IDLE; SKIPME.',
     ],
-    ['LIST [TYPE <type> | ID <id> [<id> ...]]', 'Show connections.'],
+    ['LIST [<option> <value> ...]', 'Show connections. The options are those of KILL.'],
     ['NO-EVICT (ON|OFF)', 'Exempt this connection from client eviction.'],
     ['NO-TOUCH (ON|OFF)', 'Leave the access times of keys as they are.'],
     ['PAUSE <timeout> [WRITE|ALL]', 'Hold commands back for some milliseconds.'],
@@ -77,6 +82,21 @@ function help(client: Client): void {
   ]);
 }
 
+/** The filters of KILL and LIST that Redis 7.2 does not have, without their `NOT-` forms. */
+const LATER_FILTERS = [
+  '[MAXAGE=maxage:integer^7.4.0]',
+  ...[
+    'NAME=name',
+    'IDLE=idle:integer',
+    'FLAGS=flags',
+    'LIB-NAME=lib-name',
+    'LIB-VER=lib-ver',
+    'DB=db:integer',
+    'CAPA=capa',
+    'IP=ip',
+  ].map((filter) => `[${filter}^9.0.0]`),
+];
+
 const subcommandsOfSentinel: readonly CommandSpec[] = [
   subcommand('getname', '2.6.9', 2, 'Returns the name of the connection.', getName),
   subcommand('getredir', '6.0.0', 2, 'Returns where invalidation messages go.', getRedirection),
@@ -88,20 +108,21 @@ const subcommandsOfSentinel: readonly CommandSpec[] = [
     tips: ['nondeterministic_output'],
   }),
   subcommand('kill', '2.4.0', -3, 'Closes connections.', killClients, {
-    syntax:
-      'filter<old-format/ip:port!2.8.12|new-format<[ID=client-id:integer^2.8.12]|[TYPE=client-type<NORMAL|MASTER^3.2.0|SLAVE|REPLICA^5.0.0|PUBSUB>^2.8.12]|[USER=username]|[ADDR=addr/ip:port]|[LADDR=laddr/ip:port^6.2.0]|[SKIPME=skipme<YES|NO>]>...>',
+    syntax: `filter<old-format/ip:port!2.8.12|new-format<[ID=client-id:integer...^2.8.12]|[TYPE=client-type<NORMAL|MASTER^3.2.0|SLAVE|REPLICA^5.0.0|PUBSUB>^2.8.12]|[USER=username]|[ADDR=addr/ip:port]|[LADDR=laddr/ip:port^6.2.0]|[SKIPME=skipme<YES|NO>]|${LATER_FILTERS.join('|')}>...>`,
     changes: [
       '2.8.12 selection by filters',
       '2.8.12 the filter `ID`',
       '3.2.0 `TYPE master`',
       '5.0.0 `TYPE replica`, beside the older `slave`',
       '6.2.0 the filter `LADDR`',
+      '7.4.0 the filter `MAXAGE`',
+      '9.0.0 further filters, their `NOT-` forms, and several ids',
     ],
     complexity: 'O(N) in the connections',
     flags: ADMIN_FLAGS,
   }),
   subcommand('list', '2.4.0', -2, 'Lists the connections.', listClients, {
-    syntax: '[TYPE=client-type<NORMAL|MASTER|REPLICA|PUBSUB>^5.0.0] [ID=client-id:integer...^6.2.0]',
+    syntax: `[TYPE=client-type<NORMAL|MASTER|REPLICA|PUBSUB>^5.0.0] [ID=client-id:integer...^6.2.0] ${LATER_FILTERS.join(' ')}`,
     changes: [
       '2.8.12 the field `id`',
       '5.0.0 the filter `TYPE`',
@@ -109,6 +130,7 @@ const subcommandsOfSentinel: readonly CommandSpec[] = [
       '6.2.0 the fields `argv-mem`, `tot-mem`, `laddr` and `redir`, and the filter `ID`',
       '7.0.0 the fields `resp`, `multi-mem`, `rbs` and `rbp`',
       '7.0.3 the field `ssub`',
+      '9.0.0 all filters of CLIENT KILL',
     ],
     complexity: 'O(N) in the connections',
     flags: ADMIN_FLAGS,
@@ -166,6 +188,10 @@ export const clientCommand = clientCommandWith([
   ...subcommandsOfSentinel,
   subcommand('caching', '6.0.0', 3, 'Says whether the keys of the next command are tracked.', setCaching, {
     syntax: 'mode<YES|NO>',
+  }),
+  subcommand('capa', '8.0.0', -3, 'Tells the server what the client can handle.', setCapabilities, {
+    syntax: 'capability...',
+    flags: [...FLAGS, 'allow_busy'],
   }),
   subcommand('no-touch', '7.2.0', 3, 'Leaves the access times of keys as they are.', setNoTouch, {
     syntax: 'enabled<ON|OFF>',

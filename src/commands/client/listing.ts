@@ -4,8 +4,7 @@ import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
 import { addressOf } from '../../server/clients/clients.js';
 import { parseInteger } from '../arguments.js';
-import { SYNTAX_ERROR } from '../error-texts.js';
-import { clientKindOf, readKillOptions, unknownClientType } from './filters.js';
+import { isFilterName, readFilters } from './filters.js';
 
 export function listClients(client: Client, request: Request): void {
   const selected = selectedClients(client, request.texts());
@@ -20,13 +19,8 @@ export function listClients(client: Client, request: Request): void {
 /** The clients that the options of CLIENT LIST select, or the error. */
 function selectedClients(client: Client, args: string[]): Client[] | string {
   const { clients } = client.server;
-  if (args.length === 2) return [...clients.all()];
-  if (args.length === 4 && isWord(args[2], 'type')) {
-    const kind = clientKindOf(args[3]);
-    if (kind === null) return unknownClientType(args[3]);
-    return [...clients.all()].filter((other) => other.kind === kind);
-  }
-  if (args.length > 3 && isWord(args[2], 'id')) {
+  if (args.length > 3 && isWord(args[2], 'id') && !args.slice(3).some(isFilterName)) {
+    // Redis lists these in the order of the ids.
     const selected: Client[] = [];
     for (const text of args.slice(3)) {
       const id = parseInteger(text);
@@ -36,7 +30,8 @@ function selectedClients(client: Client, args: string[]): Client[] | string {
     }
     return selected;
   }
-  return SYNTAX_ERROR;
+  const matches = readFilters(client, args.slice(2), false);
+  return typeof matches === 'string' ? matches : [...clients.all()].filter(matches);
 }
 
 export function showClient(client: Client): void {
@@ -49,14 +44,14 @@ export function killClients(client: Client, request: Request): void {
     killByAddress(client, args[2]);
     return;
   }
-  const selection = readKillOptions(client, args.slice(2));
-  if (typeof selection === 'string') {
-    client.reply.error(selection);
+  const matches = readFilters(client, args.slice(2), true);
+  if (typeof matches === 'string') {
+    client.reply.error(matches);
     return;
   }
   let killed = 0;
   for (const other of [...client.server.clients.all()]) {
-    if (!selection.matches(other) || (selection.skipsSender && other === client)) continue;
+    if (!matches(other)) continue;
     kill(client, other);
     killed++;
   }

@@ -45,6 +45,12 @@ export function setInfo(client: Client, request: Request): void {
   client.reply.ok();
 }
 
+/** CLIENT CAPA. Unknown capabilities are accepted, because a client names all that it has. */
+export function setCapabilities(client: Client, request: Request): void {
+  if (request.texts(2).some((word) => isWord(word, 'redirect'))) client.followsRedirects = true;
+  client.reply.ok();
+}
+
 /** CLIENT REPLY; only ON gets a reply. */
 export function setReplyMode(client: Client, request: Request): void {
   if (isWord(request.text(2), 'on')) {

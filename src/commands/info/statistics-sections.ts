@@ -75,6 +75,7 @@ function writeStats(server: Server, info: InfoWriter): void {
   info.field('acl_access_denied_cmd', statistics.aclDeniedCommand);
   info.field('acl_access_denied_key', statistics.aclDeniedKey);
   info.field('acl_access_denied_channel', statistics.aclDeniedChannel);
+  info.field('acl_access_denied_db', statistics.aclDeniedDatabase);
 }
 
 function microseconds(milliseconds: number): number {

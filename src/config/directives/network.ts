@@ -27,7 +27,7 @@ export const networkDirectives = {
   unixsocket: optionalText({ immutable: true }),
   unixsocketperm: octal({ default: 0, min: 0, max: 0o777, immutable: true }),
   'socket-mark-id': integer({ default: 0, min: 0, max: UINT_MAX, immutable: true, effect: 'none' }),
-  'io-threads': integer({ default: 1, min: 1, max: 128, immutable: true, effect: 'none' }),
+  'io-threads': integer({ default: 1, min: 1, max: 256, effect: 'none' }),
   'io-threads-do-reads': yesNo(false, { immutable: true, effect: 'none' }),
 
   maxclients: integer({ default: 10000, min: 1, max: UINT_MAX }),

@@ -6,13 +6,13 @@ import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo }
 
 export const replicationDirectives = {
   replicaof: masterAddress({ alias: 'slaveof', immutable: true }),
-  masterauth: optionalText({ sensitive: true }),
-  masteruser: optionalText({ sensitive: true }),
+  masterauth: optionalText({ alias: 'primaryauth', sensitive: true }),
+  masteruser: optionalText({ alias: 'primaryuser', sensitive: true }),
   'replica-serve-stale-data': yesNo(true, { alias: 'slave-serve-stale-data' }),
   'replica-read-only': yesNo(true, { alias: 'slave-read-only' }),
   'replica-priority': integer({ default: 100, min: 0, max: INT_MAX, alias: 'slave-priority' }),
   'aof-resume-replication': yesNo(true, { hidden: true }),
-  'availability-zone': optionalText({ hidden: true }),
+  'availability-zone': optionalText(),
   'replica-announce-ip': optionalText({ alias: 'slave-announce-ip' }),
   'replica-announce-port': integer({ default: 0, min: 0, max: 65535, alias: 'slave-announce-port' }),
   'replica-announced': yesNo(true),
@@ -40,7 +40,12 @@ export const replicationDirectives = {
   'repl-diskless-sync': yesNo(true),
   'repl-diskless-sync-delay': integer({ default: 5, min: 0, max: INT_MAX }),
   'repl-diskless-sync-max-replicas': integer({ default: 0, min: 0, max: INT_MAX }),
-  'repl-diskless-load': choice(['disabled', 'on-empty-db', 'swapdb'], 'disabled', {
-    deniedWhileLoading: true,
-  }),
+  /** `flushdb` is Redis's word and `flush-before-load` Valkey's for the same mode. A rewritten file keeps the word. */
+  'repl-diskless-load': choice(
+    ['disabled', 'on-empty-db', 'swapdb', 'flushdb', 'flush-before-load'],
+    'disabled',
+    {
+      deniedWhileLoading: true,
+    },
+  ),
 } satisfies DirectiveTable;

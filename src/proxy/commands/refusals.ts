@@ -10,7 +10,7 @@ export type Refusal = 'demoted' | 'not yet';
 /** EXEC is refused with the reason behind this. */
 const DISCARDED = /^-(?:EXECABORT Transaction discarded because of: -?)?/;
 const DEMOTED =
-  /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
+  /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
 const NOT_YET =
   /^(?:LOADING \w+ is loading the dataset in memory|NOTLEADING This server cannot confirm |NOREPLICAS Not enough (?:good )?replicas to )/;
 

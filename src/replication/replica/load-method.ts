@@ -9,7 +9,7 @@ export function beginLoadAsConfigured(context: SnapshotLoadContext): BeginSnapsh
     const { frame } = payload;
     const { log, config, keyspace } = context.server;
     const mode = config.values['repl-diskless-load'];
-    const isDiskless = mode === 'swapdb' || (mode === 'on-empty-db' && keyspace.size === 0);
+    const isDiskless = mode === 'on-empty-db' ? keyspace.size === 0 : mode !== 'disabled';
     const target = isDiskless ? 'to parser' : 'to disk';
     log.notice(
       frame.kind === 'mark'

@@ -21,7 +21,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
       complexity: 'Depends on subcommand.',
       arity: -2,
       flags: ['admin'],
-      subcommands: [
+      subcommands: withPrimaryNames([
         ...inspectionSubcommands(sentinel),
         ...monitoringSubcommands(sentinel),
         ...globalSettingsSubcommands(sentinel),
@@ -37,7 +37,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
           flags: ['loading', 'stale'],
           handler: writeSentinelHelp,
         },
-      ],
+      ]),
     },
     {
       name: 'publish',
@@ -74,6 +74,14 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
   ];
 }
 
+/** Adds Valkey's names, such as PRIMARIES for MASTERS. */
+function withPrimaryNames(subcommands: readonly CommandSpec[]): CommandSpec[] {
+  return subcommands.flatMap((spec) => {
+    const name = spec.name.replace('masters', 'primaries').replace('master', 'primary');
+    return name === spec.name ? [spec] : [spec, { ...spec, name, since: '8.0.0' }];
+  });
+}
+
 function writeSentinelHelp(client: Client): void {
   writeHelp(client, 'sentinel', [
     ['CKQUORUM <master-name>', 'Check whether quorum and majority can be reached to fail over a master.'],
@@ -97,6 +105,10 @@ function writeSentinelHelp(client: Client): void {
     ['MONITOR <name> <ip> <port> <quorum>', 'Begin to monitor a master.'],
     ['MYID', 'Tell the id of this sentinel.'],
     ['PENDING-SCRIPTS', 'Show the scripts that run or wait.'],
+    [
+      'PRIMARY, PRIMARIES, GET-PRIMARY-ADDR-BY-NAME, IS-PRIMARY-DOWN-BY-ADDR',
+      'The same as the names with MASTER.',
+    ],
     ['RANKING <master-name>', 'Tell which replica would be promoted now, and why the others would not.'],
     ['REMOVE <master-name>', 'Stop monitoring a master.'],
     ['REPLICAS <master-name>', 'Show the replicas of a master.'],

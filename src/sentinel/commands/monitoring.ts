@@ -1,9 +1,13 @@
 /** Subcommands that change which masters are monitored, and their settings. */
-import { isWord, textFromBytes } from '../../resp/ascii.js';
+import { textFromBytes } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
 import { addressOf, type InstanceAddress } from '../instances/address.js';
-import { defaultMasterSettings, MASTER_SETTINGS, type SetContext } from '../configuration/master-settings.js';
+import {
+  defaultMasterSettings,
+  findMasterSetting,
+  type SetContext,
+} from '../configuration/master-settings.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import {
@@ -103,7 +107,7 @@ function setOptions(
   };
   let problem: string | null = null;
   for (let i = 0; i < args.length && problem === null;) {
-    const setting = MASTER_SETTINGS.find(({ name }) => isWord(args[i], name));
+    const setting = findMasterSetting(args[i]);
     const values = args.slice(i + 1, i + 1 + (setting?.valueCount ?? 0));
     if (setting === undefined || values.length < setting.valueCount) {
       problem = `ERR Unknown option or number of arguments for SENTINEL SET '${args[i]}'`;

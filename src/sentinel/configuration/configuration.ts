@@ -13,7 +13,7 @@ import type { Periods } from '../periods.js';
 import { readEpoch, readInteger, readYesOrNo, Refusal } from './line-values.js';
 import {
   defaultMasterSettings,
-  MASTER_SETTINGS,
+  findMasterSetting,
   type ExecutableCheck,
   type MasterSettings,
 } from './master-settings.js';
@@ -194,7 +194,8 @@ class Reader implements SentinelConfiguration {
 
   readOther(name: string, words: readonly string[]): void {
     if (name === 'monitor' || GLOBAL.includes(name)) return;
-    const setting = MASTER_SETTINGS.find((each) => each.name === name && each.readLine !== null);
+    const named = findMasterSetting(name);
+    const setting = named?.readLine === null ? undefined : named;
     const wordCounts = setting === undefined ? STATE_LINES.get(name) : [1 + setting.valueCount];
     if (wordCounts?.includes(words.length) !== true) throw new Refusal(UNRECOGNIZED);
     const master = this.masters.find((each) => each.name === words[0]);

@@ -268,6 +268,12 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
   RENAMED_COMMANDS,
 ];
 
+/** The setting with this name or with Valkey's name for it, in any case. */
+export function findMasterSetting(word: string): MasterSetting | undefined {
+  const name = toLowerAscii(word).replace(/^primary-/, 'master-');
+  return MASTER_SETTINGS.find((setting) => setting.name === name);
+}
+
 export function defaultMasterSettings(quorum: number, periods: Periods): MasterSettings {
   // The table sets all other fields.
   const settings = { renamedCommands: new Map<string, string>() } as MasterSettings;

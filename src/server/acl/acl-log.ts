@@ -1,6 +1,6 @@
 /** ACL LOG: denied commands, newest first. Repetitions within a minute are counted in one entry. */
 
-export type DenialReason = 'auth' | 'command' | 'key' | 'channel';
+export type DenialReason = 'auth' | 'command' | 'database' | 'key' | 'channel';
 
 /** The source of the denied command. */
 export type DenialContext = 'toplevel' | 'multi' | 'lua' | 'module';

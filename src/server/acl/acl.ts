@@ -17,6 +17,7 @@ import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 import { readAclFile, writeAclFile } from './acl-file.js';
 import { AclLog, type DenialContext } from './acl-log.js';
+import type { DatabaseScope } from './database-rules.js';
 import { ruleProblemText } from './rule-error.js';
 import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
 import type { Denial } from './selector.js';
@@ -35,6 +36,7 @@ export class Acl {
   /** This object is changed but never replaced, because clients without authentication refer to it. */
   readonly defaultUser = User.createOpen(DEFAULT_USER);
   private readonly users = new BytesMap<User>([[DEFAULT_USER, this.defaultUser]]);
+  private readonly scope = { selected: 0, count: 0 };
 
   constructor(private readonly server: Server) {
     const { config } = server;
@@ -124,20 +126,25 @@ export class Acl {
   /**
    * The error text if the client may not run the command, or null. A denial is logged and counted. Not for users
    * that may do everything.
+   * @param databaseIndex the database in which the command will run
    */
   denialFor(
     client: Client,
     command: Command,
     request: Request,
     context: DenialContext = client.transaction === null ? 'toplevel' : 'multi',
+    databaseIndex = client.transaction?.selectedDatabase ?? client.database.index,
   ): string | null {
     const { user } = client;
-    const denial = this.check(user, command, request);
+    const denial = this.check(user, command, request, databaseIndex);
     if (denial === null) return null;
     const { statistics } = this.server;
     switch (denial.kind) {
       case 'command':
         statistics.aclDeniedCommand++;
+        break;
+      case 'database':
+        statistics.aclDeniedDatabase++;
         break;
       case 'key':
         statistics.aclDeniedKey++;
@@ -152,19 +159,22 @@ export class Acl {
   }
 
   /** The reason why a user may not run a command; null: it may. */
-  check(user: User, command: Command, request: Request): Denial | null {
+  check(user: User, command: Command, request: Request, databaseIndex: number): Denial | null {
     if (user.allowsEverything) return null;
-    return user.denialFor(command, request);
+    return user.denialFor(command, request, this.scopeOf(databaseIndex));
   }
 
   /**
    * Whether the client may run the command and read every key. Used for commands that read keys which are not among
    * their arguments (SORT ... BY).
    */
-  mayReadEveryKey({ user }: Client, command: Command, request: Request): boolean {
+  mayReadEveryKey({ user, database }: Client, command: Command, request: Request): boolean {
     if (user.allowsEverything) return true;
     return user.selectors.some(
-      (selector) => selector.readsEveryKey && selector.commands.allows(command, request),
+      (selector) =>
+        selector.readsEveryKey &&
+        selector.commands.allows(command, request) &&
+        selector.databases.forbiddenAt(command, request, this.scopeOf(database.index)) === null,
     );
   }
 
@@ -309,6 +319,13 @@ export class Acl {
     });
   }
 
+  /** The object is reused, because it is needed for every command of a restricted user. */
+  private scopeOf(databaseIndex: number): DatabaseScope {
+    this.scope.selected = databaseIndex;
+    this.scope.count = this.server.config.values.databases;
+    return this.scope;
+  }
+
   private ruleContext(): RuleContext {
     const { commands, platform, config } = this.server;
     return {
@@ -331,6 +348,14 @@ export function describeDenial(
 ): string {
   if (denial.kind === 'command') {
     return `User ${user.name} has no permissions to run the '${command.fullName}' command`;
+  }
+  if (denial.kind === 'database') {
+    if (request === null) return 'No permissions to access database';
+    const database =
+      denial.position === 0
+        ? `a database of '${command.fullName}'`
+        : `database ${request.text(denial.position)}`;
+    return `User ${user.name} has no permissions to access ${database}`;
   }
   if (request === null) return `No permissions to access a ${denial.kind}`;
   return `User ${user.name} has no permissions to access the '${request.text(denial.position)}' ${denial.kind}`;

@@ -10,6 +10,7 @@ import type { Request } from '../../resp/request.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import type { CommandTable } from '../dispatch/command-table.js';
 import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
+import { isAbsentCommand } from './absent-commands.js';
 import type { RuleProblem } from './rule-error.js';
 import { hasBlanks } from './rule-words.js';
 
@@ -54,8 +55,12 @@ export class CommandRules {
   apply(rule: string, table: CommandTable): RuleProblem | null {
     const allow = rule.startsWith('+');
     const name = toLowerAscii(rule.slice(1));
-    if (name.startsWith('@')) return this.applyCategory(name, allow, table);
     const command = table.findFull(name);
+    if (command === undefined && isAbsentCommand(name)) {
+      this.record(allow, name);
+      return null;
+    }
+    if (name.startsWith('@')) return this.applyCategory(name, allow, table);
     if (command !== undefined) {
       this.permit(command, allow);
       this.record(allow, command.fullName);

@@ -11,6 +11,7 @@ export type RuleProblem =
   | 'bad-hash'
   | 'no-such-password'
   | 'first-argument-of-subcommand'
+  | 'database-out-of-range'
   | 'duplicate-user'
   | 'blank-in-name';
 
@@ -25,6 +26,7 @@ const TEXTS: Readonly<Record<RuleProblem, string>> = {
     'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters',
   'no-such-password': 'The password you are trying to remove from the user does not exist',
   'first-argument-of-subcommand': 'Allowing first-arg of a subcommand is not supported',
+  'database-out-of-range': 'The provided database ID is out of range',
   'duplicate-user': 'Duplicate user found. A user can only be defined once in config files',
   'blank-in-name': "Usernames can't contain spaces or null characters",
 };

@@ -1,5 +1,5 @@
 /**
- * A selector is one set of permissions for commands, keys and channels. A user has a root selector and any number
+ * A selector is one set of permissions for commands, databases, keys and channels. A user has a root selector and any number
  * of further ones. A command is allowed if one of them allows all of it.
  */
 import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
@@ -9,6 +9,7 @@ import { matchesGlob, rangeMatchesGlob } from '../../resp/glob.js';
 import type { CommandTable } from '../dispatch/command-table.js';
 import type { Command, KeySpecFlag } from '../dispatch/command.js';
 import { CommandRules } from './command-rules.js';
+import { DatabaseRules, isDatabaseRule, type DatabaseScope } from './database-rules.js';
 import type { RuleProblem } from './rule-error.js';
 import { hasBlanks } from './rule-words.js';
 
@@ -18,9 +19,10 @@ interface KeyPattern {
   readonly write: boolean;
 }
 
-/** The missing permission. `position` is the index of the key or channel among the arguments. */
+/** The missing permission. `position` is the index of the database, key or channel among the arguments. */
 export type Denial =
   | { readonly kind: 'command' }
+  | { readonly kind: 'database'; readonly position: number }
   | { readonly kind: 'key'; readonly position: number }
   | { readonly kind: 'channel'; readonly position: number };
 
@@ -31,6 +33,7 @@ function isWritingFlag(flag: KeySpecFlag): boolean {
 
 export class Selector {
   readonly commands = new CommandRules();
+  readonly databases = new DatabaseRules();
   allowsAllKeys = false;
   allowsAllChannels = false;
   private keyPatterns: KeyPattern[] = [];
@@ -42,7 +45,9 @@ export class Selector {
   private channelSet = new BytesSet();
 
   get allowsEverything(): boolean {
-    return this.allowsAllKeys && this.allowsAllChannels && this.commands.allowsAll;
+    return (
+      this.allowsAllKeys && this.allowsAllChannels && this.commands.allowsAll && this.databases.allowsAll
+    );
   }
 
   /** True if every key may be read. */
@@ -54,12 +59,13 @@ export class Selector {
     return this.channelPatterns;
   }
 
-  /** Applies a rule about keys, channels or commands. */
+  /** Applies a rule about databases, keys, channels or commands. */
   apply(rule: string, table: CommandTable): RuleProblem | null {
     if (isWord(rule, 'allkeys') || rule === '~*') return this.restartKeys(true);
     if (isWord(rule, 'resetkeys')) return this.restartKeys(false);
     if (isWord(rule, 'allchannels') || rule === '&*') return this.restartChannels(true);
     if (isWord(rule, 'resetchannels')) return this.restartChannels(false);
+    if (isDatabaseRule(rule)) return this.databases.apply(rule);
     if (isWord(rule, 'allcommands')) return this.commands.apply('+@all', table);
     if (isWord(rule, 'nocommands')) return this.commands.apply('-@all', table);
     switch (rule.charAt(0)) {
@@ -78,8 +84,10 @@ export class Selector {
   }
 
   /** Null if this selector allows the command. */
-  denialFor(command: Command, request: Request): Denial | null {
+  denialFor(command: Command, request: Request, scope: DatabaseScope): Denial | null {
     if (!this.commands.allows(command, request)) return { kind: 'command' };
+    const forbiddenAt = this.databases.forbiddenAt(command, request, scope);
+    if (forbiddenAt !== null) return { kind: 'database', position: forbiddenAt };
     if (!this.allowsAllKeys) {
       const flags = this.hasPartialKeyPatterns ? command.keys.flagsOf(request) : null;
       const { positions, count } = command.keys.find(request);
@@ -139,12 +147,19 @@ export class Selector {
   describe(): string {
     const keys = this.describeKeys();
     const channels = this.describeChannels();
-    const parts = [keys, this.allowsAllChannels ? '' : 'resetchannels', channels, this.commands.describe()];
+    const parts = [
+      keys,
+      this.allowsAllChannels ? '' : 'resetchannels',
+      channels,
+      this.databases.describe(),
+      this.commands.describe(),
+    ];
     return parts.filter((part) => part !== '').join(' ');
   }
 
   copyFrom(other: Selector): void {
     this.commands.copyFrom(other.commands);
+    this.databases.copyFrom(other.databases);
     this.allowsAllKeys = other.allowsAllKeys;
     this.allowsAllChannels = other.allowsAllChannels;
     this.keyPatterns = [...other.keyPatterns];

@@ -4,6 +4,7 @@ import type { Hashing } from '../../platform/platform.js';
 import { isWord, splitWords } from '../../resp/ascii.js';
 import type { CommandTable } from '../dispatch/command-table.js';
 import type { Command } from '../dispatch/command.js';
+import type { DatabaseScope } from './database-rules.js';
 import type { RuleProblem } from './rule-error.js';
 import { selectorWord } from './rule-words.js';
 import { Selector, type Denial } from './selector.js';
@@ -23,7 +24,7 @@ export class User {
   noPassword = false;
   /** `sanitize-payload`: payloads that this user gives to RESTORE are checked completely. */
   sanitizesPayload = true;
-  /** Fast path: the user may use every command, key and channel. Each change of the selectors updates it. */
+  /** Fast path: the user may use every command, database, key and channel. Each change of the selectors updates it. */
   allowsEverything = false;
   /** SHA-256 of each password, hexadecimal. */
   private passwordHashes = new Set<string>();
@@ -82,10 +83,10 @@ export class User {
    * The missing permission, or null. If all selectors deny the command, the denial of the selector that allowed the
    * most of it is reported.
    */
-  denialFor(command: Command, request: Request): Denial | null {
-    let furthest = this.root.denialFor(command, request);
+  denialFor(command: Command, request: Request, scope: DatabaseScope): Denial | null {
+    let furthest = this.root.denialFor(command, request, scope);
     for (let i = 0; i < this.others.length && furthest !== null; i++) {
-      const denial = this.others[i].denialFor(command, request);
+      const denial = this.others[i].denialFor(command, request, scope);
       if (denial === null || progressOf(denial) > progressOf(furthest)) furthest = denial;
     }
     return furthest;
@@ -202,6 +203,8 @@ function progressOf(denial: Denial): number {
   switch (denial.kind) {
     case 'command':
       return 0;
+    case 'database':
+      return 1;
     case 'key':
       return 1 + denial.position;
     case 'channel':

@@ -33,6 +33,9 @@ export interface OutputSource {
 /** The modes of CLIENT REPLY. `skip-next` applies to the next command, `skipping` to the running one. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
 
+/** Stands for a secret argument in MONITOR and in the logs of commands. */
+export const REDACTED = '(redacted)';
+
 /** Output beyond this is written before the rest of a pipeline is executed. */
 const EARLY_FLUSH_BYTES = 64 * 1024;
 
@@ -75,6 +78,8 @@ export class Client implements ConnectionHandler {
   isMonitor = false;
   /** READONLY: keys may be read from a replica of their node. */
   isReadOnlyMode = false;
+  /** CLIENT CAPA REDIRECT: a replica outside a cluster sends this client to its master. */
+  followsRedirects = false;
   /** ASKING: the next command may use a slot that is being imported. */
   isAsking = false;
   /** The client is another master of the cluster that sends slots as a whole. */
@@ -218,7 +223,7 @@ export class Client implements ConnectionHandler {
   withoutSecrets(request: Request): string[] {
     const texts = request.texts();
     for (const position of this.secretArguments ?? [])
-      if (position < texts.length) texts[position] = '(redacted)';
+      if (position < texts.length) texts[position] = REDACTED;
     return texts;
   }
 

@@ -293,10 +293,12 @@ export class Clients {
       ['lib-name', client.libraryName],
       ['lib-ver', client.libraryVersion],
     ];
+    if (client.followsRedirects) fields.push(['capa', 'r']);
     return fields.map(([name, value]) => `${name}=${value}`).join(' ');
   }
 
-  private flagsOf(client: Client): string {
+  /** The letters of `flags` in CLIENT LIST. */
+  flagsOf(client: Client): string {
     let flags = '';
     if (client.isMonitor) flags += 'O';
     else if (client.kind === 'replica') flags += 'S';

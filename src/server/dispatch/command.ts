@@ -349,6 +349,7 @@ const GROUPS_WITHOUT_DATA: ReadonlySet<string> = new Set([
 const COMMANDS_WITH_DATA: ReadonlySet<string> = new Set([
   'cluster|countkeysinslot',
   'cluster|getkeysinslot',
+  'cluster|slot-stats',
   'debug',
   'exec',
 ]);

@@ -170,8 +170,12 @@ export class Dispatcher {
   execute(client: Client, command: Command, request: Request): void {
     const { server } = this;
     this.timing.begin(command);
-    const errorsBefore = client.reply.errorCount;
+    const { errorCount: errorsBefore, pendingBytes: bytesBefore } = client.reply;
     this.call(client, command, request);
+    const replyBytes = client.reply.pendingBytes - bytesBefore;
+    if (replyBytes > server.largeReplyBytes || request.end - request.start > server.largeRequestBytes) {
+      this.recordLarge(client, command, request, replyBytes);
+    }
     // A blocking command is counted once, when its reply has been written.
     if (client.blocked === null) {
       this.count(client, command, errorsBefore);
@@ -184,6 +188,16 @@ export class Dispatcher {
       server.monitorFeed(client, client.withoutSecrets(request));
     }
     client.secretArguments = null;
+  }
+
+  /** Records a command for COMMANDLOG. The commands of scripts and of files do not pass the network. */
+  private recordLarge(client: Client, command: Command, request: Request, replyBytes: number): void {
+    if (client.connection === null) return;
+    const { commandLogs, largeRequestBytes, largeReplyBytes } = this.server;
+    const requestBytes = request.end - request.start;
+    if (requestBytes > largeRequestBytes)
+      commandLogs['large-request'].add(client, command, request, requestBytes);
+    if (replyBytes > largeReplyBytes) commandLogs['large-reply'].add(client, command, request, replyBytes);
   }
 
   /** In a durable group: counts the reply as plain if it tells nothing of the dataset. */
@@ -216,7 +230,8 @@ export class Dispatcher {
 
     this.depth++;
     try {
-      if (client.noTouch || client.tracking !== null) this.runTracked(client, command, request);
+      if (client.noTouch || client.tracking !== null || server.marksOnlyWrites)
+        this.runTracked(client, command, request);
       else command.handler!(client, request);
     } catch (error) {
       this.handleException(client, command, error, pendingBytes);
@@ -258,13 +273,15 @@ export class Dispatcher {
   }
 
   /**
-   * Runs a handler for CLIENT NO-TOUCH (reads do not change access times) or CLIENT TRACKING (read keys are
-   * recorded).
+   * Runs a handler for CLIENT NO-TOUCH or an LRM policy (reads do not change access times), or for CLIENT TRACKING
+   * (read keys are recorded).
    */
   private runTracked(client: Client, command: Command, request: Request): void {
     const { keyspace, tracking } = this.server;
     const isTracking = client.tracking !== null;
-    keyspace.marksAccess = !client.noTouch || command.name === 'touch';
+    keyspace.marksAccess = this.server.marksOnlyWrites
+      ? command.isWrite
+      : !client.noTouch || command.name === 'touch';
     // Keys that a script reads are recorded for the client that called the script.
     const reader = client.caller ?? client;
     if (isTracking) tracking.begin(reader);

@@ -9,6 +9,7 @@ import type { Command } from './command.js';
 /** The precedence of refusals, as in Redis. EXEC has the ranks of the commands in its transaction. */
 export enum GateRank {
   Cluster = 10,
+  Redirect = 15,
   OutOfMemory = 20,
   Misconfiguration = 30,
   /** A master of a durable group that does not know whether it still is the master. */

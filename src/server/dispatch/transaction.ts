@@ -1,5 +1,6 @@
 /** A transaction of MULTI: the queued commands of a client, as bytes. */
 import { CommandWriter } from '../../resp/command-writer.js';
+import { parseSafeInteger } from '../../resp/numbers.js';
 import { Request } from '../../resp/request.js';
 import type { Command } from './command.js';
 
@@ -23,6 +24,8 @@ export class Transaction {
   tellsOfData = false;
   /** Bytes of the queued arguments, for `multi-mem` of CLIENT LIST. */
   queuedBytes = 0;
+  /** The argument of the last queued SELECT, in whose database the next command will run. */
+  selectedDatabase: number | null = null;
 
   private readonly writer = freeWriters.pop() ?? new CommandWriter();
   private readonly starts: number[] = [];
@@ -39,6 +42,7 @@ export class Transaction {
     if (!judged.allowedWhenStale) this.allowedWhenStale = false;
     if (!judged.allowedWhileLoading) this.allowedWhileLoading = false;
     if (command.tellsOfData) this.tellsOfData = true;
+    if (command.name === 'select') this.selectedDatabase = parseSafeInteger(request.text(1));
     this.queuedBytes += request.argumentBytes;
   }
 

@@ -13,7 +13,12 @@ export function truncateArgument(argument: string, maxBytes: number): string {
   if (argument.length <= maxBytes) return argument;
   // A copy, because a substring keeps the whole string in memory.
   const beginning = Buffer.from(argument.slice(0, maxBytes), 'latin1').latin1Slice();
-  return `${beginning}... (${argument.length - maxBytes} more bytes)`;
+  return withMissingBytes(beginning, argument.length);
+}
+
+export function withMissingBytes(beginning: string, wholeBytes: number): string {
+  const missing = wholeBytes - beginning.length;
+  return missing === 0 ? beginning : `${beginning}... (${missing} more bytes)`;
 }
 
 export function formatForMonitor(args: readonly string[], mostBytes = MOST_MONITORED_BYTES): string {

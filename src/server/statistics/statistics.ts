@@ -67,6 +67,7 @@ export class Statistics {
   aclDeniedCommand = 0;
   aclDeniedKey = 0;
   aclDeniedChannel = 0;
+  aclDeniedDatabase = 0;
   dumpPayloadSanitizations = 0;
   /** Turns of the event loop with work for this server. */
   turns = 0;

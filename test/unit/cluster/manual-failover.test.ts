@@ -126,3 +126,15 @@ describe('a master that has lost its last replica', () => {
     expect(cluster.seen('m1', 'spare').master?.id).toBe(cluster.id('m1'));
   });
 });
+
+describe('SHUTDOWN SAFE', () => {
+  it('ends a replica, and a master with slots only with FORCE', () => {
+    const cluster = ClusterWorld.of(3, 1);
+    const hasEnded = (name: string): boolean => cluster.hasLine(name, 'ready to exit');
+    for (const name of ['m1', 'r2-1']) cluster.send(name, ['SHUTDOWN', 'SAFE', 'NOW'], () => undefined);
+    cluster.until(() => hasEnded('r2-1') && cluster.hasLine('m1', 'The shutdown is not safe'));
+    expect(hasEnded('m1')).toBe(false);
+    cluster.send('m1', ['SHUTDOWN', 'SAFE', 'NOW', 'FORCE'], () => undefined);
+    cluster.until(() => hasEnded('m1'));
+  });
+});

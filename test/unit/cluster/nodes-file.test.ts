@@ -23,6 +23,15 @@ const TEXT_7_2 =
   'vars currentEpoch 6 lastVoteEpoch 5\n';
 
 describe('nodes.conf', () => {
+  it('can be read with the fields that Valkey adds to an address', () => {
+    const added =
+      'availability-zone=z1,client-tcp-port=5,client-tls-port=6,client-ipv6=::1,client-ipv4=127.0.0.2';
+    const [plain, ofValkey] = [TEXT_7_2, TEXT_7_2.replaceAll(',tls-port', `,${added},tls-port`)].map((text) =>
+      formatNodesFile(parseNodesFile(text, context)),
+    );
+    expect(ofValkey).toBe(plain);
+  });
+
   it('can be read in the format of Redis 7.2', () => {
     const view = parseNodesFile(TEXT_7_2, context);
     expect(view.myself.id).toBe(A);

@@ -360,3 +360,47 @@ describe('user lines of the configuration', () => {
     ]);
   });
 });
+
+describe('a rule about databases', () => {
+  const NO_DATABASE = errorReply('NOPERM No permissions to access database');
+
+  beforeEach(() => {
+    admin.call('acl', 'setuser', 'alice', 'allkeys', '+@all', 'db=2,1');
+    alice.call('select', 1);
+  });
+
+  test.each(['select 0', 'move a 3', 'copy a b replace db 2 db 3', 'swapdb 1 0', 'swapdb 0 1', 'flushall'])(
+    'refuses %s, which reaches another database',
+    (command) => {
+      expect(alice.call(...command.split(' '))).toEqual(NO_DATABASE);
+      expect(latestDenial()).toMatchObject({ reason: 'database' });
+      expect(admin.call('info', 'stats')).toContain('acl_access_denied_db:1\r');
+    },
+  );
+
+  test('applies to a queued transaction when it is set later', () => {
+    alice.call('multi');
+    alice.call('set', 'a', '1');
+    admin.call('acl', 'setuser', 'alice', 'db=2');
+    expect(JSON.stringify(alice.call('exec'))).toContain('NOPERM');
+    expect(alice.call('dbsize')).toEqual(NO_DATABASE);
+    expect(alice.call('ping')).toBe('PONG');
+  });
+
+  test('holds for each selector by itself, also for the patterns of SORT', () => {
+    admin.call('acl', 'setuser', 'alice', 'resetkeys', '~a*', '(~* +@read +sort db=2)');
+    expect(alice.call('get', 'b')).toEqual(errorReply('NOPERM No permissions to access a key'));
+    expect(JSON.stringify(alice.call('sort', 'a', 'get', 'b*'))).toContain('denied');
+    alice.call('select', 2);
+    expect(alice.call('sort', 'a', 'get', 'b*')).toEqual([]);
+  });
+
+  test('is shown only while it restricts, because Redis refuses such rules', () => {
+    expect(admin.call('acl', 'list')).toContainEqual(expect.stringMatching(/^user alice .* db=1,2 \+@all$/));
+    expect(admin.call('acl', 'getuser', 'alice')).toContain('db=1,2');
+    admin.call('acl', 'setuser', 'alice', 'alldbs');
+    expect(JSON.stringify([admin.call('acl', 'list'), admin.call('acl', 'getuser', 'alice')])).not.toMatch(
+      /db|databases/,
+    );
+  });
+});

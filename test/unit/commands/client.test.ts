@@ -263,3 +263,47 @@ describe('output', () => {
     expect(other.replies()).toEqual([]);
   });
 });
+
+describe('the filters of CLIENT LIST and CLIENT KILL', () => {
+  const listed = (filters: string): number[] =>
+    [...String(client.call('client', 'list', ...filters.split(' '))).matchAll(/^id=(\d+)/gm)].map(([, id]) =>
+      Number(id),
+    );
+  let ids: number[];
+
+  beforeEach(() => {
+    other.call('client', 'setname', 'worker');
+    other.call('client', 'setinfo', 'lib-name', 'glide');
+    other.call('client', 'setinfo', 'lib-ver', '2.0');
+    other.call('client', 'capa', 'redirect', 'unknown');
+    other.call('select', 3);
+    other.call('multi');
+    server.advance(5000);
+    ids = [client, server.connect('::1')].map((each) => Number(each.call('client', 'id')));
+    ids.splice(1, 0, ids[0] + 1);
+  });
+
+  test.each(['name worker', 'lib-name glide', 'lib-ver 2.0', 'db 3', 'capa r', 'flags x'])(
+    '%s selects the clients that have it, and its NOT- form the others',
+    (filter) => {
+      expect(listed(filter)).toEqual([ids[1]]);
+      expect(listed(`NOT-${filter}`)).toEqual([ids[0], ids[2]]);
+    },
+  );
+
+  test('select by address, by several ids, and by all filters together', () => {
+    expect(listed('ip ::1')).toEqual([ids[2]]);
+    expect(listed(`id ${ids[2]} ${ids[0]}`)).toEqual([ids[2], ids[0]]);
+    expect(listed(`id ${ids[0]} ${ids[2]} ip 127.0.0.1`)).toEqual([ids[0]]);
+    expect(listed(`not-id ${ids[1]} ${ids[2]} skipme yes`)).toEqual([]);
+    expect(listed('not-type primary flags N')).toEqual([ids[0], ids[2]]);
+  });
+
+  test('MAXAGE and IDLE select the clients that have reached the time', () => {
+    expect(listed('maxage 5')).toEqual([ids[0], ids[1]]);
+    expect(listed('idle 5')).toEqual([ids[1]]);
+    expect(client.call('client', 'kill', 'maxage', 6)).toBe(0);
+    expect(client.call('client', 'kill', 'maxage', 5)).toBe(1);
+    expect(listed('type normal')).toEqual([ids[0], ids[2]]);
+  });
+});

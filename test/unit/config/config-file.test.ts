@@ -262,7 +262,7 @@ describe('errors in redis.conf', () => {
     ['shutdown-on-sigint save nosave', "shutdown options SAVE and NOSAVE can't be used simultaneously"],
     [
       'shutdown-on-sigint later',
-      'argument(s) must be one of the following: default, save, nosave, now, force',
+      'argument(s) must be one of the following: default, save, nosave, now, force, safe, failover',
     ],
     ['save 1', 'Invalid save parameters'],
     ['save 0 1', 'Invalid save parameters'],

@@ -242,3 +242,34 @@ describe('rewriting sentinel.conf', () => {
     );
   });
 });
+
+describe('a file of Redis 8.8 or Valkey 9.1', () => {
+  it('is rewritten with the names that both read, and without their own directives that have default values', () => {
+    const { disk, writer } = started(
+      'dir /start\nsave ""\nprimaryauth p\ncommandlog-slow-execution-max-len 5\narray-slice-size 4096\nlookahead 4\n' +
+        'log-format legacy\nrepl-diskless-load flush-before-load\n',
+    );
+    expect(writer.rewriteSync()).toBeNull();
+    expect(disk.text(PATH)).toBe(
+      'dir "/start"\nsave ""\nmasterauth "p"\nslowlog-max-len 5\n\nlookahead 4\nlog-format legacy\nrepl-diskless-load flush-before-load\n',
+    );
+  });
+
+  it('has each directive, or part of a value, named that has no effect', () => {
+    const { config } = started(
+      'lookahead 16\nimport-mode yes\nnotify-keyspace-events KEAoS\nprimaryauth p\n',
+    );
+    expect(config.ineffectiveDirectives()).toEqual([
+      "The directive 'notify-keyspace-events' is accepted, but 'oS' in it has no effect in this server",
+      "The directive 'lookahead' is accepted, but has no effect in this server",
+      "The directive 'import-mode' is accepted, but has no effect in this server",
+    ]);
+  });
+
+  it.each([
+    ['tls-auth-clients-user CN', 'does not take users from certificates'],
+    ['unixsocketgroup wheel', 'does not change the group of its socket'],
+  ])('is refused with %s, which restricts access', (line, reason) => {
+    expect(() => started(line)).toThrow(reason);
+  });
+});

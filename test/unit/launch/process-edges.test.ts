@@ -62,16 +62,16 @@ describe('signals', () => {
     const settings = { 'shutdown-on-sigterm': ['nosave', 'now'], 'shutdown-on-sigint': ['save', 'force'] };
     const { process, begun } = scene(settings);
     process.send('SIGTERM');
-    expect(begun).toEqual([{ save: 'nosave', now: true, force: false }]);
+    expect(begun).toEqual([{ save: 'nosave', now: true, force: false, safe: false, failover: false }]);
     const other = scene(settings);
     other.process.send('SIGINT');
-    expect(other.begun).toEqual([{ save: 'save', now: false, force: true }]);
+    expect(other.begun).toEqual([{ save: 'save', now: false, force: true, safe: false, failover: false }]);
   });
 
   it('a shutdown by signal saves by default if there are save points', () => {
     const { process, begun, log } = scene();
     process.send('SIGTERM');
-    expect(begun).toEqual([{ save: 'default', now: false, force: false }]);
+    expect(begun).toEqual([{ save: 'default', now: false, force: false, safe: false, failover: false }]);
     expect(log.lines).toEqual(['Received SIGTERM scheduling shutdown...']);
   });
 

@@ -187,3 +187,21 @@ test('logs do not share their settings and install no listeners in the process',
   expect(talkative.output).toHaveLength(1);
   expect(process.eventNames().map((name) => [name, process.listenerCount(name)])).toEqual(listenersBefore);
 });
+
+describe("Valkey's formats", () => {
+  test('logfmt has the fields by name, and the message stays one quoted value', () => {
+    const fixture = new LogFixture({ format: 'logfmt', timestampFormat: 'milliseconds', role: 'S' });
+    fixture.log.warning('a "b"\nc');
+    expect(fixture.output).toEqual([
+      `pid=4711 role=replica timestamp="${LEAP_DAY_MS}" level=warning message="a 'b'\\nc"\n`,
+    ]);
+  });
+
+  test('an ISO timestamp has the offset of the time zone, and the format can change', () => {
+    const fixture = new LogFixture({ format: 'json' });
+    fixture.utcOffsetMs = -3.5 * HOUR_MS;
+    fixture.log.setFormat('legacy', 'iso8601');
+    fixture.log.notice('a');
+    expect(fixture.output).toEqual(['4711:M 2024-02-29T09:04:56.007-03:30 * a\n']);
+  });
+});

@@ -143,6 +143,21 @@ describe('SAVE and BGSAVE', () => {
     expect(fixture.call('BGSAVE', 'SCHEDULE')).toBe('Background saving started');
   });
 
+  it('BGSAVE CANCEL ends a running or a scheduled save, which then writes no file', () => {
+    const fixture = new Fixture();
+    fixture.slowDown();
+    fixture.call('BGSAVE');
+    expect(fixture.call('BGSAVE', 'CANCEL')).toBe('Background saving cancelled');
+    for (const command of ['MULTI', 'BGSAVE', 'BGSAVE CANCEL']) fixture.call(...command.split(' '));
+    expect(fixture.call('EXEC')).toEqual([
+      'Background saving scheduled',
+      'Scheduled background saving cancelled',
+    ]);
+    world.advance(5000);
+    expect(fixture.disk.durableText(PATH)).toBeNull();
+    expect(fixture.info('rdb_last_bgsave_status')).toBe('ok');
+  });
+
   it('BGSAVE inside a transaction is only scheduled', () => {
     const fixture = new Fixture();
     fixture.call('MULTI');

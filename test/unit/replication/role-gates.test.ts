@@ -1,10 +1,28 @@
 import { describe, expect, it } from 'vitest';
+import { registerCommandsWithoutCluster } from '../../../src/cluster/register-commands.js';
 import { errorReply } from '../../support/resp.js';
 import { startPair } from '../../support/replication-world.js';
 
 const READONLY = errorReply("READONLY You can't write against a read only replica.");
 
 describe('a replica', () => {
+  it('sends a client with CLIENT CAPA REDIRECT to its master, after READONLY only for writes', () => {
+    const { master, replica } = startPair();
+    registerCommandsWithoutCluster(replica.server);
+    const redirect = { text: expect.stringMatching(/^REDIRECT \S+:\d+$/) as string };
+    for (const server of [master, replica]) server.call('CLIENT', 'CAPA', 'redirect');
+    expect(master.call('SET', 'b', '1')).toBe('OK');
+    expect(replica.call('GET', 'a')).toMatchObject(redirect);
+    expect(replica.call('PING')).toBe('PONG');
+    expect(replica.call('READONLY')).toBe('OK');
+    expect(replica.call('GET', 'a')).toBeNull();
+    expect(replica.call('SET', 'a', '1')).toMatchObject(redirect);
+    replica.call('MULTI');
+    replica.call('READWRITE');
+    expect(replica.call('EXEC')).toEqual(['OK']);
+    expect(replica.call('GET', 'a')).toMatchObject(redirect);
+  });
+
   it('refuses writes, also in transactions, until replica-read-only is off', () => {
     const { replica } = startPair();
     expect(replica.call('SET', 'a', '1')).toEqual(READONLY);

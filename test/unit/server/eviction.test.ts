@@ -32,15 +32,35 @@ function countOf(pattern: string): number {
 }
 
 describe('keys', () => {
-  test.each(['allkeys-lru', 'allkeys-lfu', 'allkeys-random'])('%s evicts keys to allow writes', (policy) => {
-    fill('old:');
-    limitMemory(policy);
-    fill('new:');
-    expect(infoField('used_memory')).toBeLessThanOrEqual(infoField('maxmemory') + 1000);
-    expect(infoField('evicted_keys')).toBeGreaterThan(KEYS / 4);
-  });
+  test.each([
+    ['allkeys-lrm', 10, 0],
+    ['volatile-lrm', 10, 0],
+    ['allkeys-lru', 0, 0],
+  ])(
+    'under %s a key is idle for %i seconds after a read, and for %i after a write',
+    (policy, afterRead, afterWrite) => {
+      client.call('config', 'set', 'maxmemory-policy', policy);
+      client.call('hset', 'k', 'f', 'v');
+      server.advance(10_000);
+      client.call('hget', 'k', 'f');
+      expect(client.call('object', 'idletime', 'k')).toBe(afterRead);
+      client.call('hset', 'k', 'f', 'w');
+      expect(client.call('object', 'idletime', 'k')).toBe(afterWrite);
+    },
+  );
 
-  test.each(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl'])(
+  test.each(['allkeys-lru', 'allkeys-lfu', 'allkeys-random', 'allkeys-lrm'])(
+    '%s evicts keys to allow writes',
+    (policy) => {
+      fill('old:');
+      limitMemory(policy);
+      fill('new:');
+      expect(infoField('used_memory')).toBeLessThanOrEqual(infoField('maxmemory') + 1000);
+      expect(infoField('evicted_keys')).toBeGreaterThan(KEYS / 4);
+    },
+  );
+
+  test.each(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'volatile-lrm'])(
     '%s evicts only keys with an expiry, and refuses writes when there are none left',
     (policy) => {
       fill('kept:');

@@ -70,16 +70,16 @@ describe('a pipeline of quick commands', () => {
     vi.spyOn(testServer.server.platform.clock, 'monotonicMs').mockImplementation(() => (nowMs += 3));
     client.deliver(GET.repeat(16));
     testServer.endTurn();
-    expect(testServer.server.slowLog.length).toBe(0);
+    expect(testServer.server.commandLogs.slow.length).toBe(0);
     vi.spyOn(testServer.server.platform.clock, 'monotonicMs').mockImplementation(() => (nowMs += 6));
     client.deliver(GET.repeat(16));
-    expect(testServer.server.slowLog.length).toBe(1);
+    expect(testServer.server.commandLogs.slow.length).toBe(1);
   });
 
   test('commands are timed one by one if all are to be logged', () => {
     client.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     client.call('SLOWLOG', 'RESET');
     client.deliver(GET.repeat(5));
-    expect(testServer.server.slowLog.length).toBeGreaterThanOrEqual(5);
+    expect(testServer.server.commandLogs.slow.length).toBeGreaterThanOrEqual(5);
   });
 });

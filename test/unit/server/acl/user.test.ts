@@ -10,6 +10,8 @@ import { User, type RuleContext } from '../../../../src/server/acl/user.js';
 
 const HASH_OF_P = '148de9c5a7a44d19e56cd9ae1a554bf67847afb0c58f6e12fa29ac7ddfca9940';
 
+const SCOPE = { selected: 0, count: 16 };
+
 const commands = new CommandTable();
 commands.register([...dataCommands, ...serverCommands]);
 const context: RuleContext = { commands, hash: new NodeHashing(), allChannelsByDefault: false };
@@ -33,7 +35,7 @@ function denial(...args: string[]): string | null {
   const [name = '', sub = ''] = args;
   const command = commands.findFull(`${name}|${sub}`) ?? commands.find(name);
   if (command === undefined) throw new Error(`no command ${name}`);
-  const denied = user.denialFor(command, requestOf(args));
+  const denied = user.denialFor(command, requestOf(args), SCOPE);
   if (denied === null) return null;
   return denied.kind === 'command' ? 'command' : `${denied.kind} ${args[denied.position]}`;
 }
@@ -151,8 +153,8 @@ describe('command rules', () => {
     const late = growing.find('late');
     const info = growing.find('info');
     if (late === undefined || info === undefined) throw new Error('not registered');
-    expect(early.denialFor(late, requestOf(['late']))).toBeNull();
-    expect(early.denialFor(info, requestOf(['info']))).toEqual({ kind: 'command' });
+    expect(early.denialFor(late, requestOf(['late']), SCOPE)).toBeNull();
+    expect(early.denialFor(info, requestOf(['info']), SCOPE)).toEqual({ kind: 'command' });
   });
 });
 
