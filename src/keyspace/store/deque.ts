@@ -1,7 +1,4 @@
-/**
- * A double-ended queue in a ring buffer. Access by index and operations at both ends take constant time;
- * changes in the middle take linear time. Lists use it for their nodes and for the elements of a node.
- */
+/** A double-ended queue in a ring buffer. Access by index and operations at both ends take constant time. */
 
 export class Deque<T> {
   private ring: (T | undefined)[] = [];
@@ -15,10 +12,6 @@ export class Deque<T> {
   /** Element at an index below `length`. */
   at(index: number): T {
     return this.ring[(this.head + index) & (this.ring.length - 1)] as T;
-  }
-
-  set(index: number, item: T): void {
-    this.ring[(this.head + index) & (this.ring.length - 1)] = item;
   }
 
   pushBack(item: T): void {
@@ -51,31 +44,6 @@ export class Deque<T> {
     this.head = (this.head + 1) & (this.ring.length - 1);
     this.count--;
     this.shrink();
-    return item;
-  }
-
-  /** Inserts before the element at `index`; `length` appends. */
-  insert(index: number, item: T): void {
-    if (index < this.count / 2) {
-      this.pushFront(item);
-      for (let i = 0; i < index; i++) this.set(i, this.at(i + 1));
-    } else {
-      this.pushBack(item);
-      for (let i = this.count - 1; i > index; i--) this.set(i, this.at(i - 1));
-    }
-    this.set(index, item);
-  }
-
-  /** Removes and returns the element at `index`. */
-  remove(index: number): T {
-    const item = this.at(index);
-    if (index < this.count / 2) {
-      for (let i = index; i > 0; i--) this.set(i, this.at(i - 1));
-      this.popFront();
-    } else {
-      for (let i = index; i < this.count - 1; i++) this.set(i, this.at(i + 1));
-      this.popBack();
-    }
     return item;
   }
 

@@ -8,13 +8,14 @@
  */
 import type { Database } from '../../keyspace/database.js';
 import type { Entry } from '../../keyspace/entry.js';
+import { Deque } from '../../keyspace/store/deque.js';
 import type { TypeCode } from '../../keyspace/value.js';
-import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
+import { WaitQueues, type Waiter, type WaitQueue } from './wait-queues.js';
 
 /** True if the command would surely block again on this value of a ready key, so that it need not be executed. */
 export type KeepsWaiting = (entry: Entry) => boolean;
@@ -29,10 +30,9 @@ export interface BlockedState {
   readonly request: Request;
   readonly database: Database;
   readonly keys: readonly string[];
+  readonly waiters: readonly Waiter[];
   /** The type of value that can serve the client. A key with a value of another type does not wake it. */
   readonly type: TypeCode | null;
-  /** The client is also woken when a key is deleted or changes its type (XREADGROUP). */
-  readonly wakeOnDelete: boolean;
   readonly keepsWaiting: KeepsWaiting | null;
   readonly timer: Timer | null;
   /** Writes the reply after a timeout. Null: CLIENT UNBLOCK cannot end the wait. */
@@ -48,6 +48,7 @@ export interface BlockOnKeysOptions {
   readonly type: TypeCode;
   /** 0: no timeout. */
   readonly timeoutMs: number;
+  /** The client is also woken when a key is deleted or changes its type (XREADGROUP). */
   readonly wakeOnDelete?: boolean;
   readonly keepsWaiting?: KeepsWaiting;
   readonly onRelease?: () => void;
@@ -57,10 +58,8 @@ export interface BlockOnKeysOptions {
 }
 
 export class Blocking {
-  /** Waiting clients by database and key, in the order in which they blocked. */
-  private readonly waiting = new Map<Database, BytesMap<Set<Client>>>();
-  private readyKeys: { database: Database; key: string }[] = [];
-  private readonly readySet = new Map<Database, BytesSet>();
+  private readonly queues = new WaitQueues();
+  private readonly ready = new Deque<WaitQueue>();
   private serving = false;
   blockedClients = 0;
   /** Set when a command that was executed again stays blocked. */
@@ -69,25 +68,17 @@ export class Blocking {
   constructor(private readonly server: Server) {}
 
   get hasReadyKeys(): boolean {
-    return this.readyKeys.length > 0;
+    return this.ready.length > 0;
   }
 
   /** The number of keys for which clients wait. */
   get waitedKeyCount(): number {
-    let count = 0;
-    for (const keys of this.waiting.values()) count += keys.size;
-    return count;
+    return this.queues.keyCount;
   }
 
   /** The number of keys with clients that also wait for the deletion of the key. */
   get waitedForDeletionCount(): number {
-    let count = 0;
-    for (const keys of this.waiting.values()) {
-      for (const clients of keys.values()) {
-        if ([...clients].some(({ blocked }) => blocked?.wakeOnDelete === true)) count++;
-      }
-    }
-    return count;
+    return this.queues.deletionKeyCount;
   }
 
   /**
@@ -110,8 +101,8 @@ export class Blocking {
       request: (client.request = (options.request ?? client.request).keep()),
       database: client.database,
       keys: options.keys,
+      waiters: this.queues.join(client, options.keys, options.wakeOnDelete ?? false),
       type: options.type,
-      wakeOnDelete: options.wakeOnDelete ?? false,
       keepsWaiting: options.keepsWaiting ?? null,
       timer: this.timeout(client, options.timeoutMs),
       onTimeout: options.onTimeout,
@@ -119,15 +110,6 @@ export class Blocking {
       errorsBefore: client.reply.errorCount,
     };
     this.blockedClients++;
-    const byKey = this.waiting.get(client.database) ?? new BytesMap<Set<Client>>();
-    this.waiting.set(client.database, byKey);
-    for (const key of options.keys) {
-      const clients = byKey.get(key);
-      if (clients === undefined) {
-        byKey.set(key, new Set([client]));
-        this.server.keyspace.observed.add(key);
-      } else clients.add(client);
-    }
   }
 
   /** Blocks the client until the caller calls {@link release}. */
@@ -143,8 +125,8 @@ export class Blocking {
       request: (client.request = client.request.keep()),
       database: client.database,
       keys: [],
+      waiters: [],
       type: null,
-      wakeOnDelete: false,
       keepsWaiting: null,
       timer: this.timeout(client, timeoutMs),
       onTimeout,
@@ -174,14 +156,7 @@ export class Blocking {
     client.blocked = null;
     this.blockedClients--;
     state.timer?.cancel();
-    const byKey = this.waiting.get(state.database);
-    for (const key of state.keys) {
-      const clients = byKey?.get(key);
-      clients?.delete(client);
-      if (clients?.size !== 0) continue;
-      byKey?.delete(key);
-      this.server.keyspace.observed.remove(key);
-    }
+    for (const waiter of state.waiters) this.queues.leave(waiter);
     state.onRelease?.(client);
     if (client.closed) return;
     client.commandEnded();
@@ -200,66 +175,55 @@ export class Blocking {
     this.release(client);
   }
 
-  /** Marks a key as ready. It returns quickly if no client is blocked. */
+  /** Marks a key as ready, if clients wait for it. */
   keyReady(database: Database, key: string): void {
-    if (this.blockedClients === 0) return;
-    if (this.waiting.get(database)?.has(key) !== true) return;
-    const ready = this.readySet.get(database) ?? new BytesSet();
-    this.readySet.set(database, ready);
-    if (ready.has(key)) return;
-    ready.add(key);
-    this.readyKeys.push({ database, key });
+    const queue = this.queues.find(database, key);
+    if (queue !== undefined) this.markReady(queue);
   }
 
   /** A key was deleted or replaced. Wakes the clients that wait for that, too. */
   keyRemoved(database: Database, key: string): void {
-    if (this.blockedClients === 0) return;
-    const clients = this.waiting.get(database)?.get(key);
-    if (clients === undefined) return;
-    for (const client of clients) {
-      if (client.blocked?.wakeOnDelete === true) {
-        this.keyReady(database, key);
-        return;
-      }
-    }
+    const queue = this.queues.deletionKeyCount === 0 ? undefined : this.queues.find(database, key);
+    if (queue !== undefined && queue.deletionWaiterCount > 0) this.markReady(queue);
   }
 
   /** After SWAPDB and FLUSHALL any awaited key may exist or be deleted. */
   databaseReplaced(database: Database): void {
-    for (const key of this.waiting.get(database)?.keys() ?? []) {
-      if (database.get(key) !== undefined) this.keyReady(database, key);
-      else this.keyRemoved(database, key);
-    }
+    for (const queue of this.queues.allOf(database))
+      if (queue.deletionWaiterCount > 0 || database.get(queue.key) !== undefined) this.markReady(queue);
   }
 
   /** Serves clients of ready keys after an execution unit. This may make further keys ready. */
   serveReadyKeys(): void {
-    if (this.serving || this.readyKeys.length === 0 || this.server.dispatcher.isExecuting) return;
+    if (this.serving || this.ready.length === 0 || this.server.dispatcher.isExecuting) return;
     this.serving = true;
     // The time is constant within a unit, but each served client is a unit of its own.
     this.server.beginTurn();
-    while (this.readyKeys.length > 0) {
-      const ready = this.readyKeys;
-      this.readyKeys = [];
-      this.readySet.clear();
-      for (const { database, key } of ready) this.serveKey(database, key);
-    }
+    for (let queue = this.ready.popFront(); queue !== undefined; queue = this.ready.popFront())
+      this.serve(queue);
     this.serving = false;
   }
 
-  private serveKey(database: Database, key: string): void {
-    const clients = this.waiting.get(database)?.get(key);
-    if (clients === undefined) return;
+  private markReady(queue: WaitQueue): void {
+    if (!queue.isReady) this.ready.pushBack(queue);
+    queue.isReady = true;
+  }
+
+  private serve(queue: WaitQueue): void {
+    const { database, key } = queue;
+    const { keyHolds, dispatcher } = this.server;
+    queue.isReady = false;
     let entry = liveEntry(database, key);
-    for (const client of [...clients]) {
-      const state = client.blocked;
+    for (let waiter = queue.first; waiter !== null; waiter = waiter.next) {
+      // The first clients may have taken all elements. The others then cost nothing.
+      if (entry === undefined && queue.deletionWaiterCount === 0) return;
+      const state = waiter.client.blocked;
       if (state === null || state.command === null) continue;
       if (entry?.type !== state.type) {
-        if (!state.wakeOnDelete) continue;
+        if (!waiter.wakesOnDelete) continue;
       } else if (state.keepsWaiting?.(entry) === true) continue;
-      const { keyHolds } = this.server;
       if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
-      this.server.dispatcher.executeAgain(client, state);
+      dispatcher.executeAgain(waiter.client, state);
       entry = liveEntry(database, key);
     }
   }

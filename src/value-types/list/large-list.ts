@@ -16,9 +16,9 @@ const OWN_BYTES = 256;
 /** A new node has room for this share of the list, within the limits below. */
 const NODE_SHARE = 1 / 4;
 const SMALLEST_NODE_BYTES = 2 * 1024;
-/** Only a node with a single element is larger. */
 const LARGEST_NODE_BYTES = 64 * 1024;
-/** These limit the walk to an index. Changes in the middle may fill a node up to the second number. */
+const MOST_JOINED_BYTES = 4 * 1024;
+/** These limit the walk to an index. A new node has room for about the first number. */
 const USUAL_NODE_ELEMENTS = 512;
 const MOST_NODE_ELEMENTS = 1024;
 
@@ -162,19 +162,24 @@ export class LargeList extends LargeValue {
   /** @param isOutermost the node keeps its room for the next pushes */
   private attach(node: ListNode, toHead: boolean, isOutermost: boolean): void {
     const inner = this.outer(toHead);
-    const isSmall = inner !== null && inner.length + node.length <= SMALLEST_NODE_BYTES / 2;
-    if (node.count > 0 && !isSmall && !isOverfull(node)) {
-      if (inner !== null && isMostlyFree(inner) && this.nodes.length > 1) this.shrink(inner);
+    if (node.count === 0 || isOverfull(node)) this.pushAll(node, toHead);
+    else if (inner !== null && areSmall(inner, node)) {
+      this.tally(inner, -1);
+      inner.absorb(node, toHead);
+      this.tally(inner, 1);
+    } else {
       if (isMostlyFree(node) && (!isOutermost || node.spareBytes > LARGEST_NODE_BYTES)) node.shrink();
       return this.link(node, toHead);
     }
-    const { bytes, start, length } = node;
-    for (let done = 0; done < length;) {
+    node.free();
+  }
+
+  private pushAll({ bytes, start, length }: ListNode, toHead: boolean): void {
+    for (let done = 0; done < length; ) {
       const at = toHead ? before(bytes, start + length - done) : start + done;
       this.push(toHead, bytes, elementStart(bytes, at), elementEnd(bytes, at));
       done += after(bytes, at) - at;
     }
-    node.free();
   }
 
   private outer(head: boolean): ListNode | null {
@@ -209,6 +214,10 @@ export class LargeList extends LargeValue {
     this.listpackBytes += sign * node.listpackBytes;
     this.nodeBytes += sign * node.sizeBytes;
   }
+}
+
+function areSmall(first: ListNode, second: ListNode): boolean {
+  return first.length + second.length <= MOST_JOINED_BYTES && first.count + second.count <= USUAL_NODE_ELEMENTS;
 }
 
 function isOverfull({ count, length }: ListNode): boolean {

@@ -74,6 +74,14 @@ export class ListNode implements Run {
     return this.start + at;
   }
 
+  /** Copies the elements of another node to one end. */
+  absorb(other: ListNode, atHead: boolean): void {
+    const at = this.splice(atHead ? 0 : this.length, 0, other.length, other.count);
+    copyBytes(other.bytes, other.start, this.bytes, at, other.length);
+    this.listpackBytes += other.listpackBytes;
+    if (atHead) this.firstNumber -= other.count;
+  }
+
   /** Gives up the spare room. */
   shrink(): void {
     this.move(this.length, 0);
