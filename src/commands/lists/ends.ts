@@ -1,7 +1,6 @@
 /** Commands that push and pop at the ends of one list. */
 import type { Entry } from '../../keyspace/entry.js';
 import { keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
-import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
 import type { List } from '../../value-types/list/list.js';
@@ -10,13 +9,12 @@ import { countAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { wrongArgumentCount } from '../error-texts.js';
 import { writeAs } from '../lookups.js';
+import type { PopEnd } from '../multi-pops.js';
 
-export interface ListEnd {
+export interface ListEnd extends PopEnd<List> {
   readonly isHead: boolean;
   readonly pushed: KeyEvent;
   readonly popped: KeyEvent;
-  /** The command that is propagated for a pop at this end. */
-  readonly popCommand: string;
 }
 
 export const HEAD = listEnd(true, 'lpush', 'lpop');
@@ -48,8 +46,20 @@ export const endCommands = [
 ];
 
 function listEnd(isHead: boolean, pushName: string, popName: string): ListEnd {
-  const [pushed, popped] = [keyEvent('List', pushName), keyEvent('List', popName)];
-  return { isHead, pushed, popped, popCommand: popName.toUpperCase() };
+  const end: ListEnd = {
+    type: LIST,
+    word: isHead ? 'left' : 'right',
+    popCommand: popName.toUpperCase(),
+    repliesPerElement: 1,
+    pop(client, entry, list, count) {
+      if (count > 0) client.reply.arrayHeader(count);
+      popElements(client, entry, list, end, Math.max(count, 1));
+    },
+    isHead,
+    pushed: keyEvent('List', pushName),
+    popped: keyEvent('List', popName),
+  };
+  return end;
 }
 
 function push({ isHead, pushed }: ListEnd, creates: boolean): CommandHandler {
@@ -66,7 +76,7 @@ function push({ isHead, pushed }: ListEnd, creates: boolean): CommandHandler {
 }
 
 function pop(end: ListEnd): CommandHandler {
-  return (client: Client, request: Request) => {
+  return (client, request) => {
     const { reply } = client;
     if (request.count > 3) return reply.error(wrongArgumentCount(end.popped.name));
     const hasCount = request.count === 3;
@@ -83,7 +93,7 @@ function pop(end: ListEnd): CommandHandler {
 }
 
 /** Writes and removes from 1 to `size` elements at an end, the outermost first. */
-export function popElements({ reply }: Client, entry: Entry, list: List, end: ListEnd, count: number): void {
+function popElements({ reply }: Client, entry: Entry, list: List, end: ListEnd, count: number): void {
   const { isHead } = end;
   list.seek(isHead ? 0 : list.size - 1);
   let left = count;

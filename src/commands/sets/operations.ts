@@ -1,5 +1,5 @@
 /** The commands for the intersection, union and difference of sets. The result is sent, stored or counted. */
-import { DELETED, keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
+import { keyEvent } from '../../keyspace/key-events.js';
 import { DetachedValue, TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -11,6 +11,7 @@ import { integerFrom } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
+import { storeResult } from '../storing.js';
 import { writeMembersAt, writeSet } from './members.js';
 
 const SINTERSTORE = keyEvent('Set', 'sinterstore');
@@ -130,18 +131,6 @@ function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
   });
 }
 
-function store(client: Client, request: Request, result: DetachedValue, event: KeyEvent): void {
-  const entry = client.database.at(request, 1).forWrite();
-  client.reply.integer(result.size);
-  if (result.size > 0) {
-    entry.replace(result);
-    entry.changed(event);
-  } else if (entry.exists) {
-    entry.remove();
-    entry.changed(DELETED);
-  }
-}
-
 function sinter(client: Client, request: Request): void {
   const sets = readSets(client, request, 1);
   if (sets === null) return;
@@ -181,15 +170,21 @@ function sinterstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
   if (sets === null) return;
   const positions = intersect(sets);
-  store(client, request, copyMembers(sets[0], positions, !areIntegers(sets[0], positions)), SINTERSTORE);
+  storeResult(
+    client,
+    request,
+    1,
+    copyMembers(sets[0], positions, !areIntegers(sets[0], positions)),
+    SINTERSTORE,
+  );
 }
 
 function sunionstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
-  if (sets !== null) store(client, request, unite(sets), SUNIONSTORE);
+  if (sets !== null) storeResult(client, request, 1, unite(sets), SUNIONSTORE);
 }
 
 function sdiffstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
-  if (sets !== null) store(client, request, copyMembers(sets[0], subtract(sets), false), SDIFFSTORE);
+  if (sets !== null) storeResult(client, request, 1, copyMembers(sets[0], subtract(sets), false), SDIFFSTORE);
 }

@@ -175,7 +175,7 @@ export class LargeList extends LargeValue {
   }
 
   private pushAll({ bytes, start, length }: ListNode, toHead: boolean): void {
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = toHead ? before(bytes, start + length - done) : start + done;
       this.push(toHead, bytes, elementStart(bytes, at), elementEnd(bytes, at));
       done += after(bytes, at) - at;
@@ -217,7 +217,9 @@ export class LargeList extends LargeValue {
 }
 
 function areSmall(first: ListNode, second: ListNode): boolean {
-  return first.length + second.length <= MOST_JOINED_BYTES && first.count + second.count <= USUAL_NODE_ELEMENTS;
+  return (
+    first.length + second.length <= MOST_JOINED_BYTES && first.count + second.count <= USUAL_NODE_ELEMENTS
+  );
 }
 
 function isOverfull({ count, length }: ListNode): boolean {

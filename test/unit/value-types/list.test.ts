@@ -97,8 +97,8 @@ describe('a list', () => {
         for (const each of operations) {
           if (each.kind === 'freeze' || each.kind === 'copy') kept.push([value[each.kind](), [...model]]);
           else model = apply(list, model, each);
-// As Entry.makeWritable, this ends the sharing of packed bytes.
-if (value.large === null) value.resize(value.length, value.length);
+          // As Entry.makeWritable, this ends the sharing of packed bytes.
+          if (value.large === null) value.resize(value.length, value.length);
           expectContents(value, model);
           if (model.length === 0) continue;
           list.seek(each.place % model.length);

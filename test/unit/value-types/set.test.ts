@@ -59,8 +59,8 @@ describe('a set', () => {
             for (const member of members) model[kind === 'add' ? 'add' : 'delete'](member);
           }
           expect(members.filter((member) => set.has(...rangeOf(member)) !== model.has(member))).toEqual([]);
-// As Entry.makeWritable, this ends the sharing of packed bytes.
-if (set.value.large === null) set.value.resize(set.value.length, set.value.length);
+          // As Entry.makeWritable, this ends the sharing of packed bytes.
+          if (set.value.large === null) set.value.resize(set.value.length, set.value.length);
           forms.add(`${SET.encoding(set.value)} ${set.value.large === null}`);
         }
         kept.push([set.value, [...model]]);
