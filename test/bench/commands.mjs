@@ -92,17 +92,21 @@ async function measureJobs(servers, { open, roundCount, warmUpCount }, timing) {
 }
 
 async function measureSetup(servers, cases) {
+  const info = await servers[1].administrator.call('INFO', 'server');
+  const stockName = info.includes('server_name:valkey') ? 'valkey' : 'redis';
+  const isKnown = ({ onlyIn = stockName }) => onlyIn === stockName;
   const pipeline = numberOption('pipeline', 16);
   const timing = { rounds: numberOption('rounds', 3), roundMs: numberOption('round-ms', 25, 10) };
   // A server of an application has seen all types. Code that has seen only one would be faster than it is there.
   const firstUse = new CaseRunner(servers, { keys: 16, pipeline });
-  for (const each of commandCases) await firstUse.use(each, ({ round }) => round(FIRST_USE_REQUESTS));
+  for (const each of commandCases.filter(isKnown))
+    await firstUse.use(each, ({ round }) => round(FIRST_USE_REQUESTS));
   // The code for sockets runs once for each batch, so the warm-up of one case is too short for it.
   await firstUse.use(commandCases[0], ({ round }) => round(SOCKET_WARM_UP_BATCHES * Math.min(pipeline, 16)));
 
   const runner = new CaseRunner(servers, { keys: numberOption('keys', 50_000, 10_000), pipeline });
   const results = [];
-  for (const each of cases) {
+  for (const each of cases.filter(isKnown)) {
     const figures = await (each.group === 'jobs'
       ? measureJobs(servers, each, timing)
       : runner.use(each, (work) => measureInRounds(work, timing)));

@@ -10,6 +10,7 @@
  *   evictionPolicy  the `maxmemory-policy` that the command needs
  *   mayBeEmpty      null, zero and an empty array are correct replies
  *   spoilsData      the data must be loaded again for the next case
+ *   onlyIn          'redis' or 'valkey': the case runs only beside this server, because the other lacks the command
  *   isSmallOnly     the case has no large form
  *
  * harness/template.mjs explains the placeholders. A case whose placeholders have a large form runs in both sizes.
