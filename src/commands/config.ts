@@ -90,6 +90,7 @@ function resetStatistics(client: Client): void {
   keyspace.hits = 0;
   keyspace.misses = 0;
   keyspace.expiredKeys = 0;
+  keyspace.expiredFields = 0;
   persistenceStatus.saves = 0;
   persistenceStatus.aofRewrites = 0;
   persistenceStatus.aofRewriteFailuresInARow = 0;

@@ -3,6 +3,9 @@
  * mantissa on common machines; doubles would give other digits (0.1 + 0.2). Values are exact integers here,
  * and every result is rounded once to 64 bits, half to even, as the processor does.
  */
+import type { ByteRange } from '../resp/byte-range.js';
+import { sliceBytes } from '../resp/short-bytes.js';
+import { addPlainDecimals, isPlainDecimal } from './plain-decimals.js';
 
 /**
  * `mantissa * 2 ** exponent` with a mantissa of at most 64 bits, or `infinite` when the value exceeds the
@@ -25,6 +28,30 @@ const SHOWN_DECIMALS = 17;
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]+)$/;
 const INFINITE = /^[+-]?[iI][nN][fF](?:[iI][nN][iI][tT][yY])?$/;
+
+export type FloatKind = 'finite' | 'infinite' | 'invalid';
+
+export function floatKind(text: ByteRange): FloatKind {
+  if (isPlainDecimal(text)) return 'finite';
+  const number = longDoubleIn(text);
+  return number === null ? 'invalid' : number === 'infinite' ? number : 'finite';
+}
+
+/** Adds two numbers that are given as text. A finite sum is written to `result`. */
+export function addFloats(first: ByteRange, second: ByteRange, result: ByteRange): FloatKind {
+  if (addPlainDecimals(first, second, result)) return 'finite';
+  const a = longDoubleIn(first);
+  const b = longDoubleIn(second);
+  if (a === null || b === null) return 'invalid';
+  const sum = addLongDoubles(a, b);
+  if (sum === 'infinite') return sum;
+  result.setText(formatLongDouble(sum));
+  return 'finite';
+}
+
+function longDoubleIn({ bytes, start, length }: ByteRange): LongDouble | null {
+  return length > LONGEST_FLOAT ? null : parseLongDouble(sliceBytes(bytes, start, length));
+}
 
 /**
  * Parses a text as Redis does with strtold; null when the text is not a number, is `nan` or exceeds the

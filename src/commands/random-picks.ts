@@ -24,6 +24,7 @@ const MAX_REPLY_BYTES = 2 ** 31;
  * HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
  * @param valuesWord the option that adds the values; null if there is none
  * @param write writes the current element
+ * @param candidatesOf the ascending positions among which so many elements are picked; null for all
  */
 export function pickRandom<Handle extends Scannable>(
   client: Client,
@@ -31,6 +32,7 @@ export function pickRandom<Handle extends Scannable>(
   type: ValueType<Handle>,
   valuesWord: string | null,
   write: (client: Client, handle: Handle, withValues: boolean) => void,
+  candidatesOf?: (client: Client, handle: Handle, picks: number) => number[] | null,
 ): void {
   const { reply, server } = client;
   const { random } = server.platform;
@@ -42,7 +44,8 @@ export function pickRandom<Handle extends Scannable>(
   if (request.count > 3 && !withValues) return reply.error(SYNTAX_ERROR);
   const handle = readAs(client, request, 1, type);
   if (handle === null) return;
-  const { size } = handle.value;
+  const candidates = candidatesOf?.(client, handle, Math.abs(count)) ?? null;
+  const size = candidates?.length ?? handle.value.size;
   if (size === 0) return hasCount ? reply.arrayHeader(0) : reply.nullBulk();
   const picks = count < 0 ? -count : Math.min(count, size);
   const distinct = count < 0 ? null : distinctPositions(random, size, picks);
@@ -50,7 +53,8 @@ export function pickRandom<Handle extends Scannable>(
   if (hasCount) reply.arrayHeader(withValues && reply.protocol === 2 ? picks * 2 : picks);
   handle.rewind();
   for (let i = 0; i < picks; i++) {
-    handle.seek(distinct === null ? random.integer(size) : distinct[i]);
+    const picked = distinct === null ? random.integer(size) : distinct[i];
+    handle.seek(candidates === null ? picked : candidates[picked]);
     if (withValues && reply.protocol === 3) reply.arrayHeader(2);
     write(client, handle, withValues);
     if (i % ELEMENTS_PER_CHECK !== ELEMENTS_PER_CHECK - 1) continue;

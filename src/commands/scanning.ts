@@ -77,6 +77,8 @@ export function writeScanHead({ reply }: Client, cursor: number, count: number):
 /** A collection whose elements have positions; see ByteDictionary for the guarantee of a scan. */
 export interface Scannable {
   readonly value: { readonly size: number; readonly large: unknown };
+  /** Some elements have expired, so each one must be tested. */
+  readonly hasExpired?: boolean;
   rewind(): unknown;
   seek(position: number): void;
 }
@@ -102,10 +104,11 @@ export function scanCollection<Handle extends Scannable>(
   const end = large === null || cursor === 0 || cursor > size ? size : cursor;
   const start = large === null ? 0 : Math.max(0, end - options.count);
   const found: number[] = [];
+  const takesAll = options.pattern === null && handle.hasExpired !== true;
   handle.rewind();
   for (let position = start; position < end; position++) {
-    if (options.pattern !== null) handle.seek(position);
-    if (options.pattern === null || matches(handle, options)) found.push(position);
+    if (!takesAll) handle.seek(position);
+    if (takesAll || matches(handle, options)) found.push(position);
   }
   const withValues = own !== null && options.withValues;
   writeScanHead(client, start, withValues ? 2 * found.length : found.length);

@@ -182,6 +182,12 @@ export class Entry extends Value {
     return this;
   }
 
+  /** Prepares the removal of expired parts of the value. That is no access. */
+  forExpiry(): void {
+    if (this.keyspace.snapshot !== null) this.saveForSnapshot();
+    this.makeWritable(this.type);
+  }
+
   /** Prepares a change of the value in place, after {@link forWrite}. A missing key gets the type. */
   makeWritable(type: TypeCode): void {
     this.type = type;
@@ -252,9 +258,22 @@ export class Entry extends Value {
     }
     if (atMs === null) return;
     this.table.records.setExpiresAtMs(this.address, atMs);
+    this.noteLocalExpiry();
+  }
+
+  /** Called when the key or a part of its value has got an expire time. */
+  noteLocalExpiry(): void {
     // The mode `hide` applies to the clients of a replica. The master deletes the keys that its stream sets.
     const { onLocalExpiry, expiryMode } = this.keyspace;
     if (onLocalExpiry !== null && expiryMode === 'hide') onLocalExpiry(this.database, this.key);
+  }
+
+  override get expiredUpToMs(): number {
+    return this.keyspace.expiryMode === 'see' ? -1 : this.keyspace.nowMs;
+  }
+
+  override scheduleExpiry(atMs: number): void {
+    this.table.extendedKeys(this.type).schedule(this.hash, this.address, atMs);
   }
 
   /** Removes a key that exists, whether or not it has expired. The caller reports the change. */
@@ -364,9 +383,13 @@ export class Entry extends Value {
   }
 
   private listExtension(oldMarks: number, marks: number): void {
-    const { table, key } = this;
-    if ((oldMarks & EXTENSION_MARK) !== 0) table.extendedKeys((oldMarks >> Shift.Type) & 7).delete(key);
-    if ((marks & EXTENSION_MARK) !== 0) table.extendedKeys(this.type).add(key);
+    const { table, hash, address } = this;
+    const oldType =
+      (oldMarks & EXTENSION_MARK) === 0 ? TypeCode.None : (((oldMarks >> Shift.Type) & 7) as TypeCode);
+    const type = (marks & EXTENSION_MARK) === 0 ? TypeCode.None : this.type;
+    if (oldType === type) return;
+    if (oldType !== TypeCode.None) table.extendedKeys(oldType).remove(hash, address);
+    if (type !== TypeCode.None) table.extendedKeys(type).add(hash, address);
   }
 
   /** Whether the record has room for so many bytes, and not much more if they shrink. */

@@ -30,6 +30,10 @@ export interface KeyspaceHooks {
   keyReady(database: Database, key: string): void;
   /** The key expired and has been removed. The server propagates the deletion. */
   keyExpired(database: Database, key: string): void;
+  /** A field of a hash has expired and is about to be removed. The server propagates the deletion. */
+  fieldExpired(entry: Entry, field: Buffer, start: number, end: number): void;
+  /** Whether MIGRATE is moving the key. */
+  isHeld(entry: Entry): boolean;
 }
 
 /** A running snapshot: saves entries before they change. */
@@ -49,6 +53,8 @@ const SILENT_HOOKS: KeyspaceHooks = {
   keyTouched: () => undefined,
   keyReady: () => undefined,
   keyExpired: () => undefined,
+  fieldExpired: () => undefined,
+  isHeld: () => false,
 };
 
 export class Keyspace {
@@ -92,6 +98,7 @@ export class Keyspace {
   hits = 0;
   misses = 0;
   expiredKeys = 0;
+  expiredFields = 0;
 
   /** The running snapshot, and the number of the last one started. */
   snapshot: SnapshotObserver | null = null;

@@ -90,6 +90,16 @@ export abstract class Value {
     this.variant = variant;
   }
 
+  /** Parts of the value with an expire time up to this one have expired. Those of a value without a key never have. */
+  get expiredUpToMs(): number {
+    return -1;
+  }
+
+  /** Tells active expiry the earliest expire time of the value's parts. The value has HAS_EXTENSION, or gets it next. */
+  scheduleExpiry(_atMs: number): void {
+    // Active expiry looks at a value as soon as a key takes it.
+  }
+
   /** Replaces the whole value by room for bytes, which the caller writes. This also ends the large form. */
   reset(type: TypeCode, variant: number, length: number, count: number): void {
     if (this.large !== null) this.giveUpOutside().free();

@@ -525,6 +525,12 @@ export class Server {
         this.propagation.add(database.index, [word, key]);
         if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
       },
+      fieldExpired: ({ database, key }, field, start, end) => {
+        this.tracking.keyExpired(key);
+        this.propagation.begin(database.index, 3)?.text('HDEL').text(key).bytes(field, start, end);
+        if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
+      },
+      isHeld: (entry) => !this.keyHolds.isIdle && this.keyHolds.has(entry.key),
     };
   }
 }

@@ -22,9 +22,10 @@ export class Digest {
   }
 
   /** Adds an ordered group of parts, such as a field with its value, independent of the order of the groups. */
-  foldGroup(parts: readonly (string | Buffer)[]): void {
+  foldGroup(parts: readonly (string | Buffer)[], mark: string | null = null): void {
     const group = new Digest(this.hash);
     for (const part of parts) group.mix(part);
+    if (mark !== null) group.fold(mark);
     this.fold(group.toBytes());
   }
 

@@ -24,6 +24,12 @@ interface Difference {
 
 const DATA_COMMANDS: readonly Difference[] = [
   {
+    oracles: ['redis8'],
+    reason: 'This server adds the sentence of Redis 7.4 to its error for a wrong number of fields.',
+    subjects: [/^hexpire /i],
+    theirs: /ERR (unknown argument: |wrong number of arguments")/,
+  },
+  {
     oracles: CURRENT_ORACLES,
     reason: 'They check the arguments before they look for the key. Redis 7.2 replies 0 for a missing key.',
     subjects: [/^bit(count|pos) /i],
@@ -101,6 +107,11 @@ function named(start: string, names: string, end = ''): string[] {
 }
 
 const INFO_FIELDS: readonly Difference[] = [
+  {
+    oracles: ['redis', 'valkey9'],
+    reason: 'It is the name in Redis 7.4 and later.',
+    subjects: ['INFO expired_subkeys'],
+  },
   { oracles: ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
   {
     oracles: CURRENT_ORACLES,
@@ -124,6 +135,12 @@ const INFO_FIELDS: readonly Difference[] = [
 ];
 
 const DECLARATIONS: readonly Difference[] = [
+  {
+    oracles: ['valkey9'],
+    reason:
+      'It has got the expiry of fields in another release than Redis, and declares the commands in its own way.',
+    subjects: [/^COMMAND (DOCS )?h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)( |$)/],
+  },
   {
     oracles: ORACLES,
     reason:
@@ -168,7 +185,7 @@ const DECLARATIONS: readonly Difference[] = [
     subjects: named(
       'COMMAND DOCS',
       `bgsave bitcount bitop client|kill client|list cluster|replicate cluster|setslot geosearch
-      geosearchstore hscan set shutdown xadd xreadgroup xtrim zinter zinterstore zscan zunion zunionstore`,
+      geosearchstore hscan hsetex set shutdown xadd xreadgroup xtrim zinter zinterstore zscan zunion zunionstore`,
     ),
   },
   {

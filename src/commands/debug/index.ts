@@ -8,7 +8,7 @@ import { TypeCode } from '../../keyspace/value.js';
 import { typeOf } from '../../value-types/index.js';
 import { setText } from '../../value-types/string/string.js';
 import type { Request } from '../../resp/request.js';
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { isWord, quoteBytes, toLowerAscii } from '../../resp/ascii.js';
 import { parseDouble } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
 import { isLocal } from '../../server/clients/clients.js';
@@ -125,6 +125,17 @@ function hashTableStatisticsOfKey({ reply, database }: Client, request: Request)
   );
 }
 
+/** Redis prints the bytes of its listpack. The packed form here is another one, so the log gets the content. */
+function logListpack({ reply, server, database }: Client, request: Request): void {
+  const entry = database.at(request, 2).forPeek();
+  if (!entry.exists) return reply.error(NO_SUCH_KEY);
+  const type = typeOf(entry);
+  if (!type.encoding(entry).startsWith('listpack')) return reply.error('ERR Not a listpack encoded object.');
+  for (const words of type.commands(entry.key, entry))
+    server.log.notice(words.map((word) => quoteBytes(word)).join(' '));
+  reply.simple('Listpack content written to the log');
+}
+
 function writeToLog({ reply, server }: Client, request: Request): void {
   server.log.warning(`DEBUG LOG: ${request.text(2)}`);
   reply.ok();
@@ -189,6 +200,16 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map<string, Subcommand>
       usage: 'HTSTATS-KEY <key> [full]',
       effect: 'Show the size of a value that is kept as a hash table.',
       handler: hashTableStatisticsOfKey,
+    },
+  ],
+  [
+    'listpack',
+    {
+      from: 1,
+      to: 1,
+      usage: 'LISTPACK <key>',
+      effect: 'Write the content of a small value to the log.',
+      handler: logListpack,
     },
   ],
   ['log', { from: 1, to: 1, usage: 'LOG <text>', effect: 'Write a line to the log.', handler: writeToLog }],

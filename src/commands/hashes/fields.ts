@@ -1,9 +1,11 @@
 /** Commands that set, read and remove single fields of hashes. */
 import { keyEvent } from '../../keyspace/key-events.js';
+import { NEVER } from '../../keyspace/store/time-queue.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { integerIn, LONGEST_INTEGER } from '../../resp/number-bytes.js';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
 import type { Hash } from '../../value-types/hash/hash.js';
@@ -16,12 +18,19 @@ import {
   WOULD_OVERFLOW,
   wrongArgumentCount,
 } from '../error-texts.js';
-import { sliceBytes } from '../../resp/short-bytes.js';
-import { addLongDoubles, formatLongDouble, LONGEST_FLOAT, parseLongDouble } from '../long-double.js';
-import { readAs, sizeOf, writeAs } from '../lookups.js';
+import { addFloats, floatKind } from '../long-double.js';
+import { sizeOf, writeAs } from '../lookups.js';
+import {
+  findField,
+  HDEL,
+  HSET,
+  prepareFields,
+  readFields,
+  removeField,
+  setField,
+  writeValue,
+} from './access.js';
 
-const HSET = keyEvent('Hash', 'hset');
-const HDEL = keyEvent('Hash', 'hdel');
 const HINCRBY = keyEvent('Hash', 'hincrby');
 const HINCRBYFLOAT = keyEvent('Hash', 'hincrbyfloat');
 
@@ -59,26 +68,10 @@ export const fieldCommands = [
   adds('hincrbyfloat key@0 field increment:double', 4, '2.6.0', 'Adds to a float in a field.', hincrbyfloat),
 ];
 
-/** The result of an increment. */
+/** The operands and the result of an increment. */
+const current = new ByteRange();
+const amount = new ByteRange();
 const sum = new ByteRange();
-
-function findField(hash: Hash, request: Request, index: number): boolean {
-  return hash.find(request.buffer, request.startOf(index), request.endOf(index));
-}
-
-/** Sets the field in an argument to the next argument. */
-function setField(hash: Hash, request: Request, index: number): boolean {
-  const { buffer } = request;
-  const valueStart = request.startOf(index + 1);
-  return hash.set(
-    buffer,
-    request.startOf(index),
-    request.endOf(index),
-    buffer,
-    valueStart,
-    request.endOf(index + 1),
-  );
-}
 
 function hset(client: Client, request: Request): void {
   const created = setFields(client, request, 'hset');
@@ -100,7 +93,10 @@ function setFields(client: Client, request: Request, name: string): number | nul
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return null;
   let created = 0;
-  for (let i = 2; i < count; i += 2) if (setField(hash, request, i)) created++;
+  for (let i = 2; i < count; i += 2) {
+    if (setField(hash, request, i)) created++;
+    else if (hash.hasTimes) hash.setExpiry(NEVER);
+  }
   entry.changed(HSET, (count - 2) / 2);
   return created;
 }
@@ -109,36 +105,32 @@ function hsetnx(client: Client, request: Request): void {
   const entry = client.database.at(request, 1);
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
+  prepareFields(entry, hash, request, 2);
   if (findField(hash, request, 2)) return client.reply.integer(0);
   setField(hash, request, 2);
   entry.changed(HSET);
   client.reply.integer(1);
 }
 
-function writeField({ reply }: Client, hash: Hash, request: Request, index: number): void {
-  if (findField(hash, request, index)) reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
-  else reply.nullBulk();
-}
-
 function hget(client: Client, request: Request): void {
-  const hash = readAs(client, request, 1, HASH);
-  if (hash !== null) writeField(client, hash, request, 2);
+  const hash = readFields(client, request);
+  if (hash !== null) writeValue(client, hash, request, 2);
 }
 
 function hmget(client: Client, request: Request): void {
-  const hash = readAs(client, request, 1, HASH);
+  const hash = readFields(client, request);
   if (hash === null) return;
   client.reply.arrayHeader(request.count - 2);
-  for (let i = 2; i < request.count; i++) writeField(client, hash, request, i);
+  for (let i = 2; i < request.count; i++) writeValue(client, hash, request, i);
 }
 
 function hexists(client: Client, request: Request): void {
-  const hash = readAs(client, request, 1, HASH);
+  const hash = readFields(client, request);
   if (hash !== null) client.reply.integer(findField(hash, request, 2) ? 1 : 0);
 }
 
 function hstrlen(client: Client, request: Request): void {
-  const hash = readAs(client, request, 1, HASH);
+  const hash = readFields(client, request);
   if (hash !== null) client.reply.integer(findField(hash, request, 2) ? hash.valueEnd - hash.valueStart : 0);
 }
 
@@ -147,57 +139,65 @@ function hdel(client: Client, request: Request): void {
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
   let deleted = 0;
-  for (let i = 2; i < request.count; i++)
-    if (hash.remove(request.buffer, request.startOf(i), request.endOf(i))) deleted++;
+  for (let i = 2; i < request.count; i++) if (removeField(hash, request, i)) deleted++;
   if (deleted > 0) entry.changed(HDEL, deleted);
   client.reply.integer(deleted);
 }
 
 function hincrby(client: Client, request: Request): void {
   const { reply } = client;
-  const amount = request.safeInteger(3);
-  if (Number.isNaN(amount) && request.int64(3) === null) return reply.error(NOT_AN_INTEGER);
+  const step = request.safeInteger(3);
+  if (Number.isNaN(step) && request.int64(3) === null) return reply.error(NOT_AN_INTEGER);
   const entry = client.database.at(request, 1);
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
+  prepareFields(entry, hash, request, 2);
   const exists = findField(hash, request, 2);
-  const result = (exists ? integerIn(hash.bytes, hash.valueStart, hash.valueEnd) : 0) + amount;
+  const result = (exists ? integerIn(hash.bytes, hash.valueStart, hash.valueEnd) : 0) + step;
   if (Number.isSafeInteger(result)) {
     sum.setInteger(result);
     reply.integer(result);
   } else {
-    const current = exists ? parseInt64(textOfValue(hash, LONGEST_INTEGER)) : 0n;
-    if (current === null) return reply.error('ERR hash value is not an integer');
-    const wide = current + (request.int64(3) as bigint);
+    // A text that is cut to one character more than an integer can have is no integer either.
+    const length = Math.min(hash.valueEnd - hash.valueStart, LONGEST_INTEGER + 1);
+    const old = exists ? parseInt64(sliceBytes(hash.bytes, hash.valueStart, length)) : 0n;
+    if (old === null) return reply.error('ERR hash value is not an integer');
+    const wide = old + (request.int64(3) as bigint);
     if (wide > INT64_MAX || wide < INT64_MIN) return reply.error(WOULD_OVERFLOW);
     sum.setText(wide.toString());
     reply.bigInteger(wide);
   }
-  hash.set(request.buffer, request.startOf(2), request.endOf(2), sum.bytes, sum.start, sum.end);
+  storeSum(hash, request, exists);
   entry.changed(HINCRBY);
 }
 
 /** Replicas receive the result, because their floating-point arithmetic may differ. */
 function hincrbyfloat(client: Client, request: Request): void {
   const { reply } = client;
-  const amount = parseLongDouble(request.text(3));
-  if (amount === null) return reply.error(NOT_A_FLOAT);
-  if (amount === 'infinite') return reply.error('ERR value is NaN or Infinity');
+  const kind = floatKind(amount.set(request.buffer, request.startOf(3), request.endOf(3)));
+  if (kind !== 'finite')
+    return reply.error(kind === 'invalid' ? NOT_A_FLOAT : 'ERR value is NaN or Infinity');
   const entry = client.database.at(request, 1);
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
-  const current = parseLongDouble(findField(hash, request, 2) ? textOfValue(hash, LONGEST_FLOAT) : '0');
-  if (current === null) return reply.error('ERR hash value is not a float');
-  const result = addLongDoubles(current, amount);
-  if (result === 'infinite') return reply.error(WOULD_BE_INFINITE);
-  const { bytes, start, end } = sum.setText(formatLongDouble(result));
-  hash.set(request.buffer, request.startOf(2), request.endOf(2), bytes, start, end);
+  prepareFields(entry, hash, request, 2);
+  const exists = findField(hash, request, 2);
+  const expires = exists && hash.expiresAtMs !== NEVER;
+  if (exists) current.set(hash.bytes, hash.valueStart, hash.valueEnd);
+  const result = addFloats(exists ? current : current.setInteger(0), amount, sum);
+  if (result !== 'finite')
+    return reply.error(result === 'invalid' ? 'ERR hash value is not a float' : WOULD_BE_INFINITE);
+  storeSum(hash, request, exists);
   entry.changed(HINCRBYFLOAT);
-  reply.bulkBuffer(bytes, start, end);
-  client.server.dispatcher.propagateAs(client, 4)?.text('HSET').copy(request, 1, 3).bytes(bytes, start, end);
+  reply.bulkBuffer(sum.bytes, sum.start, sum.end);
+  const writer = client.server.dispatcher.propagateAs(client, expires ? 7 : 4);
+  if (expires) writer?.text('HSETEX').copy(request, 1).text('KEEPTTL').text('FIELDS').integer(1);
+  else writer?.text('HSET').copy(request, 1);
+  writer?.copy(request, 2).bytes(sum.bytes, sum.start, sum.end);
 }
 
-/** The current value for parsing; empty, and thus no number, if it is too long. */
-function textOfValue({ bytes, valueStart, valueEnd }: Hash, longest: number): string {
-  return valueEnd - valueStart > longest ? '' : sliceBytes(bytes, valueStart, valueEnd - valueStart);
+/** @param exists the field is the current one */
+function storeSum(hash: Hash, request: Request, exists: boolean): void {
+  if (exists && hash.overwrite(sum.bytes, sum.start, sum.end)) return;
+  hash.set(request.buffer, request.startOf(2), request.endOf(2), sum.bytes, sum.start, sum.end);
 }

@@ -1,13 +1,19 @@
 /** Commands about all fields of a hash. */
+import type { Entry } from '../../keyspace/entry.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
+import { expireEarliest, readerMayExpire } from '../../value-types/hash/expiry.js';
 import type { Hash } from '../../value-types/hash/hash.js';
 import { HASH } from '../../value-types/hash/type.js';
 import { commandsWith } from '../declaration.js';
 import { readAs } from '../lookups.js';
-import { pickRandom } from '../random-picks.js';
+import { distinctPositions, pickRandom } from '../random-picks.js';
 import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
+
+/** HRANDFIELD leaves further expired fields to active expiry. */
+const MOST_EXPIRED_AT_ONCE = 1000;
+const CANDIDATES_PER_PICK = 16;
 
 const lists = commandsWith({
   group: 'hash',
@@ -40,29 +46,64 @@ function writeField({ reply }: Client, hash: Hash, withValue: boolean): void {
   if (withValue) reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
 }
 
+/** The number of fields that have not expired. */
+function countLive(hash: Hash): number {
+  if (!hash.hasExpired) return hash.size;
+  let count = 0;
+  for (hash.rewind(); hash.next();) if (!hash.isExpired) count++;
+  return count;
+}
+
 function hgetall(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  client.reply.mapHeader(hash.size);
-  for (hash.rewind(); hash.next();) writeField(client, hash, true);
+  client.reply.mapHeader(countLive(hash));
+  writeAll(client, hash, true, true);
 }
 
 function hkeys(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  client.reply.arrayHeader(hash.size);
-  for (hash.rewind(); hash.next();) writeField(client, hash, false);
+  client.reply.arrayHeader(countLive(hash));
+  writeAll(client, hash, true, false);
 }
 
 function hvals(client: Client, request: Request): void {
   const hash = readAs(client, request, 1, HASH);
   if (hash === null) return;
-  client.reply.arrayHeader(hash.size);
-  for (hash.rewind(); hash.next();) client.reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
+  client.reply.arrayHeader(countLive(hash));
+  writeAll(client, hash, false, true);
+}
+
+function writeAll({ reply }: Client, hash: Hash, withFields: boolean, withValues: boolean): void {
+  const { hasExpired } = hash;
+  for (hash.rewind(); hash.next();) {
+    if (hasExpired && hash.isExpired) continue;
+    if (withFields) reply.bulkBuffer(hash.bytes, hash.fieldStart, hash.fieldEnd);
+    if (withValues) reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
+  }
 }
 
 function hrandfield(client: Client, request: Request): void {
-  pickRandom(client, request, HASH, 'withvalues', writeField);
+  pickRandom(client, request, HASH, 'withvalues', writeField, liveCandidates);
+}
+
+/** Deletes expired fields. If some are left, it returns a random sample of the others that is enough for the picks. */
+function liveCandidates(client: Client, hash: Hash, picks: number): number[] | null {
+  if (!hash.hasExpired) return null;
+  const entry = hash.value as Entry;
+  if (readerMayExpire(entry)) expireEarliest(entry, MOST_EXPIRED_AT_ONCE);
+  if (hash.earliestMs > entry.expiredUpToMs) return null;
+  const { random } = client.server.platform;
+  const { size } = hash;
+  for (let drawn = CANDIDATES_PER_PICK * (picks + 1); ; drawn *= 4) {
+    hash.rewind();
+    const live = distinctPositions(random, size, Math.min(drawn, size)).filter((position) => {
+      hash.seek(position);
+      return !hash.isExpired;
+    });
+    if (drawn >= size || live.length >= (CANDIDATES_PER_PICK / 2) * picks) return live;
+  }
 }
 
 function hscan(client: Client, request: Request): void {
@@ -72,5 +113,5 @@ function hscan(client: Client, request: Request): void {
 }
 
 function matchesField(hash: Hash, options: ScanOptions): boolean {
-  return isMatch(options, hash.bytes, hash.fieldStart, hash.fieldEnd);
+  return !hash.isExpired && isMatch(options, hash.bytes, hash.fieldStart, hash.fieldEnd);
 }

@@ -1,5 +1,6 @@
 /** INFO sections about the dataset: memory, persistence, keyspace. */
 import type { Database } from '../../keyspace/database.js';
+import { TypeCode } from '../../keyspace/value.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 import { humanBytes, percentage, ratio } from './format.js';
@@ -173,9 +174,12 @@ export function keyspaceSection(server: Server): InfoSection {
         const keys = server.keyspace.visibleSize(database);
         if (keys === 0) continue;
         const averageTtlMs = meanTtlMs(database, server.keyspace.nowMs);
+        const hashes = database.table.countExtended(TypeCode.Hash);
+        // Without such hashes the line is that of Redis 7.2, which some clients match as a whole.
+        const subexpiry = hashes === 0 ? '' : `,subexpiry=${hashes}`;
         info.field(
           `db${database.index}`,
-          `keys=${keys},expires=${database.expiringSize},avg_ttl=${averageTtlMs}`,
+          `keys=${keys},expires=${database.expiringSize},avg_ttl=${averageTtlMs}${subexpiry}`,
         );
       }
     },

@@ -31,6 +31,7 @@ function writeStats(server: Server, info: InfoWriter): void {
   info.field('sync_full', statistics.syncFull);
   info.field('sync_partial_ok', statistics.syncPartialOk);
   info.field('sync_partial_err', statistics.syncPartialError);
+  info.field('expired_subkeys', keyspace.expiredFields);
   info.field('expired_keys', keyspace.expiredKeys);
   info.field('expired_stale_perc', '0.00');
   info.field('expired_time_cap_reached_count', 0);

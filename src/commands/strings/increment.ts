@@ -1,6 +1,9 @@
 /** INCR and its relatives. They compute with numbers while these are safe integers, otherwise with bigints. */
 import { keyEvent } from '../../keyspace/key-events.js';
 import type { Entry } from '../../keyspace/entry.js';
+import { TypeCode } from '../../keyspace/value.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
 import { INT64_MAX, INT64_MIN } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -17,13 +20,7 @@ import {
 import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, WOULD_BE_INFINITE, WOULD_OVERFLOW } from '../error-texts.js';
-import {
-  addLongDoubles,
-  formatLongDouble,
-  LONGEST_FLOAT,
-  parseLongDouble,
-  type LongDouble,
-} from '../long-double.js';
+import { addFloats, LONGEST_FLOAT, parseLongDouble, type LongDouble } from '../long-double.js';
 import { writeAs } from '../lookups.js';
 
 export const INCRBY = keyEvent('String', 'incrby');
@@ -45,6 +42,11 @@ export const incrementCommands = [
   adds('decrby key@0 decrement:integer', 3, '1.0.0', 'Subtracts from an integer.', decrby),
   adds('incrbyfloat key@0 increment:double', 3, '2.6.0', 'Adds to a floating-point number.', incrbyfloat),
 ];
+
+/** The operands and the result of INCRBYFLOAT. */
+const current = new ByteRange();
+const step = new ByteRange();
+const result = new ByteRange();
 
 function incrby(client: Client, request: Request): void {
   const amount = request.safeInteger(2);
@@ -70,9 +72,9 @@ function add(client: Client, request: Request, amount: number | bigint | null): 
     setInteger(entry, sum);
     reply.integer(sum);
   } else {
-    const current = entry.exists ? int64Of(entry) : 0n;
-    if (current === null) return reply.error(NOT_AN_INTEGER);
-    const wide = current + BigInt(amount);
+    const old = entry.exists ? int64Of(entry) : 0n;
+    if (old === null) return reply.error(NOT_AN_INTEGER);
+    const wide = old + BigInt(amount);
     if (wide > INT64_MAX || wide < INT64_MIN) return reply.error(WOULD_OVERFLOW);
     setText(entry, wide.toString());
     reply.bigInteger(wide);
@@ -90,12 +92,12 @@ function incrbyfloat(client: Client, request: Request): void {
   const { reply } = client;
   const entry = client.database.at(request, 1);
   if (writeAs(client, entry, STRING) === null) return;
-  const current = floatOf(entry);
-  const amount = parseLongDouble(request.text(2));
-  if (current === null || amount === null) return reply.error(NOT_A_FLOAT);
-  const sum = addLongDoubles(current, amount);
-  if (sum === 'infinite') return reply.error(WOULD_BE_INFINITE);
-  setText(entry, formatLongDouble(sum), StringVariant.Text);
+  if (entry.exists) current.set(entry.bytes, entry.start, entry.end);
+  step.set(request.buffer, request.startOf(2), request.endOf(2));
+  const kind = addFloats(entry.exists ? current : current.setInteger(0), step, result);
+  if (kind !== 'finite') return reply.error(kind === 'invalid' ? NOT_A_FLOAT : WOULD_BE_INFINITE);
+  entry.reset(TypeCode.String, StringVariant.Text, result.length, 0);
+  copyBytes(result.bytes, result.start, entry.bytes, entry.start, result.length);
   entry.changed(INCRBYFLOAT);
   writeString(reply, entry);
   const writer = client.server.dispatcher.propagateAs(client, 4);

@@ -6,15 +6,15 @@
  */
 import type { Randomness } from '../../platform/platform.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
-import { BytesSet } from '../../resp/bytes-map.js';
-import type { TypeCode } from '../value.js';
+import { HAS_EXTENSION, type TypeCode } from '../value.js';
 import { blockCounts } from './blocks.js';
 import { ExpiringRecords } from './expiring-records.js';
+import { ExtendedKeys } from './extended-keys.js';
 import { HashIndex } from './hash-index.js';
 import { hashBytes, type HashSeed } from './key-hash.js';
 import { LargeValues } from './large-values.js';
 import type { Prefetchable } from './prefetchable.js';
-import { Marks, Records, Word } from './records.js';
+import { Marks, Records, Shift, Word } from './records.js';
 import { SlotLists } from './slot-lists.js';
 
 /** Copying the bytes of a page takes about as long as moving so many records. */
@@ -28,7 +28,7 @@ export class KeyTable implements Prefetchable {
   readonly index = new HashIndex();
   readonly expiring = new ExpiringRecords();
   size = 0;
-  private readonly extended: (BytesSet | undefined)[] = [];
+  private readonly extended: (ExtendedKeys | undefined)[] = [];
 
   constructor(
     private readonly hashSeed: HashSeed,
@@ -45,12 +45,19 @@ export class KeyTable implements Prefetchable {
 
   /** The memory of the table's own structures. */
   get overheadBytes(): number {
-    return this.index.sizeBytes + this.expiring.sizeBytes + (this.slots === null ? 0 : this.slots.sizeBytes);
+    let bytes =
+      this.index.sizeBytes + this.expiring.sizeBytes + (this.slots === null ? 0 : this.slots.sizeBytes);
+    for (const keys of this.extended) bytes += keys?.sizeBytes ?? 0;
+    return bytes;
   }
 
   /** The keys of a type whose values have an extension. */
-  extendedKeys(type: TypeCode): BytesSet {
-    return (this.extended[type] ??= new BytesSet());
+  extendedKeys(type: TypeCode): ExtendedKeys {
+    return (this.extended[type] ??= new ExtendedKeys(this));
+  }
+
+  countExtended(type: TypeCode): number {
+    return this.extended[type]?.size ?? 0;
   }
 
   find(hash: number, bytes: Buffer, start: number, length: number): number {
@@ -119,6 +126,8 @@ export class KeyTable implements Prefetchable {
     records.setWord(to, Word.Snapshot, records.word(from, Word.Snapshot));
     this.index.replace(hash, from, to);
     this.slots?.moved(from, to);
+    if (((marks >> Shift.Variant) & HAS_EXTENSION) !== 0)
+      this.extendedKeys((marks >> Shift.Type) & 7).moved(hash, from, to);
     if (marks !== oldMarks) {
       if (expires) this.startExpiring(to);
       else this.stopExpiring(from);
@@ -152,6 +161,7 @@ export class KeyTable implements Prefetchable {
   relocate(count: number): boolean {
     this.records.memory.relocate();
     this.index.relocate();
+    for (const keys of this.extended) keys?.relocate();
     return blockCounts.movableBytes >= 0 && this.largeValues.relocate(count);
   }
 
@@ -159,6 +169,7 @@ export class KeyTable implements Prefetchable {
   free(count: number): boolean {
     this.size = 0;
     this.index.free();
+    for (const keys of this.extended.splice(0)) keys?.free();
     this.records.memory.freeAll();
     return this.largeValues.free(count);
   }

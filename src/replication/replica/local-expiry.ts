@@ -1,10 +1,11 @@
 /**
- * Deletes expired keys that clients of a writable replica have written. The master does not know these keys and sends no DEL
+ * Deletes expired keys and fields that clients of a writable replica have written. The master does not know these keys and sends no DEL
  * for them. All other keys of a replica are deleted by the master's DEL.
  */
 import type { Database } from '../../keyspace/database.js';
 import { BytesSet } from '../../resp/bytes-map.js';
 import type { Server } from '../../server/server.js';
+import { expireEarliest, hasExpiringFields } from '../../value-types/hash/expiry.js';
 
 /** The most keys that are checked per database and tick, so that a tick is short. */
 const CHECKS_PER_TICK = 1000;
@@ -30,13 +31,14 @@ export class LocalExpiry {
     for (const [database, keys] of this.keys) {
       let checks = Math.min(keys.size, CHECKS_PER_TICK);
       for (const key of keys) {
-        if (checks-- === 0) break;
+        if (checks-- <= 0) break;
         keys.delete(key);
         const entry = database.get(key);
-        if (entry === undefined || entry.expiresAtMs === null) continue;
+        if (entry === undefined) continue;
         if (entry.isExpired) entry.expire();
+        else if (hasExpiringFields(entry)) checks -= expireEarliest(entry, CHECKS_PER_TICK);
         // A Set keeps the order of insertion, so this key is checked again after all others.
-        else keys.add(key);
+        if (entry.expiresAtMs !== null || hasExpiringFields(entry)) keys.add(key);
       }
     }
   }

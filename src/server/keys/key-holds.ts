@@ -55,6 +55,10 @@ export class KeyHolds {
     return this.held.size === 0;
   }
 
+  has(key: string): boolean {
+    return this.held.has(key);
+  }
+
   get waitingCount(): number {
     return this.postponed.size;
   }

@@ -1,11 +1,12 @@
 /**
- * Deletes expired keys that no client reads. Each slice checks a limited number of keys.
+ * Deletes expired keys and fields that no client reads. Each slice checks a limited number of each.
  *
  * The limit is a number of checks instead of a duration, because in the simulator the time is constant within a
  * step. A slice takes about a millisecond. If many keys have expired, the next slice follows soon.
  */
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
+import { expireDueFields } from '../../value-types/hash/expiry.js';
 
 /** Redis's values for `active-expire-effort` 1, and the change for each further point. */
 const LOOKS_PER_STEP = 20;
@@ -21,6 +22,7 @@ export class ActiveExpiry {
   /** DEBUG SET-ACTIVE-EXPIRE. */
   enabled = true;
   private nextDatabase = 0;
+  private nextDatabaseForFields = 0;
 
   /** @param effort `active-expire-effort`: 1 to 10 */
   constructor(
@@ -45,7 +47,18 @@ export class ActiveExpiry {
         if (this.step(database, looksPerStep) <= fewEnough) break;
       }
     }
-    return looks >= maxLooks;
+    return this.expireFields(maxLooks) || looks >= maxLooks;
+  }
+
+  /** Returns true if expired fields may be left. */
+  private expireFields(mostSteps: number): boolean {
+    const { databases } = this.keyspace;
+    let steps = 0;
+    for (let i = 0; i < databases.length && steps < mostSteps; i++) {
+      steps += expireDueFields(databases[this.nextDatabaseForFields], mostSteps - steps);
+      this.nextDatabaseForFields = (this.nextDatabaseForFields + 1) % databases.length;
+    }
+    return steps >= mostSteps;
   }
 
   /** Checks the next keys that have an expiry time. Returns the number of expired ones. */

@@ -10,12 +10,13 @@
  * Methods return addresses of entries. An address is valid until the next removal, or replacement by a longer or shorter
  * value.
  */
+import { AddressList } from '../../keyspace/store/address-list.js';
 import { HashIndex } from '../../keyspace/store/hash-index.js';
 import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
+import type { TimeQueue } from '../../keyspace/store/time-queue.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
-import { AddressList } from './address-list.js';
 import { EntrySegments } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
@@ -26,6 +27,8 @@ const OWN_BYTES = 1024;
 export class ByteDictionary extends LargeValue implements Prefetchable {
   /** Its references are addresses plus one, because 0 is an address. */
   private readonly index = new HashIndex();
+  /** The expire times by position, once an entry has had one. */
+  times: TimeQueue | null = null;
 
   /** @param onMoved is called when an entry has moved to another address; the old one can still be read */
   constructor(
@@ -42,7 +45,8 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   }
 
   get sizeBytes(): number {
-    return OWN_BYTES + this.entries.sizeBytes + this.index.sizeBytes + this.addresses.sizeBytes;
+    const listBytes = this.addresses.sizeBytes + (this.times?.sizeBytes ?? 0);
+    return OWN_BYTES + this.entries.sizeBytes + this.index.sizeBytes + listBytes;
   }
 
   override get members(): Prefetchable {
@@ -97,6 +101,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     if (removed === NO_ENTRY) return false;
     this.index.remove(hash, removed + 1);
     const last = this.addresses.pop();
+    this.times?.remove(this.entries.positionOf(removed), this.size);
     if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
     this.freeEntry(removed);
     return true;
@@ -128,23 +133,28 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
         entries.valueLength(from),
       );
     }
+    copy.times = this.times?.copy() ?? null;
     return copy;
   }
 
   /** The frozen dictionary has the entries and their positions, but finds none by its key. */
   freeze(): ByteDictionary {
-    return new ByteDictionary(this.hashSeed, null, this.entries.freeze(), this.addresses.freeze());
+    const frozen = new ByteDictionary(this.hashSeed, null, this.entries.freeze(), this.addresses.freeze());
+    frozen.times = this.times?.freeze() ?? null;
+    return frozen;
   }
 
   relocate(): void {
     this.entries.relocate();
     this.index.relocate();
     this.addresses.relocate();
+    this.times?.relocate();
   }
 
   free(): void {
     this.index.free();
     this.addresses.free();
+    this.times?.free();
     this.entries.freeAll();
   }
 

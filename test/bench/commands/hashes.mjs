@@ -20,4 +20,22 @@ export const hashCases = [
   { before: 'HSET <hash> new<n> 17', run: 'HDEL <hash> new<n>' },
   'HINCRBY <hash> field<element> 1',
   { run: 'HINCRBYFLOAT <hash> field<element> 0.25', spoilsData: true },
+  { name: 'hincrbyfloat-decimal', run: 'HINCRBYFLOAT <hash> field<element> 0.1', spoilsData: true },
+  { before: 'HSET <hash> new<n> 17', run: 'HGETDEL <hash> FIELDS 1 new<n>' },
+  { name: 'hget-expiring', run: 'HGET <expiringHash> field<element>' },
+  ...['HTTL', 'HPTTL', 'HEXPIRETIME', 'HPEXPIRETIME'].map(
+    (name) => `${name} <expiringHash> FIELDS 1 field<element>`,
+  ),
+  'HEXPIRE <expiringHash> 100000 FIELDS 1 field<element>',
+  'HPEXPIRE <expiringHash> 100000000 FIELDS 1 field<element>',
+  'HEXPIREAT <expiringHash> 33177117420 FIELDS 1 field<element>',
+  'HPEXPIREAT <expiringHash> 33177117420000 FIELDS 1 field<element>',
+  'HGETEX <expiringHash> EX 100000 FIELDS 1 field<element>',
+  'HSETEX <expiringHash> EX 100000 FIELDS 1 field<element> <n>',
+  { name: 'hsetex-new-key', run: 'HSETEX new:<n> EX 100000 FIELDS 1 token <value>', after: 'DEL new:<n>' },
+  {
+    before: 'HSETEX <expiringHash> EX 100000 FIELDS 1 new<n> 17',
+    run: 'HPERSIST <expiringHash> FIELDS 1 new<n>',
+    after: 'HDEL <expiringHash> new<n>',
+  },
 ];

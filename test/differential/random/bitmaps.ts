@@ -12,6 +12,7 @@ import {
   several,
   type RandomCommand,
 } from './arguments.js';
+import { only } from './sequences.js';
 
 const bitType = fc.oneof(
   fc
@@ -32,6 +33,7 @@ export const bitmaps: Arbitrary<RandomCommand> = fc.oneof(
   command('bitcount', key, maybe(index, index, maybe(unit))),
   command('bitpos', key, fc.constantFrom('0', '1', '2'), maybe(index, maybe(index, maybe(unit)))),
   command('bitop', fc.constantFrom('and', 'OR', 'xor', 'not', 'x'), key, several(key, 3)),
+  only(['redis8'], command('bitop', fc.constantFrom('diff', 'DIFF1', 'andor', 'one'), key, several(key))),
   command(
     'bitfield',
     key,

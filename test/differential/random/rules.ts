@@ -61,6 +61,8 @@ const byShape: Rule = (reply) => {
 const aboutTheSame: Rule = (reply) =>
   (typeof reply === 'number' || typeof reply === 'bigint') && reply > 0 ? reply > 0 : reply;
 
+const eachAboutTheSame: Rule = (reply) => (Array.isArray(reply) ? reply.map(aboutTheSame) : reply);
+
 /** Idle times of pending entries start at different moments, so they are omitted. */
 const withoutIdleTimes: Rule = (reply) =>
   Array.isArray(reply)
@@ -95,6 +97,7 @@ const streamInfo: Rule = (reply) => {
  */
 const COLLECTION_ENCODINGS: ReadonlySet<unknown> = new Set([
   'listpack',
+  'listpackex',
   'quicklist',
   'hashtable',
   'intset',
@@ -123,6 +126,10 @@ const RULES: Readonly<Record<string, Rule>> = {
   pttl: aboutTheSame,
   expiretime: aboutTheSame,
   pexpiretime: aboutTheSame,
+  httl: eachAboutTheSame,
+  hpttl: eachAboutTheSame,
+  hexpiretime: eachAboutTheSame,
+  hpexpiretime: eachAboutTheSame,
   xpending: withoutIdleTimes,
   xinfo: streamInfo,
   object: encoding,

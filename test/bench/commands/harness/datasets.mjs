@@ -28,6 +28,12 @@ export const DATASETS = {
   expiring: { keyShare: { small: 1, large: 1 / 10 }, fill: (key) => [`SET ${key} <value> EX 100000`] },
   counter: { keyShare: { small: 1 }, fill: (key) => [`SET ${key} 1000000`] },
   hash: collection('HSET', (number) => `field${number} 1000${number}`),
+  expiringHash: {
+    keyShare: { small: 1, large: 1 / 250 },
+    fill: (key, size) => [
+      `HSETEX ${key} EX 100000 FIELDS ${size.elementCount} ${elements(size, (number) => `field${number} 1000${number}`).join(' ')}`,
+    ],
+  },
   list: collection('RPUSH', (number) => `element${number}`),
   set: collection('SADD', (number) => `member${number}`),
   integerSet: collection('SADD', (number) => number),

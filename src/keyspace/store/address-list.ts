@@ -3,13 +3,7 @@
  *
  * A frozen list shares the chunks. A chunk is copied before its first change after that.
  */
-import {
-  allocateBlock,
-  freeBlock,
-  freeSharedBlock,
-  relocateBlock,
-  wordsOf,
-} from '../../keyspace/store/blocks.js';
+import { allocateBlock, freeBlock, freeSharedBlock, relocateBlock, wordsOf } from './blocks.js';
 
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
@@ -53,6 +47,18 @@ export class AddressList {
     }
     this.set(position, address);
     return position;
+  }
+
+  /** Adds zeros up to a length, a chunk at a time. */
+  extendTo(length: number): void {
+    while (this.length < length) {
+      const position = this.push(0);
+      const chunk = this.chunks[position >>> CHUNK_BITS];
+      const start = position & CHUNK_MASK;
+      const count = Math.min(length - position, Math.min(chunk.length, CHUNK_LENGTH) - start);
+      if (count > 1) chunk.fill(0, start, start + count);
+      this.length = position + count;
+    }
   }
 
   /** Removes the last address. One empty chunk is kept, for a length that varies around the end of a chunk. */

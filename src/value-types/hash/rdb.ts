@@ -1,0 +1,140 @@
+/** Hashes in snapshots. Redis and Valkey each have their own types for a hash with expire times. */
+import { NEVER } from '../../keyspace/store/time-queue.js';
+import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
+import { readListpack, readZiplist, readZipmap, type PackedElement } from '../../rdb/compact-encodings.js';
+import { corrupt } from '../../rdb/errors.js';
+import { ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
+import type { RdbOutput } from '../../rdb/output.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import { compact, counted } from '../loading.js';
+import { STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
+
+/** Valkey's time for a field that has none. Redis writes 0. */
+const VALKEY_NEVER = -1;
+
+const loadedField = new ByteRange();
+const loadedValue = new ByteRange();
+
+export function rdbType({ variant }: Value, output: RdbOutput): ValueTypeCode {
+  const isTable = (variant & IS_TABLE) !== 0;
+  if ((variant & HAS_EXTENSION) === 0) return isTable ? ValueTypeCode.Hash : ValueTypeCode.HashListpack;
+  if (output.dialect === 'valkey') return ValueTypeCode.ValkeyHashWithExpiry;
+  return isTable ? ValueTypeCode.HashMetadata : ValueTypeCode.HashListpackEx;
+}
+
+export function* encode(value: Value, output: RdbOutput): Steps {
+  const hash = new Hash(value);
+  const type = rdbType(value, output);
+  const { earliestMs } = hash;
+  if (type === ValueTypeCode.HashMetadata || type === ValueTypeCode.HashListpackEx) output.int64(earliestMs);
+  if (type === ValueTypeCode.HashListpack || type === ValueTypeCode.HashListpackEx) {
+    const { listpack } = output;
+    while (hash.next()) {
+      listpack.appendRange(hash.bytes, hash.fieldStart, hash.fieldEnd);
+      listpack.appendRange(hash.bytes, hash.valueStart, hash.valueEnd);
+      if (hash.hasTimes) listpack.appendInteger(finiteOr(hash.expiresAtMs, 0));
+    }
+    return output.blob(listpack.finish());
+  }
+  output.lengthOf(hash.size);
+  while (hash.next()) {
+    if (type === ValueTypeCode.HashMetadata) output.lengthOf(finiteOr(hash.expiresAtMs - earliestMs + 1, 0));
+    output.range(hash.bytes, hash.fieldStart, hash.fieldEnd);
+    output.range(hash.bytes, hash.valueStart, hash.valueEnd);
+    if (type === ValueTypeCode.ValkeyHashWithExpiry) output.int64(finiteOr(hash.expiresAtMs, VALKEY_NEVER));
+    if (output.length >= STEP_BYTES) yield;
+  }
+}
+
+function finiteOr(timeMs: number, none: number): number {
+  return timeMs === NEVER ? none : timeMs;
+}
+
+/** Expired fields are loaded too. Active expiry deletes them, and so tells the replicas. */
+export const loaders: ValueType['loaders'] = {
+  [ValueTypeCode.Hash]: (value) => loadPairs(value, (input, hash) => addPair(input, hash, NEVER)),
+  [ValueTypeCode.HashListpack]: (value) => loadCompact(value, readListpack, 'Hash listpack', 2),
+  [ValueTypeCode.HashZiplist]: (value) => loadCompact(value, readZiplist, 'Hash ziplist', 2),
+  [ValueTypeCode.HashZipmap]: (value) => loadCompact(value, readZipmap, 'Zipmap', 2),
+  [ValueTypeCode.HashMetadataPreRelease]: (value) => loadTimedPairs(value, 0),
+  [ValueTypeCode.HashListpackExPreRelease]: loadTriples,
+  [ValueTypeCode.HashMetadata]: (value) =>
+    afterEarliest((earliestMs) => loadTimedPairs(value, earliestMs - 1)),
+  [ValueTypeCode.HashListpackEx]: (value) => afterEarliest(() => loadTriples(value)),
+  [ValueTypeCode.ValkeyHashWithExpiry]: (value) => loadPairs(value, addValkeyPair),
+};
+
+function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
+  let step: LoadStep | null = null;
+  return (input) => {
+    if (step !== null) return step(input);
+    step = load(input.int64());
+    return false;
+  };
+}
+
+function loadPairs(value: Value, readPair: (input: RdbInput, hash: Hash) => boolean): LoadStep {
+  const hash = new Hash(value);
+  return counted((input) => {
+    if (!readPair(input, hash)) corrupt('Duplicate hash fields detected');
+  });
+}
+
+function addPair(input: RdbInput, hash: Hash, atMs: number): boolean {
+  return add(hash, input.range(loadedField), input.range(loadedValue), atMs);
+}
+
+function loadTimedPairs(value: Value, baseMs: number): LoadStep {
+  return loadPairs(value, (input, hash) => {
+    const distanceMs = input.lengthOf();
+    return addPair(input, hash, distanceMs === 0 ? NEVER : checked(baseMs + distanceMs));
+  });
+}
+
+/** Valkey allows later times than Redis. They lie more than 2000 years ahead. */
+function addValkeyPair(input: RdbInput, hash: Hash): boolean {
+  input.range(loadedField);
+  input.range(loadedValue);
+  const atMs = input.int64();
+  return add(
+    hash,
+    loadedField,
+    loadedValue,
+    atMs === VALKEY_NEVER ? NEVER : checked(Math.min(atMs, LATEST_MS)),
+  );
+}
+
+function loadTriples(value: Value): LoadStep {
+  value.setVariant(HAD_TIMES);
+  return loadCompact(value, readListpack, 'Hash listpack', 3);
+}
+
+function loadCompact(
+  value: Value,
+  read: (blob: Buffer, name: string) => PackedElement[],
+  name: string,
+  stride: 2 | 3,
+): LoadStep {
+  const hash = new Hash(value);
+  return compact(read, name, stride, (elements, i) => {
+    const atMs = stride === 2 || elements[i + 2] === 0 ? NEVER : checked(elements[i + 2]);
+    return add(hash, loadedField.setElement(elements[i]), loadedValue.setElement(elements[i + 1]), atMs);
+  });
+}
+
+/** The formats of Redis have room for 48 bits, although its commands allow 46. */
+function checked(atMs: PackedElement): number {
+  if (typeof atMs !== 'number' || atMs < 0 || atMs >= 2 ** 48)
+    return corrupt('Invalid expire time of a hash field');
+  return Math.min(Math.max(atMs, 1), LATEST_MS);
+}
+
+function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number): boolean {
+  const isNew = hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end);
+  if (atMs !== NEVER) hash.setExpiry(atMs, true);
+  field.clear();
+  value.clear();
+  return isNew;
+}
