@@ -8,12 +8,13 @@ import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Keyspace } from '../../src/keyspace/keyspace.js';
+import { typeOf } from '../../src/value-types/index.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../src/keyspace/encoding-limits.js';
 import type { Logger } from '../../src/log/logger.js';
 import { SnapshotFrame } from '../../src/persistence/snapshot/snapshot-frame.js';
 import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
 import { KeyspaceLoader } from '../../src/persistence/loading/keyspace-loader.js';
-import { decodeDumpPayload, encodeDumpPayload } from '../../src/persistence/rdb/dump-payload.js';
+import { decodeDumpPayload, DumpEncoder } from '../../src/persistence/rdb/dump-payload.js';
 import { fill } from '../support/every-type.js';
 import { needs } from '../support/programs.js';
 import { RunningServer, STOCK_SERVER } from '../support/running-server.js';
@@ -151,14 +152,15 @@ describe('snapshots and a stock redis-server', () => {
     await stock.client.select(0);
     const differences: string[] = [];
     const checks: Promise<void>[] = [];
-    keyspace.databases[0].forEach(({ key, value }) => {
-      if (typeof value !== 'object' || Buffer.isBuffer(value)) return;
-      const ours = value.encoding;
+    keyspace.databases[0].forEach((entry) => {
+      const { key } = entry;
+      const { name, encoding } = typeOf(entry);
+      const ours = encoding(entry);
       const check = async (): Promise<void> => {
         const theirs = String(await stock.client.object('ENCODING', Buffer.from(key, 'latin1')));
         // 7.0 has no listpack for sets, and it does not convert a quicklist that it already holds.
-        const known = value.type === 'set' && ours === 'listpack' && theirs === 'hashtable';
-        if (ours !== theirs && !known && !(value.type === 'list' && theirs === 'quicklist')) {
+        const known = name === 'set' && ours === 'listpack' && theirs === 'hashtable';
+        if (ours !== theirs && !known && !(name === 'list' && theirs === 'quicklist')) {
           differences.push(`${key}: ${ours}, stock has ${theirs}`);
         }
       };
@@ -178,10 +180,7 @@ describe('snapshots and a stock redis-server', () => {
         const theirs = await stock.client.dumpBuffer(key);
         const decoded = decodeDumpPayload(theirs, DEFAULT_ENCODING_LIMITS, true);
         if (!decoded.ok) throw new Error(`${key}: ${decoded.problem}`);
-        const ours = encodeDumpPayload(decoded.content, {
-          listMaxListpackSize: -2,
-          compression: i % 2 === 0,
-        });
+        const ours = new DumpEncoder({ compression: i % 2 === 0 }).whole(decoded.content);
         await stock.client.call('RESTORE', 'restored', '0', ours, 'REPLACE');
         const [before, after] = (await stock.client.call(
           'DEBUG',

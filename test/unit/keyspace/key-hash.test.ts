@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { hashKey } from '../../../src/keyspace/store/key-hash.js';
-import { ByteDictionary, NO_ENTRY } from '../../../src/keyspace/store/byte-dictionary.js';
+import { ByteDictionary, NO_ENTRY } from '../../../src/value-types/dictionary/byte-dictionary.js';
 
 it('distinguishes keys that differ only in zero bytes, length or the highest bit', () => {
   const keys = ['', '\0', '\0\0', '\0\0\0', '\0\0\0\0', 'abc', 'abc\0', 'ab\xff', 'ab\x7f'];
-  expect(new Set(keys.map((key) => hashKey(key, 5))).size).toBe(keys.length);
+  expect(new Set(keys.map((key) => hashKey(key, Int32Array.of(5, 6)))).size).toBe(keys.length);
 });
 
 it('may be the same for two keys, which a dictionary still distinguishes', () => {
-  const seed = 99;
+  const seed = Int32Array.of(99, 7);
   const byHash = new Map<number, string>();
   let pair: [string, string] | null = null;
   for (let i = 0; pair === null; i++) {
@@ -27,4 +27,9 @@ it('may be the same for two keys, which a dictionary still distinguishes', () =>
   expect(dictionary.remove(first, 0, first.length)).toBe(true);
   expect(dictionary.find(first, 0, first.length)).toBe(NO_ENTRY);
   expect(dictionary.entries.key(dictionary.find(second, 0, second.length))).toBe(pair[1]);
+});
+
+it('depends on both words of the seed', () => {
+  const seeds = [Int32Array.of(1, 1), Int32Array.of(1, 2), Int32Array.of(2, 1)];
+  expect(new Set(seeds.map((seed) => hashKey('key', seed))).size).toBe(3);
 });

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Keyspace } from '../../../src/keyspace/keyspace.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
-import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/values/encoding-limits.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
+import { removeKey, storeText } from '../../support/table.js';
 
 function slottedKeyspace(): Keyspace {
   return new Keyspace(1, DEFAULT_ENCODING_LIMITS, true);
@@ -43,16 +44,16 @@ test('the index behaves as a list per slot for any additions, replacements, dele
       for (const { kind, key } of operations) {
         switch (kind) {
           case 'set':
-            database.set(key, 'value');
+            storeText(database, key, 'value');
             model.add(key);
             break;
           case 'delete':
-            expect(database.delete(key)).toBe(model.delete(key));
+            expect(removeKey(database, key)).toBe(model.delete(key));
             break;
           case 'expire': {
-            const entry = database.entryForWrite(key);
+            const entry = database.get(key);
             if (entry === undefined) break;
-            database.setExpiry(entry, keyspace.nowMs + 1);
+            entry.setExpiry(keyspace.nowMs + 1);
             keyspace.nowMs += 2;
             expect(database.exists(key)).toBe(false);
             model.delete(key);
@@ -66,8 +67,8 @@ test('the index behaves as a list per slot for any additions, replacements, dele
             break;
           case 'install': {
             const copy = keyspace.emptyCopy();
-            for (const kept of model) copy.databases[0].set(kept, 'loaded');
-            database.replaceContents(copy.databases[0].entries);
+            for (const kept of model) storeText(copy.databases[0], kept, 'loaded');
+            database.replaceTable(copy.databases[0].table);
             break;
           }
         }
@@ -83,24 +84,24 @@ test('the index stays correct while the number of keys grows and shrinks over ma
   const [database] = keyspace.databases;
   const model = new Set<string>();
   const count = 30_000;
-  const emptyBytes = database.entries.overheadBytes;
+  const emptyBytes = database.table.overheadBytes;
   for (let i = 0; i < count; i++) {
-    database.set(`key:${i}`, i);
+    storeText(database, `key:${i}`, '');
     model.add(`key:${i}`);
   }
   for (let i = 0; i < count; i++) {
     if (i % 10 === 3) continue;
-    database.delete(`key:${i}`);
+    removeKey(database, `key:${i}`);
     model.delete(`key:${i}`);
   }
   expectSameAs(keyspace, model);
-  for (const key of model) database.delete(key);
+  for (const key of model) removeKey(database, key);
   expectSameAs(keyspace, new Set());
-  expect(database.entries.overheadBytes - emptyBytes).toBeLessThan(100_000);
+  expect(database.table.overheadBytes - emptyBytes).toBeLessThan(100_000);
 });
 
 test('a keyspace without cluster mode has no index and no memory for it', () => {
   const keyspace = new Keyspace(16, DEFAULT_ENCODING_LIMITS);
   expect(keyspace.slotIndex).toBeNull();
-  expect(keyspace.databases.every(({ entries }) => entries.slots === null)).toBe(true);
+  expect(keyspace.databases.every(({ table }) => table.slots === null)).toBe(true);
 });

@@ -4,13 +4,14 @@
  */
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
-import { commandsFor } from '../../../src/persistence/aof/value-commands.js';
 import { RdbReader } from '../../../src/persistence/rdb/reader.js';
 import { requestOf } from '../../../src/resp/command-writer.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../../../src/resp/string-limits.js';
 import { Scripting } from '../../../src/scripting/scripting.js';
+import { stringCommands } from '../../../src/value-types/string/type.js';
 import { errorReply } from '../../support/resp.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
+import { valueAfter, valueOf } from './rdb/plain.js';
 import { RecordingSink } from './rdb/snapshot-bytes.js';
 
 const MIB = 1024 * 1024;
@@ -66,18 +67,17 @@ describe('a value longer than any JavaScript string', () => {
   });
 
   it('a long value is written to a log in pieces that fit into arguments', () => {
-    const value = Buffer.from('0123456789abcdefghijklm');
-    const commands = [...commandsFor('k', value, 4_000_000_000_000, 10)];
+    const value = '0123456789abcdefghijklm';
+    const commands = [...stringCommands('k', valueOf({ type: 'string', value }), 10)];
     expect(commands).toEqual([
       ['SETRANGE', 'k', '20', 'klm'],
       ['SETRANGE', 'k', '10', 'abcdefghij'],
       ['SETRANGE', 'k', '0', '0123456789'],
-      ['PEXPIREAT', 'k', '4000000000000'],
     ]);
     const client = new TestServer().connect();
     for (const command of commands) client.call(...command);
-    expect(client.call('GET', 'k')).toBe(value.latin1Slice());
-    const [first] = commandsFor('k', Buffer.alloc(40 * MIB), -1);
+    expect(client.call('GET', 'k')).toBe(value);
+    const [first] = stringCommands('k', valueAfter([['SETRANGE', 'k', 40 * MIB - 1, 'x']]));
     expect(first?.slice(0, 3)).toEqual(['SETRANGE', 'k', String(32 * MIB)]);
   });
 });

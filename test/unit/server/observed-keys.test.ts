@@ -1,11 +1,13 @@
 /** An observer of one key costs nothing for other keys, and nothing after it has gone. */
-import { expect, test } from 'vitest';
-import { USE_STRINGS } from '../../../src/keyspace/database.js';
-import { requestOf } from '../../../src/resp/command-writer.js';
+import { expect, test, vi } from 'vitest';
 import { TestServer } from '../../support/test-server.js';
 
 function isObserved({ server }: TestServer, key: string): boolean {
-  return server.keyspace.databases[0].findQuiet(requestOf(['SET', key]), 1) === USE_STRINGS;
+  const keyTouched = vi.spyOn(server.keyspace.hooks, 'keyTouched').mockReturnValue();
+  server.keyspace.databases[0].named(key).touch();
+  const wasCalled = keyTouched.mock.calls.length > 0;
+  keyTouched.mockRestore();
+  return wasCalled;
 }
 
 test.each([

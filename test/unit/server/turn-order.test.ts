@@ -59,7 +59,7 @@ test('keys that expire outside of commands are propagated at the end of the turn
   server.advance(20);
   const deleted = server.propagatedBy(() => {
     server.server.beginTurn();
-    client.client.database.peek('a');
+    client.client.database.exists('a');
     server.endTurn();
   });
   expect(deleted).toEqual(['DEL a']);

@@ -127,7 +127,7 @@ describe('the stream of a slot', () => {
   it('reads no more keys of a crowded slot than it sends', () => {
     const { call, begin, source } = pair(SLOT);
     call('MSET', ...Array.from({ length: 5000 }, (_, i) => [`{b}${i}`, i]).flat());
-    const reads = vi.spyOn(source.keyspace.databases[0].entries.records, 'key');
+    const reads = vi.spyOn(source.keyspace.databases[0].table.records, 'key');
     const stream = begin();
     stream.slice();
     expect(stream.keysSent).toBeLessThan(1000);

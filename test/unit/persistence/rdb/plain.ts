@@ -1,16 +1,10 @@
 /** Values as plain data, which tests can compare and generate. */
-import { HashValue } from '../../../../src/keyspace/values/hash-value.js';
-import { ListValue } from '../../../../src/keyspace/values/list-value.js';
-import { SetValue } from '../../../../src/keyspace/values/set-value.js';
-import { SortedSetValue } from '../../../../src/keyspace/values/sorted-set-value.js';
-import { formatStreamId, MAX_STREAM_ID, MIN_STREAM_ID } from '../../../../src/keyspace/values/stream-id.js';
-import type { StreamValue } from '../../../../src/keyspace/values/stream-value.js';
-import {
-  bytesOfString,
-  isStringValue,
-  type EncodingLimits,
-  type Value,
-} from '../../../../src/keyspace/values/value.js';
+import { DEFAULT_ENCODING_LIMITS, type EncodingLimits } from '../../../../src/keyspace/encoding-limits.js';
+import type { DetachedValue, Value } from '../../../../src/keyspace/value.js';
+import { DumpEncoder, type DumpOptions } from '../../../../src/persistence/rdb/dump-payload.js';
+import { parseDouble } from '../../../../src/resp/numbers.js';
+import { ErrorReply } from '../../../support/resp.js';
+import { TestServer } from '../../../support/test-server.js';
 
 export type Plain =
   | { type: 'string'; value: string }
@@ -34,94 +28,105 @@ export interface PlainStream {
   }[];
 }
 
+/** Values are made and read with commands, as the key `k` of this server. */
+const server = new TestServer();
+const client = server.connect();
+
+function call<T>(...words: (string | number)[]): T {
+  const reply = client.call(...words);
+  server.propagated.length = 0;
+  if (reply instanceof ErrorReply) throw new Error(`${words[0]}: ${reply.text}`);
+  return reply as T;
+}
+
+function pairsOf<T>(flat: readonly T[]): [T, T][] {
+  return Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i], flat[2 * i + 1]]);
+}
+
 export function plainOf(value: Value): Plain {
-  if (isStringValue(value)) return { type: 'string', value: bytesOfString(value) };
-  switch (value.type) {
+  client.client.database.named('k').forWrite().replace(value.copy());
+  const type = call<Plain['type']>('TYPE', 'k');
+  switch (type) {
+    case 'string':
+      return { type, value: call('GET', 'k') };
     case 'list':
-      return { type: 'list', value: value.range(0, value.length - 1) };
-    case 'set': {
-      const members: string[] = [];
-      value.forEach((member) => members.push(member));
-      return { type: 'set', value: members.sort() };
-    }
+      return { type, value: call('LRANGE', 'k', 0, -1) };
+    case 'set':
+      return { type, value: call<string[]>('SMEMBERS', 'k').sort() };
     case 'zset': {
-      const members: [string, number][] = [];
-      value.walk(0, 1, (member, score) => members.push([member, score]) > 0);
-      return { type: 'zset', value: members };
+      const members = pairsOf(call<string[]>('ZRANGE', 'k', 0, -1, 'WITHSCORES'));
+      return { type, value: members.map(([member, score]) => [member, parseDouble(score)]) };
     }
-    case 'hash': {
-      const fields: [string, string][] = [];
-      value.forEach((field, content) => fields.push([field, content]));
-      return { type: 'hash', value: fields.sort(([a], [b]) => (a < b ? -1 : 1)) };
-    }
+    case 'hash':
+      return { type, value: pairsOf(call<string[]>('HGETALL', 'k')).sort(([a], [b]) => (a < b ? -1 : 1)) };
     case 'stream':
-      return { type: 'stream', value: plainStreamOf(value) };
+      return { type, value: plainStream() };
   }
 }
 
-function plainStreamOf(stream: StreamValue): PlainStream {
-  const entries: PlainStream['entries'] = [];
-  stream.walk(MIN_STREAM_ID, MAX_STREAM_ID, (entry) => {
-    entries.push({ id: formatStreamId(entry.id), fields: [...entry.fields], values: [...entry.values] });
-    return true;
-  });
+function fieldsOf(flat: unknown): <T>(name: string) => T {
+  const fields = new Map(pairsOf(flat as unknown[]));
+  return <T>(name: string) => fields.get(name) as T;
+}
+
+function plainStream(): PlainStream {
+  const stream = fieldsOf(call('XINFO', 'STREAM', 'k', 'FULL', 'COUNT', 0));
   return {
-    entries,
-    lastId: formatStreamId(stream.lastId),
-    maxDeletedId: formatStreamId(stream.maxDeletedId),
-    entriesAdded: stream.entriesAdded,
-    groups: stream.groups.map((group) => {
-      const pending: PlainStream['groups'][number]['pending'] = [];
-      group.pending.walk('', (entry) => {
-        const { consumer, deliveredAtMs, deliveryCount } = entry;
-        pending.push({
-          id: formatStreamId(entry.key),
-          consumer: consumer.name,
-          deliveredAtMs,
-          deliveryCount,
-        });
-        return true;
-      });
-      return {
-        name: group.name,
-        lastDeliveredId: formatStreamId(group.lastDeliveredId),
-        entriesRead: group.entriesRead,
-        pending,
-        consumers: group.consumers.map((consumer) => {
-          const ids: string[] = [];
-          consumer.pending.walk('', (entry) => ids.push(formatStreamId(entry.key)) > 0);
-          const { name, seenAtMs, activeAtMs } = consumer;
-          return { name, seenAtMs, activeAtMs, pending: ids };
-        }),
-      };
-    }),
+    entries: stream<[string, string[]][]>('entries').map(([id, flat]) => ({
+      id,
+      fields: pairsOf(flat).map(([field]) => field),
+      values: pairsOf(flat).map(([, value]) => value),
+    })),
+    lastId: stream('last-generated-id'),
+    maxDeletedId: stream('max-deleted-entry-id'),
+    entriesAdded: stream('entries-added'),
+    groups: stream<unknown[]>('groups').map(fieldsOf).map((group) => ({
+      name: group('name'),
+      lastDeliveredId: group('last-delivered-id'),
+      entriesRead: group('entries-read'),
+      pending: group<[string, string, number, number][]>('pending').map(
+        ([id, consumer, deliveredAtMs, deliveryCount]) => ({ id, consumer, deliveredAtMs, deliveryCount }),
+      ),
+      consumers: group<unknown[]>('consumers').map(fieldsOf).map((consumer) => ({
+        name: consumer('name'),
+        seenAtMs: consumer('seen-time'),
+        activeAtMs: consumer('active-time'),
+        pending: consumer<[string][]>('pending').map(([id]) => id),
+      })),
+    })),
   };
 }
 
-/** Makes a collection from plain data, element by element as commands do. */
-export function valueOf(plain: Exclude<Plain, { type: 'stream' }>, limits: EncodingLimits): Value {
+/** The value that some commands leave in the key `k`. */
+export function valueAfter(commands: Iterable<(string | number)[]>, limits = DEFAULT_ENCODING_LIMITS): DetachedValue {
+  const own = new TestServer(directivesOf(limits)).connect();
+  for (const words of commands) {
+    const reply = own.call(...words);
+    if (reply instanceof ErrorReply) throw new Error(`${words[0]}: ${reply.text}`);
+  }
+  return own.client.database.get('k')!.copy();
+}
+
+function directivesOf(limits: EncodingLimits): Record<string, string> {
+  const settings = Object.entries(limits).filter(([name]) => name !== 'hashSeed');
+  return Object.fromEntries(settings.map(([name, limit]) => [name.replace(/[A-Z]/g, '-$&').toLowerCase(), String(limit)]));
+}
+
+/** Makes a value from plain data, element by element. */
+export function valueOf(plain: Exclude<Plain, { type: 'stream' }>, limits?: EncodingLimits): DetachedValue {
   switch (plain.type) {
     case 'string':
-      return plain.value;
-    case 'list': {
-      const list = new ListValue(limits);
-      for (const element of plain.value) list.pushTail(element);
-      return list;
-    }
-    case 'set': {
-      const set = SetValue.expecting(plain.value[0] ?? '', 1, limits);
-      for (const member of plain.value) set.add(member);
-      return set;
-    }
-    case 'zset': {
-      const set = new SortedSetValue(limits);
-      for (const [member, score] of plain.value) set.set(member, score);
-      return set;
-    }
-    case 'hash': {
-      const hash = new HashValue(limits);
-      for (const [field, value] of plain.value) hash.set(field, value);
-      return hash;
-    }
+      return valueAfter([['SET', 'k', plain.value]], limits);
+    case 'list':
+    case 'set':
+      return valueAfter(plain.value.map((element) => [plain.type === 'list' ? 'RPUSH' : 'SADD', 'k', element]), limits);
+    case 'zset':
+      return valueAfter(plain.value.map(([member, score]) => ['ZADD', 'k', Object.is(score, -0) ? '-0' : score, member]), limits);
+    case 'hash':
+      return valueAfter(plain.value.map((pair) => ['HSET', 'k', ...pair]), limits);
   }
+}
+
+export function payloadOf(value: Value, options: DumpOptions): Buffer {
+  return new DumpEncoder(options).whole(value);
 }

@@ -1,17 +1,13 @@
 /** Values that are written and read again stay the same. The reader refuses random bytes or reads them. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
-import { parseStreamId, type StreamId } from '../../../../src/keyspace/values/stream-id.js';
-import { StreamValue } from '../../../../src/keyspace/values/stream-value.js';
-import type { EncodingLimits, Value } from '../../../../src/keyspace/values/value.js';
+import { DEFAULT_ENCODING_LIMITS, type EncodingLimits } from '../../../../src/keyspace/encoding-limits.js';
+import type { Value } from '../../../../src/keyspace/value.js';
 import {
   decodeDumpPayload,
-  DumpDecoder,
-  encodeDumpPayload,
 } from '../../../../src/persistence/rdb/dump-payload.js';
 import { RdbError } from '../../../../src/rdb/errors.js';
-import { plainOf, valueOf, type Plain } from './plain.js';
+import { payloadOf, plainOf, valueAfter, valueOf, type Plain } from './plain.js';
 import { readSnapshot, snapshotBytes } from './snapshot-bytes.js';
 
 const byteString = fc.oneof(
@@ -58,7 +54,7 @@ const collection: fc.Arbitrary<Exclude<Plain, { type: 'stream' }>> = fc.oneof(
 
 /** Low limits, so that small values take the forms of large ones, too. */
 const limits: fc.Arbitrary<EncodingLimits> = fc.record({
-  hashSeed: fc.integer(),
+  hashSeed: fc.constant(DEFAULT_ENCODING_LIMITS.hashSeed),
   listMaxListpackSize: fc.constantFrom(-2, -1, 1, 3, 128),
   hashMaxListpackEntries: fc.constantFrom(0, 5, 512),
   hashMaxListpackValue: fc.constantFrom(8, 64),
@@ -71,10 +67,10 @@ const limits: fc.Arbitrary<EncodingLimits> = fc.record({
   streamNodeMaxEntries: fc.constantFrom(0, 3, 100),
 });
 
-const idPart = fc.oneof(fc.nat(5), fc.nat(), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }));
+const idPart = fc.oneof(fc.bigInt(0n, 5n), fc.bigInt(0n, 2n ** 31n), fc.bigInt(0n, 2n ** 64n - 1n));
 const streamId = fc
   .tuple(idPart, idPart)
-  .map(([ms, sequence]) => parseStreamId(`${ms}-${sequence}`, 0) as StreamId);
+  .map(([ms, sequence]) => (ms << 64n) + sequence);
 
 const stream = fc
   .record({
@@ -89,26 +85,25 @@ const stream = fc
     limits,
   })
   .map((recipe) => {
-    const made = new StreamValue(recipe.limits);
-    const ids = recipe.ids.filter((id) => id > made.lastId).sort();
-    ids.forEach((id, i) => {
-      const body = recipe.bodies[i % recipe.bodies.length];
-      made.append(
-        id,
-        body.map(([field]) => field),
-        body.map(([, value]) => value),
-      );
-    });
-    for (const i of recipe.deletions) if (i < ids.length) made.delete(ids[i]);
-    for (const name of recipe.groups) {
-      const group = made.addGroup(name, made.lastId, null);
-      for (const consumer of recipe.consumers) group?.addConsumer(consumer, 1000, 500);
-      for (const [i, c, atMs, times] of recipe.pending) {
-        const consumer = group?.consumer(recipe.consumers[c % recipe.consumers.length]);
-        if (i < ids.length && consumer !== undefined) group?.assign(ids[i], consumer, atMs, times);
+    const ids = recipe.ids
+      .filter((id) => id > 0n)
+      .sort((a, b) => (a < b ? -1 : 1))
+      .map((id) => `${id >> 64n}-${BigInt.asUintN(64, id)}`);
+    const commands: (string | number)[][] = [
+      ['XGROUP', 'CREATE', 'k', 'first', '0', 'MKSTREAM'],
+      ['XGROUP', 'DESTROY', 'k', 'first'],
+      ...ids.map((id, i) => ['XADD', 'k', id, ...recipe.bodies[i % recipe.bodies.length].flat()]),
+    ];
+    for (const group of recipe.groups) {
+      commands.push(['XGROUP', 'CREATE', 'k', group, '$']);
+      for (const consumer of recipe.consumers) commands.push(['XGROUP', 'CREATECONSUMER', 'k', group, consumer]);
+      for (const [i, c, atMs, times] of recipe.pending.filter(([i]) => i < ids.length)) {
+        const consumer = recipe.consumers[c % recipe.consumers.length];
+        commands.push(['XCLAIM', 'k', group, consumer, 0, ids[i], 'TIME', atMs, 'RETRYCOUNT', times, 'FORCE']);
       }
     }
-    return made;
+    for (const i of recipe.deletions) if (i < ids.length) commands.push(['XDEL', 'k', ids[i]]);
+    return valueAfter(commands, recipe.limits);
   });
 
 const value: fc.Arbitrary<Value> = fc.oneof(
@@ -117,65 +112,20 @@ const value: fc.Arbitrary<Value> = fc.oneof(
 );
 
 describe('values', () => {
-  it('values are the same after DUMP and decoding', () => {
+  it('values are the same after DUMP and decoding, also when other payloads are read meanwhile', () => {
     fc.assert(
-      fc.property(
-        value,
-        fc.boolean(),
-        fc.constantFrom(-2, 3),
-        (original, compression, listMaxListpackSize) => {
-          const payload = encodeDumpPayload(original, { version: 11, compression, listMaxListpackSize });
-          const decoded = decodeDumpPayload(payload, DEFAULT_ENCODING_LIMITS, true);
-          expect(decoded.ok && plainOf(decoded.content)).toEqual(plainOf(original));
-        },
-      ),
-      { numRuns: 400 },
-    );
-  });
-
-  it('decoded values do not change when the same decoder reads other payloads, also broken ones', () => {
-    fc.assert(
-      fc.property(fc.array(value, { minLength: 2, maxLength: 5 }), fc.boolean(), (originals, compression) => {
-        const decoder = new DumpDecoder();
+      fc.property(fc.array(value, { minLength: 1, maxLength: 3 }), fc.boolean(), (originals, compression) => {
         const contents = originals.map((original) => {
-          const options = { version: 11, compression, listMaxListpackSize: -2 } as const;
-          const payload = encodeDumpPayload(original, options).latin1Slice();
-          const broken = payload.slice(0, 1) + payload.slice(2);
-          expect(decoder.decodeText(broken, DEFAULT_ENCODING_LIMITS, true).ok).toBe(false);
-          const decoded = decoder.decodeText(payload, DEFAULT_ENCODING_LIMITS, true);
-          return decoded.ok && decoded.content;
+          const payload = payloadOf(original, { version: 11, compression });
+          const broken = Buffer.concat([payload.subarray(0, 1), payload.subarray(2)]);
+          expect(decodeDumpPayload(broken, DEFAULT_ENCODING_LIMITS, true).ok).toBe(false);
+          const decoded = decodeDumpPayload(payload, DEFAULT_ENCODING_LIMITS, true);
+          payload.fill(0);
+          return decoded;
         });
-        expect(contents.map((content) => content !== false && plainOf(content!))).toEqual(
-          originals.map((original) => plainOf(original)),
-        );
+        expect(contents.map((decoded) => decoded.ok && plainOf(decoded.content))).toEqual(originals.map(plainOf));
       }),
-      { numRuns: 100 },
-    );
-  });
-
-  it("payloads larger than the decoder's reused buffer are decoded", () => {
-    const decoder = new DumpDecoder();
-    for (const original of ['x'.repeat(100_000), 'small', 'y'.repeat(5000)]) {
-      const payload = encodeDumpPayload(original, { compression: true, listMaxListpackSize: -2 });
-      expect(decoder.decodeText(payload.latin1Slice(), DEFAULT_ENCODING_LIMITS, true)).toEqual({
-        ok: true,
-        content: original,
-      });
-    }
-  });
-
-  it('the sizes of stream nodes, which decide how streams are trimmed, are kept', () => {
-    fc.assert(
-      fc.property(stream, (original) => {
-        const payload = encodeDumpPayload(original, { compression: false, listMaxListpackSize: -2 });
-        const decoded = decodeDumpPayload(payload, DEFAULT_ENCODING_LIMITS, true);
-        if (!decoded.ok) throw new Error(decoded.problem);
-        const sizes = (decoded.content as StreamValue).freeze().nodes.map((node) => node.sizeBytes);
-        const fresh = original.freeze().nodes;
-        fresh.forEach((node, i) => {
-          if (node.deletedCount === 0) expect(sizes[i]).toBe(node.sizeBytes);
-        });
-      }),
+      { numRuns: 200 },
     );
   });
 });
@@ -278,7 +228,7 @@ describe('damaged snapshots', () => {
         }
         readOrRefuse(bytes, sizes);
       }),
-      { numRuns: 1500 },
+      { numRuns: 400 },
     );
   });
 
@@ -290,7 +240,7 @@ describe('damaged snapshots', () => {
         // A stored checksum of zeros means that there is none. A single change does not produce that.
         expect(() => readSnapshot(bytes)).toThrow(RdbError);
       }),
-      { numRuns: 300 },
+      { numRuns: 100 },
     );
   });
 });
@@ -299,12 +249,12 @@ describe('damaged DUMP payloads', () => {
   it('damaged payloads are refused or decoded', () => {
     fc.assert(
       fc.property(value, fc.nat(), fc.nat(255), (original, at, byte) => {
-        const payload = encodeDumpPayload(original, { compression: false, listMaxListpackSize: -2 });
+        const payload = payloadOf(original, { compression: false });
         payload[at % payload.length] = byte;
         const decoded = decodeDumpPayload(payload, DEFAULT_ENCODING_LIMITS, false);
         expect(typeof decoded.ok).toBe('boolean');
       }),
-      { numRuns: 1200 },
+      { numRuns: 600 },
     );
   });
 

@@ -1,6 +1,7 @@
 /** Whole snapshots in memory: made from entries, and read into a list of the calls that the sink got. */
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
-import { freezeValue, type Value } from '../../../../src/keyspace/values/value.js';
+import type { Value } from '../../../../src/keyspace/value.js';
+import { runToEnd } from '../../../../src/persistence/rdb/value-writing.js';
 import { Crc64 } from '../../../../src/rdb/crc64.js';
 import type { WritableRdbVersion } from '../../../../src/rdb/format.js';
 import { RdbOutput } from '../../../../src/rdb/output.js';
@@ -37,8 +38,8 @@ export function snapshotBytes({
   functions,
   databases,
 }: SnapshotToWrite): Buffer {
-  const output = new RdbOutput(compression);
-  const writer = new RdbWriter(output, { version, listMaxListpackSize: -2 });
+  const output = new RdbOutput(compression, version);
+  const writer = new RdbWriter(output);
   writeMagic(output, version);
   for (const [name, value] of aux ?? []) writeAux(output, name, value);
   for (const source of functions ?? []) writeFunction(output, source);
@@ -46,7 +47,7 @@ export function snapshotBytes({
     writer.selectDatabase(index);
     writer.sizeHint(entries.length, entries.filter((entry) => entry.expireAtMs !== undefined).length);
     for (const { key, value, expireAtMs = -1, idleSeconds = -1, frequency = -1 } of entries) {
-      writer.entry(key, freezeValue(value), expireAtMs, { idleSeconds, frequency });
+      runToEnd(writer.entry(key, value, expireAtMs, { idleSeconds, frequency }));
     }
   }
   const body = output.take();

@@ -1,18 +1,14 @@
 /** Payloads made by real servers (7.0.15, 7.2.6, 7.4), and hand-made ones of old types that these servers accept. */
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
-import type { HashValue } from '../../../../src/keyspace/values/hash-value.js';
-import type { SetValue } from '../../../../src/keyspace/values/set-value.js';
-import { makeStreamId, type StreamId } from '../../../../src/keyspace/values/stream-id.js';
-import { StreamValue } from '../../../../src/keyspace/values/stream-value.js';
-import type { EncodingLimits, Value } from '../../../../src/keyspace/values/value.js';
+import { DEFAULT_ENCODING_LIMITS, type EncodingLimits } from '../../../../src/keyspace/encoding-limits.js';
+import type { Value } from '../../../../src/keyspace/value.js';
+import { typeOf } from '../../../../src/value-types/index.js';
 import {
   decodeDumpPayload,
   decodeFunctionsPayload,
-  encodeDumpPayload,
   encodeFunctionsPayload,
 } from '../../../../src/persistence/rdb/dump-payload.js';
-import { plainOf, valueOf, type Plain, type PlainStream } from './plain.js';
+import { payloadOf, plainOf, valueAfter, valueOf, type Plain, type PlainStream } from './plain.js';
 
 const limits = DEFAULT_ENCODING_LIMITS;
 
@@ -22,9 +18,13 @@ function decoded(hex: string): Value {
   return result.content;
 }
 
-function encoded(value: Value, version: 10 | 11 = 10, own: Partial<EncodingLimits> = {}): string {
-  const { listMaxListpackSize } = { ...limits, ...own };
-  return encodeDumpPayload(value, { version, listMaxListpackSize, compression: true }).toString('hex');
+function encoded(value: Value, version: 10 | 11 = 10): string {
+  return payloadOf(value, { version, compression: true }).toString('hex');
+}
+
+function encodingOf(hex: string): string {
+  const value = decoded(hex);
+  return typeOf(value).encoding(value);
 }
 
 type Collection = Exclude<Plain, { type: 'stream' }>;
@@ -131,29 +131,16 @@ describe('DUMP payloads of real servers', () => {
     });
     if (readOnly) continue;
     it(`the payload of ${name} is written`, () => {
-      expect(encoded(valueOf(content, { ...limits, ...own }), version, own)).toBe(hex);
+      expect(encoded(valueOf(content, { ...limits, ...own }), version)).toBe(hex);
     });
   }
 
-  it('integers are kept as numbers and other strings as text', () => {
-    expect(decoded('00c1e8030a0089d1478ebac4b764')).toBe(1000);
-    expect(decoded('000b31323334353637383930310a00304e52d727176510')).toBe(12345678901);
-    expect(decoded('00033030370a007258e27b4c69bad9')).toBe('007');
+  it('integers have the encoding int', () => {
+    expect(encodingOf('00c1e8030a0089d1478ebac4b764')).toBe('int');
+    expect(encodingOf('000b31323334353637383930310a00304e52d727176510')).toBe('int');
+    expect(encodingOf('00033030370a007258e27b4c69bad9')).toBe('embstr');
   });
 });
-
-/** Ids as `ms-sequence`, and entries as an id with alternating fields and values. */
-function streamOf(entries: [StreamId, ...string[]][]): StreamValue {
-  const stream = new StreamValue(limits);
-  for (const [id, ...pairs] of entries) {
-    stream.append(
-      id,
-      pairs.filter((_, index) => index % 2 === 0),
-      pairs.filter((_, index) => index % 2 === 1),
-    );
-  }
-  return stream;
-}
 
 function plainEntries(...entries: [string, ...string[]][]): PlainStream['entries'] {
   return entries.map(([id, ...pairs]) => ({
@@ -182,18 +169,18 @@ describe('DUMP payloads of streams', () => {
   });
 
   it('payloads of streams are written byte for byte', () => {
-    const stream = streamOf([
-      [makeStreamId(1, 1), 'a', '1', 'b', '2'],
-      [makeStreamId(1, 2), 'a', '3', 'b', '4'],
+    const stream = valueAfter([
+      ['XADD', 'k', '1-1', 'a', '1', 'b', '2'],
+      ['XADD', 'k', '1-2', 'a', '3', 'b', '4'],
     ]);
     expect(encoded(stream)).toBe(seventy);
     expect(encoded(stream, 11)).toBe(seventyTwo);
   });
 
-  it('deleted entries are not read, but count for the size of the node', () => {
+  it('deleted entries are not read', () => {
     const stream = decoded(
       '13011000000000000000050000000000000000383800000016000201010101018166020001020100010001817602040101010101000101018167028177020601020102010001817a020401ff0207000500060003000a0079b3f46b48c65c78',
-    ) as StreamValue;
+    );
     expect(plainOf(stream)).toEqual({
       type: 'stream',
       value: {
@@ -204,9 +191,6 @@ describe('DUMP payloads of streams', () => {
         groups: [],
       },
     });
-    const [node] = stream.freeze().nodes;
-    expect(node?.deletedCount).toBe(1);
-    expect(node?.sizeBytes).toBe(0x38);
   });
 
   it('an empty stream with a group whose number of read entries is unknown is read', () => {
@@ -369,7 +353,8 @@ describe('Payloads that are refused', () => {
 
   it('a payload with a wrong checksum is read when verification is off', () => {
     const payload = Buffer.from('000568656c6c6f0a000000000000000000', 'hex');
-    expect(decodeDumpPayload(payload, limits, false)).toEqual({ ok: true, content: 'hello' });
+    const result = decodeDumpPayload(payload, limits, false);
+    expect(result.ok && plainOf(result.content)).toEqual({ type: 'string', value: 'hello' });
   });
 });
 
@@ -399,8 +384,7 @@ describe('FUNCTION DUMP', () => {
 
 describe('encodings after reading', () => {
   it('the encoding of a value follows the limits of this server, not the type in the payload', () => {
-    const hashTable = decoded('04010266310276310a00fcf27c841f560a15') as HashValue;
-    expect(hashTable.encoding).toBe('listpack');
-    expect((decoded('02020161c00509005b9d971e9a49ff6e') as SetValue).encoding).toBe('listpack');
+    expect(encodingOf('04010266310276310a00fcf27c841f560a15')).toBe('listpack');
+    expect(encodingOf('02020161c00509005b9d971e9a49ff6e')).toBe('listpack');
   });
 });

@@ -1,15 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Database } from '../../../../src/keyspace/database.js';
-import { Keyspace } from '../../../../src/keyspace/keyspace.js';
-import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
-import { HashValue } from '../../../../src/keyspace/values/hash-value.js';
-import { ListValue } from '../../../../src/keyspace/values/list-value.js';
-import { SetValue } from '../../../../src/keyspace/values/set-value.js';
-import { SortedSetValue } from '../../../../src/keyspace/values/sorted-set-value.js';
-import { makeStreamId, nextStreamId } from '../../../../src/keyspace/values/stream-id.js';
-import { StreamValue } from '../../../../src/keyspace/values/stream-value.js';
-import type { Value } from '../../../../src/keyspace/values/value.js';
+import type { Keyspace } from '../../../../src/keyspace/keyspace.js';
 import { SnapshotFrame } from '../../../../src/persistence/snapshot/snapshot-frame.js';
 import {
   SnapshotWalk,
@@ -17,20 +8,21 @@ import {
   type SnapshotReceiver,
 } from '../../../../src/persistence/snapshot/snapshot-walk.js';
 import { SeededRandom } from '../../../../src/platform/virtual/index.js';
+import { storeText } from '../../../support/entries.js';
+import { TestServer, type TestClient } from '../../../support/test-server.js';
 import { plainOf, type Plain } from '../rdb/plain.js';
 import { readSnapshot } from '../rdb/snapshot-bytes.js';
 import { ManualTimers } from './manual-timers.js';
 
-const limits = DEFAULT_ENCODING_LIMITS;
 const options: SnapshotOptions = {
-  version: 10,
+  version: 11,
   compression: true,
   keyDelayMicroseconds: 0,
   accessOf: () => ({ idleSeconds: -1, frequency: -1 }),
 };
 
 class Collector implements SnapshotReceiver {
-  readonly frame = new SnapshotFrame({ version: 10, aux: [], functions: [], checksum: true });
+  readonly frame = new SnapshotFrame({ version: 11, aux: [], functions: [], checksum: true });
   readonly pieces: Buffer[] = [this.frame.header()];
   outcome: 'running' | 'complete' | 'aborted' = 'running';
   onBytes(bytes: Buffer): void {
@@ -54,9 +46,9 @@ interface Contents {
 /** All entries of a keyspace, by database and key. */
 function contentsOf(keyspace: Keyspace): Map<string, Contents> {
   const contents = new Map<string, Contents>();
-  for (const { index, entries } of keyspace.databases) {
-    entries.forEach(({ key, value, expiresAtMs }) => {
-      contents.set(`${index}/${key}`, { value: plainOf(value), expireAtMs: expiresAtMs ?? -1 });
+  for (const database of keyspace.databases) {
+    database.forEach((entry) => {
+      contents.set(`${database.index}/${entry.key}`, { value: plainOf(entry), expireAtMs: entry.expiresAtMs ?? -1 });
     });
   }
   return contents;
@@ -76,144 +68,85 @@ function contentsOfSnapshot(bytes: Buffer): Map<string, Contents> {
   return contents;
 }
 
-function makeValue(random: SeededRandom, large: boolean): Value {
+const clients = new WeakMap<Keyspace, TestClient>();
+
+function newKeyspace(): Keyspace {
+  const server = new TestServer({ databases: '3' });
+  clients.set(server.server.keyspace, server.connect());
+  return server.server.keyspace;
+}
+
+function call(keyspace: Keyspace, ...words: (string | number)[]): unknown {
+  return clients.get(keyspace)!.call(...words);
+}
+
+/** Sends a command with items, a thousand at a time. */
+function callWithItems(keyspace: Keyspace, head: string[], count: number, item: (i: number) => (string | number)[]): void {
+  for (let first = 0; first < count; first += 1000)
+    call(keyspace, ...head, ...Array.from({ length: Math.min(1000, count - first) }, (_, i) => item(first + i)).flat());
+}
+
+function makeValue(random: SeededRandom, keyspace: Keyspace, key: string, large: boolean): void {
   const count = large ? 1500 + random.integer(3000) : 1 + random.integer(40);
-  switch (random.integer(7)) {
-    case 0:
-      return random.integer(100_000);
-    case 1:
-      return 'text '.repeat(large ? 20_000 : 1 + random.integer(20));
-    case 2:
-      return Buffer.alloc(large ? 200_000 : 40, 'b');
-    case 3: {
-      const list = new ListValue(limits);
-      for (let i = 0; i < count; i++) list.pushTail(`element ${i}`);
-      return list;
-    }
-    case 4: {
-      const hash = new HashValue(limits);
-      for (let i = 0; i < count; i++) hash.set(`field ${i}`, `value ${i}`);
-      return hash;
-    }
-    case 5: {
-      const set = new SetValue(limits);
-      for (let i = 0; i < count; i++) set.add(`member ${i}`);
-      return set;
-    }
-    default: {
-      if (random.chance(0.5)) {
-        const set = new SortedSetValue(limits);
-        for (let i = 0; i < count; i++) set.set(`member ${i}`, (i * 7919) % 1000);
-        return set;
-      }
-      const stream = new StreamValue(limits);
-      for (let i = 1; i <= count; i++) stream.append(makeStreamId(i, 0), ['field'], [`value ${i}`]);
-      const group = stream.addGroup('group', stream.lastId, count);
-      const consumer = group?.addConsumer('consumer', 1, 1);
-      if (consumer === undefined) throw new Error('no group');
-      for (let i = 1; i <= count; i += 2) group?.assign(makeStreamId(i, 0), consumer, i, 1);
-      return stream;
-    }
+  const kind = random.integer(8);
+  if (kind === 0) call(keyspace, 'SET', key, random.integer(100_000));
+  else if (kind <= 2) call(keyspace, 'SET', key, 'text '.repeat(large ? 20_000 * kind : count));
+  else if (kind === 3) callWithItems(keyspace, ['RPUSH', key], count, (i) => [`element ${i}`]);
+  else if (kind === 4) callWithItems(keyspace, ['HSET', key], count, (i) => [`field ${i}`, `value ${i}`]);
+  else if (kind === 5) callWithItems(keyspace, ['SADD', key], count, (i) => [`member ${i}`]);
+  else if (kind === 6) callWithItems(keyspace, ['ZADD', key], count, (i) => [(i * 7919) % 1000, `member ${i}`]);
+  else {
+    for (let i = 1; i <= count; i++) call(keyspace, 'XADD', key, i, 'field', `value ${i}`);
+    call(keyspace, 'XGROUP', 'CREATE', key, 'group', 0);
+    call(keyspace, 'XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', count >> 1, 'STREAMS', key, '>');
   }
 }
 
-/** Changes a value in place, as commands do. */
-function changeValue(random: SeededRandom, value: Value): void {
-  if (typeof value !== 'object') return;
-  if (Buffer.isBuffer(value)) {
-    value.fill(random.integer(256), random.integer(value.length));
-    return;
-  }
-  const i = random.integer(2000);
-  switch (value.type) {
-    case 'list':
-      if (random.chance(0.3)) value.popHead();
-      else if (random.chance(0.5)) value.set(random.integer(value.length), 'changed');
-      else if (random.chance(0.5)) value.insert(random.integer(value.length), 'inserted');
-      else value.pushHead('pushed');
-      if (value.length === 0) value.pushTail('never empty');
-      return;
-    case 'hash':
-      if (random.chance(0.5)) value.set(`field ${i}`, 'changed');
-      else if (value.size > 1) value.delete(`field ${i}`);
-      return;
-    case 'set':
-      if (random.chance(0.5)) value.add(`new ${i}`);
-      else if (value.size > 1) value.delete(`member ${i}`);
-      return;
-    case 'zset':
-      if (random.chance(0.7)) value.set(`member ${i}`, random.integer(1000));
-      else if (value.size > 1) value.delete(`member ${i}`);
-      return;
-    case 'stream': {
-      const group = value.group('group');
-      const consumer = group?.addConsumer(`consumer ${i}`, 5, 5) ?? group?.consumer('consumer');
-      if (random.chance(0.3)) value.delete(makeStreamId(1 + i, 0));
-      else if (random.chance(0.3)) group?.acknowledge(makeStreamId(1 + i, 0));
-      else if (consumer !== undefined && random.chance(0.3))
-        group?.assign(makeStreamId(1 + i, 0), consumer, 9, 9);
-      else value.append(nextStreamId(value.lastId) ?? value.lastId, ['other'], ['late']);
-      return;
-    }
-  }
-}
-
-function randomKey(random: SeededRandom, database: Database): string {
-  return database.entries.randomEntry(random)?.key ?? 'none';
+/** The commands that change a value in place, by its type. */
+function changesOf(key: string, i: number): Record<string, (string | number)[][]> {
+  return {
+    none: [['PING']],
+    string: [['SETRANGE', key, i, 'changed'], ['SETBIT', key, i, 1], ['APPEND', key, 'more']],
+    list: [['LPOP', key], ['LSET', key, i, 'changed'], ['LINSERT', key, 'AFTER', `element ${i}`, 'new'], ['LPUSH', key, 'new']],
+    hash: [['HSET', key, `field ${i}`, 'changed'], ['HDEL', key, `field ${i}`]],
+    set: [['SADD', key, `new ${i}`], ['SREM', key, `member ${i}`]],
+    zset: [['ZADD', key, i % 1000, `member ${i}`], ['ZREM', key, `member ${i}`]],
+    stream: [
+      ['XDEL', key, i],
+      ['XACK', key, 'group', i],
+      ['XCLAIM', key, 'group', `consumer ${i}`, 0, i, 'FORCE'],
+      ['XADD', key, '*', 'other', 'late'],
+      ['XTRIM', key, 'MINID', i],
+    ],
+  };
 }
 
 /** A random action of a client. */
 function disturb(random: SeededRandom, keyspace: Keyspace, step: number): void {
-  const database = keyspace.databases[random.integer(keyspace.databases.length)];
-  const key = randomKey(random, database);
-  switch (random.integer(20)) {
-    case 0:
-      if (step > 20) database.flush();
-      return;
-    case 1:
-      keyspace.swap(keyspace.databases[0], keyspace.databases[1]);
-      return;
-    case 2:
-    case 3:
-    case 4:
-      database.delete(key);
-      return;
-    case 5:
-    case 6:
-      database.set(`new ${step}`, makeValue(random, false));
-      return;
-    case 7:
-      database.set(key, 'overwritten');
-      return;
-    case 8: {
-      const entry = database.entryForWrite(key);
-      if (entry === undefined) return;
-      const value = entry.value;
-      database.remove(entry);
-      database.delete(`renamed ${step}`);
-      database.add(`renamed ${step}`, value);
-      changeValue(random, database.valueForWrite(`renamed ${step}`) ?? 0);
-      return;
-    }
-    case 9: {
-      const entry = database.entryForWrite(key);
-      if (entry !== undefined) database.setExpiry(entry, 5_000_000_000_000 + step);
-      return;
-    }
-    default: {
-      const value = database.valueForWrite(key);
-      if (value !== undefined) changeValue(random, value);
-      return;
-    }
+  const index = random.integer(3);
+  call(keyspace, 'SELECT', index);
+  // The large values have the lowest numbers.
+  let key = random.chance(0.3) ? `key ${random.integer(10)}` : (keyspace.databases[index].random(random)?.key ?? 'none');
+  const kind = random.integer(40);
+  if (kind === 0 && step > 20) call(keyspace, 'FLUSHDB');
+  else if (kind === 1) call(keyspace, 'SWAPDB', 0, 1);
+  else if (kind < 5) call(keyspace, 'DEL', key);
+  else if (kind < 7) makeValue(random, keyspace, `new ${step} ${kind}`, false);
+  else if (kind < 9) call(keyspace, 'SET', key, 'overwritten');
+  else if (kind < 11) call(keyspace, 'PEXPIREAT', key, 5_000_000_000_000 + step);
+  else {
+    if (kind < 14) call(keyspace, 'RENAME', key, (key = `renamed ${step}`));
+    const changes = changesOf(key, random.integer(2000))[call(keyspace, 'TYPE', key) as string];
+    call(keyspace, ...changes[random.integer(changes.length)]);
   }
 }
 
 function filledKeyspace(random: SeededRandom, keys: number, largeKeys: number): Keyspace {
-  const keyspace = new Keyspace(3, limits);
+  const keyspace = newKeyspace();
   for (let i = 0; i < keys; i++) {
-    const database = keyspace.databases[random.integer(3)];
-    const value = makeValue(random, i < largeKeys);
-    database.set(`key ${i}`, value, random.chance(0.2) ? 4_000_000_000_000 + i : null);
+    call(keyspace, 'SELECT', random.integer(3));
+    makeValue(random, keyspace, `key ${i}`, i < largeKeys);
+    if (random.chance(0.2)) call(keyspace, 'PEXPIREAT', `key ${i}`, 4_000_000_000_000 + i);
   }
   return keyspace;
 }
@@ -256,12 +189,10 @@ describe('SnapshotWalk', () => {
   });
 
   it('the bytes come in slices that are not much larger than 64 KiB', () => {
-    const keyspace = new Keyspace(1, limits);
-    const hash = new HashValue(limits);
-    for (let i = 0; i < 100_000; i++) hash.set(`field ${i}`, `value ${i}`);
-    keyspace.databases[0].set('hash', hash);
-    keyspace.databases[0].set('string', 'x'.repeat(5_000_000));
-    for (let i = 0; i < 20_000; i++) keyspace.databases[0].set(`key ${i}`, i);
+    const keyspace = newKeyspace();
+    callWithItems(keyspace, ['HSET', 'hash'], 100_000, (i) => [`field ${i}`, `value ${i}`]);
+    call(keyspace, 'SET', 'string', 'x'.repeat(5_000_000));
+    callWithItems(keyspace, ['MSET'], 20_000, (i) => [`key ${i}`, i]);
     const timers = new ManualTimers();
     const collector = new Collector();
     new SnapshotWalk(keyspace, timers, options, collector, () => undefined);
@@ -273,16 +204,16 @@ describe('SnapshotWalk', () => {
   });
 
   it('a large string is written unchanged, in slices, when it is changed before or during the write', () => {
-    const keyspace = new Keyspace(1, limits);
+    const keyspace = newKeyspace();
     const [database] = keyspace.databases;
-    database.set('a', Buffer.alloc(3_000_000, 'a'));
-    database.set('b', Buffer.alloc(3_000_000, 'b'));
+    storeText(database, 'a', 'a'.repeat(3_000_000));
+    storeText(database, 'b', 'b'.repeat(3_000_000));
     const timers = new ManualTimers();
     const collector = new Collector();
     const before = contentsOf(keyspace);
     new SnapshotWalk(keyspace, timers, options, collector, () => undefined);
     for (let turn = 0; collector.outcome === 'running'; turn++) {
-      if (turn % 10 === 0) for (const key of ['a', 'b']) (database.valueForWrite(key) as Buffer).fill(turn);
+      if (turn % 10 === 0) for (const key of ['a', 'b']) call(keyspace, 'SETRANGE', key, 2_999_000, turn);
       timers.turn();
     }
     expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(100 * 1024);
@@ -290,15 +221,12 @@ describe('SnapshotWalk', () => {
   });
 
   it('a large collection is not serialised at once when one of its elements changes', () => {
-    const keyspace = new Keyspace(1, limits);
-    const set = new SortedSetValue(limits);
-    for (let i = 0; i < 100_000; i++) set.set(`member ${i}`, i);
-    keyspace.databases[0].set('set', set);
+    const keyspace = newKeyspace();
+    callWithItems(keyspace, ['ZADD', 'set'], 100_000, (i) => [i, `member ${i}`]);
     const timers = new ManualTimers();
     const collector = new Collector();
     new SnapshotWalk(keyspace, timers, options, collector, () => undefined);
-    keyspace.databases[0].valueForWrite('set');
-    set.set('member 5', 1e9);
+    call(keyspace, 'ZADD', 'set', 1e9, 'member 5');
     expect(collector.pieces.length).toBe(1);
     while (timers.turn());
     const heard = readSnapshot(Buffer.concat(collector.pieces)).find(([what]) => what === 'entry');
@@ -371,13 +299,13 @@ describe('SnapshotWalk', () => {
   });
 
   it('the walk reports the memory of the values that it copied', () => {
-    const keyspace = new Keyspace(1, limits);
+    const keyspace = newKeyspace();
     const [database] = keyspace.databases;
-    for (let i = 0; i < 100; i++) database.set(`key ${i}`, 'x'.repeat(500));
+    for (let i = 0; i < 100; i++) storeText(database, `key ${i}`, 'x'.repeat(500));
     const walk = new SnapshotWalk(keyspace, new ManualTimers(), options, new Collector(), () => undefined);
     expect(walk.copiedBytes).toBe(0);
-    for (let i = 0; i < 10; i++) database.set(`key ${i}`, 'y');
-    for (let i = 0; i < 10; i++) database.set(`key ${i}`, 'z');
+    for (let i = 0; i < 10; i++) storeText(database, `key ${i}`, 'y');
+    for (let i = 0; i < 10; i++) storeText(database, `key ${i}`, 'z');
     expect(walk.copiedBytes).toBeGreaterThan(5000);
     expect(walk.copiedBytes).toBeLessThan(6000);
   });

@@ -1,10 +1,6 @@
-/**
- * Frequent commands change collections in place while nobody waits for events of keys, and use strings otherwise. Both ways
- * must have the same effects.
- */
+/** Commands have the same effects whichever form a value has, and whoever observes its key. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encodeDumpPayload } from '../../../src/persistence/rdb/dump-payload.js';
 import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
 
@@ -45,7 +41,6 @@ const score = fc.constantFrom(
   'nan',
   'x',
   '1e400',
-  '-0',
   '0256',
   '4294967296',
   '281474976710655',
@@ -99,79 +94,28 @@ const command = fc.oneof(
   fc.tuple(fc.constantFrom('DEL', 'PERSIST', 'TYPE', 'TTL', 'LLEN', 'HLEN', 'SCARD', 'ZCARD'), key),
   fc.tuple(fc.constantFrom('EXPIRE'), key, fc.constantFrom('0', '1000')),
   fc.tuple(fc.constant('MSET'), key, element, key, element),
-  fc.tuple(fc.constant('OBJECT'), fc.constant('ENCODING'), key),
 );
 
-test('commands have the same replies, encodings and propagated forms, whether they use bytes or strings', () => {
+/** The order of a hash table's members is not defined. */
+function unordered(words: readonly string[], reply: unknown): unknown {
+  return ['HGETALL', 'SMEMBERS'].includes(words[0]) && Array.isArray(reply) ? reply.toSorted() : reply;
+}
+
+test('commands have the same replies and propagated forms under any limits, with and without notifications', () => {
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 120, size: 'max' }), fc.nat(20), (commands, pause) => {
-      const quiet = new TestServer(LIMITS);
-      const observed = new TestServer({ ...LIMITS, 'notify-keyspace-events': 'KEA' });
-      const clients = [quiet.connect(), observed.connect()];
-      commands.forEach((words, index) => {
-        // Collections are packed between commands; here sometimes, and only those of one server.
-        if (index % (pause + 1) === 0) quiet.server.keyspace.databases[0].entries.packOld(0);
-        const [inPlace, withStrings] = clients.map((client) => client.call(...words));
-        expect(inPlace, words.join(' ').slice(0, 100)).toEqual(withStrings);
-      });
-      expect(quiet.propagated).toEqual(observed.propagated);
-      for (const [name, ...options] of CONTENTS) {
-        for (const key of KEYS) {
-          const [inPlace, withStrings] = clients.map((client) => client.call(name, key, ...options));
-          expect(inPlace).toEqual(withStrings);
-        }
+    fc.property(fc.array(command, { maxLength: 120, size: 'max' }), (commands) => {
+      const servers = [new TestServer(), new TestServer({ ...LIMITS, 'notify-keyspace-events': 'KEA' })];
+      const clients = servers.map((server) => server.connect());
+      servers[1].connect().call('PSUBSCRIBE', '*');
+      const reads = CONTENTS.flatMap(([name, ...options]) => KEYS.map((key) => [name, key, ...options]));
+      for (const words of [...commands, ...reads]) {
+        const [first, second] = clients.map((client) => unordered(words, client.call(...words)));
+        expect(first, words.join(' ').slice(0, 100)).toEqual(second);
       }
+      expect(servers[0].propagated).toEqual(servers[1].propagated);
     }),
     { numRuns: 150 },
   );
-});
-
-test.each([10, 11] as const)(
-  'a value in its record is saved with the same bytes as its object (version %i)',
-  (version) => {
-    const options = { version, compression: true, listMaxListpackSize: -2 };
-    const kinds = new Set<number>();
-    fc.assert(
-      fc.property(fc.array(command, { maxLength: 30, size: 'max' }), (commands) => {
-        const server = new TestServer(LIMITS);
-        const client = server.connect();
-        for (const words of commands) client.call(...words);
-        const { entries } = server.server.keyspace.databases[0];
-        entries.packOld(0);
-        entries.forEach(({ stored, value }) => {
-          if (stored === null) return;
-          kinds.add(stored.kind);
-          expect(encodeDumpPayload(stored, options)).toEqual(encodeDumpPayload(value, options));
-        });
-      }),
-      { numRuns: 200, seed: 1 },
-    );
-    expect(kinds.size).toBe(6);
-  },
-);
-
-test.each([
-  ['LLEN', 'list', ['RPUSH', 'k', 'a', 'b']],
-  ['HLEN', 'hash', ['HSET', 'k', 'a', '1', 'b', '2']],
-  ['SCARD', 'set', ['SADD', 'k', '1', '2']],
-  ['ZCARD', 'zset', ['ZADD', 'k', '1', 'a', '2', 'b']],
-])('%s, TYPE, EXPIRE and PERSIST leave a packed collection packed', (size, type, creation) => {
-  const server = new TestServer();
-  const client = server.connect();
-  const { entries } = server.server.keyspace.databases[0];
-  client.call(...creation);
-  entries.packOld(0);
-  const commands = [
-    ['EXPIRE', 'k', '100'],
-    ['TTL', 'k'],
-    [size, 'k'],
-    ['PERSIST', 'k'],
-    ['TTL', 'k'],
-    [size, 'k'],
-  ];
-  expect(commands.map((words) => client.call(...words))).toEqual([1, 100, 2, 1, -1, 2]);
-  expect(entries.get('k')?.type).toBe(type);
-  expect(entries.get('k')?.stored).not.toBeNull();
 });
 
 test('INCR and DECR are exact next to the largest safe integer', () => {

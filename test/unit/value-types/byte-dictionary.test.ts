@@ -1,14 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  ByteDictionary,
-  NO_ENTRY,
-  type ByteDictionaryView,
-} from '../../../../src/keyspace/store/byte-dictionary.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
+import { DetachedValue, TypeCode } from '../../../src/keyspace/value.js';
+import { ByteDictionary, NO_ENTRY } from '../../../src/value-types/dictionary/byte-dictionary.js';
 
 /** A dictionary with strings. */
 class Texts {
-  readonly bytes = new ByteDictionary(7);
+  readonly bytes = new ByteDictionary(DEFAULT_ENCODING_LIMITS.hashSeed);
+
+  freeze(): DetachedValue {
+    const value = new DetachedValue(TypeCode.Hash, DEFAULT_ENCODING_LIMITS);
+    value.setLarge(this.bytes);
+    return value.freeze();
+  }
 
   set(key: string, value: string): boolean {
     const address = this.bytes.place(Buffer.from(key, 'latin1'), 0, key.length, value.length);
@@ -27,12 +31,13 @@ class Texts {
   }
 
   contents(): Map<string, string> {
-    return contentsOf(this.bytes.freeze());
+    return contentsOf(this.bytes);
   }
 }
 
-function contentsOf({ size, entries, addresses }: ByteDictionaryView): Map<string, string> {
-  const addressesInOrder = Array.from({ length: size }, (_, position) => addresses.at(position));
+function contentsOf(dictionary: ByteDictionary): Map<string, string> {
+  const { size, entries } = dictionary;
+  const addressesInOrder = Array.from({ length: size }, (_, position) => dictionary.at(position));
   return new Map(addressesInOrder.map((address) => [entries.key(address), entries.value(address)]));
 }
 
@@ -55,7 +60,7 @@ describe('ByteDictionary', () => {
       fc.property(fc.array(operation, { maxLength: 1500, size: 'max' }), (operations) => {
         const texts = new Texts();
         const model = new Map<string, string>();
-        const views: [ByteDictionaryView, Map<string, string>][] = [];
+        const views: [DetachedValue, Map<string, string>][] = [];
         operations.forEach(({ kind, key, length }, number) => {
           const value = String(number).padEnd(length, 'x').slice(0, length);
           if (kind === 'set') {
@@ -66,11 +71,14 @@ describe('ByteDictionary', () => {
           } else if (kind === 'get') {
             expect(texts.get(key)).toBe(model.get(key));
           } else if (views.length < 10) {
-            views.push([texts.bytes.freeze(), new Map(model)]);
+            views.push([texts.freeze(), new Map(model)]);
           }
         });
         expect(texts.contents()).toEqual(model);
-        for (const [view, then] of views) expect(contentsOf(view)).toEqual(then);
+        for (const [view, then] of views) {
+ expect(contentsOf(view.large as ByteDictionary)).toEqual(then);
+ view.free();
+}
         for (const key of model.keys()) expect(texts.remove(key)).toBe(true);
         expect(texts.bytes.size).toBe(0);
       }),
@@ -100,7 +108,10 @@ describe('ByteDictionary', () => {
         let added = 300;
         let cursor = 0;
         do {
-          cursor = texts.bytes.scan(cursor, step, (address) => seen.add(texts.bytes.entries.key(address)));
+          // As HSCAN does.
+          const end = cursor === 0 ? texts.bytes.size : Math.min(cursor, texts.bytes.size);
+          cursor = Math.max(0, end - step);
+          for (let at = cursor; at < end; at++) seen.add(texts.bytes.entries.key(texts.bytes.at(at)));
           for (let changes = next() % 60; changes > 0; changes--) {
             if (next() % 3 === 0) {
               texts.set(`key:${added++}`, '');
