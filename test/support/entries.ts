@@ -2,7 +2,12 @@
 import type { Database } from '../../src/keyspace/database.js';
 import { TypeCode } from '../../src/keyspace/value.js';
 
-export function storeText(database: Database, key: string, text: string, expiresAtMs: number | null = null): void {
+export function storeText(
+  database: Database,
+  key: string,
+  text: string,
+  expiresAtMs: number | null = null,
+): void {
   const entry = database.named(key).forWrite();
   entry.resetExpiring(TypeCode.String, text.length, expiresAtMs);
   entry.bytes.latin1Write(text, entry.start, text.length);

@@ -29,7 +29,7 @@ export const comparisonCommands = [
     keys: [keyAt(1, 'RO', 'access')],
   }),
   compares(
-    'delex key@0 [condition<IFEQ=ifeq-value|IFNE=ifne-value|IFDEQ=ifdeq-digest|IFDNE=ifdne-digest>]',
+    'delex key@0 [condition<IFEQ=ifeq-value|IFNE=ifne-value|IFDEQ=ifdeq-digest:integer|IFDNE=ifdne-digest:integer>]',
     -2,
     '8.4.0',
     'Deletes a key, if its string meets a condition.',

@@ -82,11 +82,6 @@ function add(client: Client, request: Request, amount: number | bigint | null): 
   entry.changed(INCRBY);
 }
 
-/** The number in a string, 0 for a missing key; null if it is none. */
-export function floatOf(entry: Entry): LongDouble | null {
-  return entry.length > LONGEST_FLOAT ? null : parseLongDouble(entry.exists ? textOf(entry) : '0');
-}
-
 /** Replicas receive the result, because their floating-point arithmetic may differ. */
 function incrbyfloat(client: Client, request: Request): void {
   const { reply } = client;

@@ -1,4 +1,5 @@
 /** The string commands. */
+import { boundedIncrementCommand } from './bounded-increment.js';
 import { changeCommands } from './change.js';
 import { comparisonCommands } from './comparisons.js';
 import { getCommands } from './get.js';
@@ -12,5 +13,6 @@ export const stringCommands = [
   ...comparisonCommands,
   ...changeCommands,
   ...incrementCommands,
+  boundedIncrementCommand,
   lcsCommand,
 ];

@@ -34,7 +34,7 @@ const replacedBySet = (option: string, deprecatedSince = '2.6.12'): object => ({
 
 export const setStringCommands = [
   stores(
-    `set key@0 value [condition<NX|XX|IFEQ=ifeq-value^8.4.0|IFNE=ifne-value^8.4.0|IFDEQ=ifdeq-digest^8.4.0|IFDNE=ifdne-digest^8.4.0>^2.6.12] [GET^6.2.0] [expiration<${TIMES}>]`,
+    `set key@0 value [condition<NX|XX|IFEQ=ifeq-value^8.4.0|IFNE=ifne-value^8.4.0|IFDEQ=ifdeq-digest:integer^8.4.0|IFDNE=ifdne-digest:integer^8.4.0>^2.6.12] [GET^6.2.0] [expiration<${TIMES}>]`,
     -3,
     '1.0.0',
     'Stores a string, whatever the key held before.',

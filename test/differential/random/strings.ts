@@ -17,6 +17,7 @@ import {
   options,
   type RandomCommand,
 } from './arguments.js';
+import { only } from './sequences.js';
 
 const expiry = fc.oneof(
   row('ex', ttl),
@@ -26,9 +27,28 @@ const expiry = fc.oneof(
   row('keepttl'),
 );
 
+// The digests of the empty string and of `1`.
+const digest = fc.constantFrom('2d06800538d394c2', '65CD25028F98F158', 'abc');
+const comparison = fc.oneof(row('ifeq', value), row('ifne', value), row('ifdeq', digest), row('ifdne', digest));
+
 export const strings: Arbitrary<RandomCommand> = fc.oneof(
   command('set', key, value),
   command('set', key, value, options('nx', 'xx', 'get', expiry)),
+  only(
+    ['redis8', 'valkey9'],
+    command('set', key, value, 'ifeq', value, options('get', expiry)),
+    command('msetex', '2', key, value, key, value, maybe(fc.constantFrom('nx', 'xx')), maybe(expiry)),
+  ),
+  only(['valkey9'], command('delifeq', key, value)),
+  only(
+    ['redis8'],
+    command('set', key, value, comparison, options('get', 'xx', expiry)),
+    command('msetex', count, several(row(key, value)), options('nx', 'xx', expiry)),
+    command('delex', key, maybe(comparison)),
+    command('digest', key),
+    command('increx', key, options(row('byint', number), row('lbound', number), row('ubound', number), 'saturate', 'enx', 'persist', expiry)),
+    command('increx', key, 'byfloat', float, options(row('lbound', float), row('ubound', float), 'saturate', expiry)),
+  ),
   command('get', key),
   command('getset', key, value),
   command('getdel', key),

@@ -18,7 +18,8 @@ interface Expected {
   readonly expiresAtMs: number | null;
 }
 
-const bytes = (maxLength: number) => fc.string({ unit: fc.nat(255).map((code) => String.fromCharCode(code)), maxLength });
+const bytes = (maxLength: number) =>
+  fc.string({ unit: fc.nat(255).map((code) => String.fromCharCode(code)), maxLength });
 const keys = fc.oneof(
   { weight: 4, arbitrary: fc.nat(20).map((n) => `key:${n}`) },
   bytes(5),
@@ -72,7 +73,10 @@ test('a database holds what was stored last, and frozen values what they had, af
         else if (kind === 'thaw') thaw();
         else {
           if (kind !== 'remove' && other !== key) {
-            database.named(other).forWrite().replace(kind === 'copy' ? entry.copy() : entry, expiresAtMs);
+            database
+              .named(other)
+              .forWrite()
+              .replace(kind === 'copy' ? entry.copy() : entry, expiresAtMs);
             model.set(other, { ...known, expiresAtMs });
           }
           if (kind === 'copy') continue;
@@ -82,9 +86,13 @@ test('a database holds what was stored last, and frozen values what they had, af
       }
       thaw();
       const contents = new Map<string, Expected>();
-      database.forEach((entry) => contents.set(entry.key, { value: textOf(entry), expiresAtMs: entry.expiresAtMs }));
+      database.forEach((entry) =>
+        contents.set(entry.key, { value: textOf(entry), expiresAtMs: entry.expiresAtMs }),
+      );
       expect(contents).toEqual(model);
-      expect(database.expiringSize).toBe([...model.values()].filter((one) => one.expiresAtMs !== null).length);
+      expect(database.expiringSize).toBe(
+        [...model.values()].filter((one) => one.expiresAtMs !== null).length,
+      );
       for (const key of model.keys()) removeKey(database, key);
       expect(database.table.contentBytes).toBe(0);
     }),

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { Keyspace } from '../../../src/keyspace/keyspace.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../src/keyspace/encoding-limits.js';
-import { removeKey, storeText } from '../../support/table.js';
+import { removeKey, storeText } from '../../support/entries.js';
 
 function slottedKeyspace(): Keyspace {
   return new Keyspace(1, DEFAULT_ENCODING_LIMITS, true);

@@ -19,8 +19,10 @@ beforeEach(() => {
 afterEach(() => useRegions(null));
 
 const unusedBytes = (): number => server.server.compaction.unusedBytes;
-const element = (key: number, sizeBytes: number, position = 0): string => `${key} ${position} `.padEnd(sizeBytes, '.');
-const digestOf = (key: string): string => digestOfEntry(client.client.database.get(key), server.server.platform.hash);
+const element = (key: number, sizeBytes: number, position = 0): string =>
+  `${key} ${position} `.padEnd(sizeBytes, '.');
+const digestOf = (key: string): string =>
+  digestOfEntry(client.client.database.get(key), server.server.platform.hash);
 
 const WRITES: Record<string, (key: number, text: string, position: number) => (string | number)[]> = {
   string: (key, text) => ['APPEND', key, text],
@@ -35,7 +37,8 @@ const WRITES: Record<string, (key: number, text: string, position: number) => (s
 test.each(Object.keys(WRITES))('memory is given back when most values of the type %s are deleted', (type) => {
   const keys = 60;
   for (let position = 0; position < 150; position++)
-    for (let key = 0; key < keys; key++) client.call(...WRITES[type](key, element(key, 3000, position), position));
+    for (let key = 0; key < keys; key++)
+      client.call(...WRITES[type](key, element(key, 3000, position), position));
   if (type === 'stream') {
     client.call('XGROUP', 'CREATE', 0, 'group', 0);
     client.call('XREADGROUP', 'GROUP', 'group', 'consumer', 'STREAMS', 0, '>');
@@ -58,7 +61,8 @@ test.each(Object.keys(WRITES))('memory is given back when most values of the typ
 
 test('records move out of sparse pages, with their values and expire times', () => {
   const count = 40_000;
-  for (let key = 0; key < count; key++) client.call('SET', key, element(key, 400), ...(key % 3 === 0 ? ['EX', 9999] : []));
+  for (let key = 0; key < count; key++)
+    client.call('SET', key, element(key, 400), ...(key % 3 === 0 ? ['EX', 9999] : []));
   for (let key = 0; key < count; key++) if (key % 50 !== 0) client.call('DEL', key);
   const { memory } = client.client.database.table.records;
   expect(memory.unusedBytes).toBeGreaterThan(15 * MIB);

@@ -76,9 +76,9 @@ describe('ByteDictionary', () => {
         });
         expect(texts.contents()).toEqual(model);
         for (const [view, then] of views) {
- expect(contentsOf(view.large as ByteDictionary)).toEqual(then);
- view.free();
-}
+          expect(contentsOf(view.large as ByteDictionary)).toEqual(then);
+          view.free();
+        }
         for (const key of model.keys()) expect(texts.remove(key)).toBe(true);
         expect(texts.bytes.size).toBe(0);
       }),

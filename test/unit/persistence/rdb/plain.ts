@@ -80,25 +80,32 @@ function plainStream(): PlainStream {
     lastId: stream('last-generated-id'),
     maxDeletedId: stream('max-deleted-entry-id'),
     entriesAdded: stream('entries-added'),
-    groups: stream<unknown[]>('groups').map(fieldsOf).map((group) => ({
-      name: group('name'),
-      lastDeliveredId: group('last-delivered-id'),
-      entriesRead: group('entries-read'),
-      pending: group<[string, string, number, number][]>('pending').map(
-        ([id, consumer, deliveredAtMs, deliveryCount]) => ({ id, consumer, deliveredAtMs, deliveryCount }),
-      ),
-      consumers: group<unknown[]>('consumers').map(fieldsOf).map((consumer) => ({
-        name: consumer('name'),
-        seenAtMs: consumer('seen-time'),
-        activeAtMs: consumer('active-time'),
-        pending: consumer<[string][]>('pending').map(([id]) => id),
+    groups: stream<unknown[]>('groups')
+      .map(fieldsOf)
+      .map((group) => ({
+        name: group('name'),
+        lastDeliveredId: group('last-delivered-id'),
+        entriesRead: group('entries-read'),
+        pending: group<[string, string, number, number][]>('pending').map(
+          ([id, consumer, deliveredAtMs, deliveryCount]) => ({ id, consumer, deliveredAtMs, deliveryCount }),
+        ),
+        consumers: group<unknown[]>('consumers')
+          .map(fieldsOf)
+          .map((consumer) => ({
+            name: consumer('name'),
+            seenAtMs: consumer('seen-time'),
+            activeAtMs: consumer('active-time'),
+            pending: consumer<[string][]>('pending').map(([id]) => id),
+          })),
       })),
-    })),
   };
 }
 
 /** The value that some commands leave in the key `k`. */
-export function valueAfter(commands: Iterable<(string | number)[]>, limits = DEFAULT_ENCODING_LIMITS): DetachedValue {
+export function valueAfter(
+  commands: Iterable<(string | number)[]>,
+  limits = DEFAULT_ENCODING_LIMITS,
+): DetachedValue {
   const own = new TestServer(directivesOf(limits)).connect();
   for (const words of commands) {
     const reply = own.call(...words);
@@ -109,7 +116,9 @@ export function valueAfter(commands: Iterable<(string | number)[]>, limits = DEF
 
 function directivesOf(limits: EncodingLimits): Record<string, string> {
   const settings = Object.entries(limits).filter(([name]) => name !== 'hashSeed');
-  return Object.fromEntries(settings.map(([name, limit]) => [name.replace(/[A-Z]/g, '-$&').toLowerCase(), String(limit)]));
+  return Object.fromEntries(
+    settings.map(([name, limit]) => [name.replace(/[A-Z]/g, '-$&').toLowerCase(), String(limit)]),
+  );
 }
 
 /** Makes a value from plain data, element by element. */
@@ -119,11 +128,20 @@ export function valueOf(plain: Exclude<Plain, { type: 'stream' }>, limits?: Enco
       return valueAfter([['SET', 'k', plain.value]], limits);
     case 'list':
     case 'set':
-      return valueAfter(plain.value.map((element) => [plain.type === 'list' ? 'RPUSH' : 'SADD', 'k', element]), limits);
+      return valueAfter(
+        plain.value.map((element) => [plain.type === 'list' ? 'RPUSH' : 'SADD', 'k', element]),
+        limits,
+      );
     case 'zset':
-      return valueAfter(plain.value.map(([member, score]) => ['ZADD', 'k', Object.is(score, -0) ? '-0' : score, member]), limits);
+      return valueAfter(
+        plain.value.map(([member, score]) => ['ZADD', 'k', Object.is(score, -0) ? '-0' : score, member]),
+        limits,
+      );
     case 'hash':
-      return valueAfter(plain.value.map((pair) => ['HSET', 'k', ...pair]), limits);
+      return valueAfter(
+        plain.value.map((pair) => ['HSET', 'k', ...pair]),
+        limits,
+      );
   }
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { valueOf } from './plain.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/keyspace/encoding-limits.js';
 import { RdbError } from '../../../../src/rdb/errors.js';
 import { RdbReader, type RdbEntry } from '../../../../src/persistence/rdb/reader.js';
@@ -330,16 +331,17 @@ describe('RdbReader refuses', () => {
 
 describe('RdbWriter', () => {
   it('the reader reads the output of the writer', () => {
+    const stringOf = (value: string) => valueOf({ type: 'string', value });
     const bytes = snapshotBytes({
       aux: [['redis-bits', '64']],
       functions: ['#!lua name=x'],
       databases: [
-        { index: 0, entries: [{ key: 'a', value: 1, expireAtMs: 1_700_000_000_123 }] },
+        { index: 0, entries: [{ key: 'a', value: stringOf('1'), expireAtMs: 1_700_000_000_123 }] },
         {
           index: 300,
           entries: [
-            { key: 'b', value: Buffer.from('bytes'), idleSeconds: 7 },
-            { key: 'c', value: 'x', frequency: 255 },
+            { key: 'b', value: stringOf('bytes'), idleSeconds: 7 },
+            { key: 'c', value: stringOf('x'), frequency: 255 },
           ],
         },
       ],

@@ -3,9 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS, type EncodingLimits } from '../../../../src/keyspace/encoding-limits.js';
 import type { Value } from '../../../../src/keyspace/value.js';
-import {
-  decodeDumpPayload,
-} from '../../../../src/persistence/rdb/dump-payload.js';
+import { decodeDumpPayload } from '../../../../src/persistence/rdb/dump-payload.js';
 import { RdbError } from '../../../../src/rdb/errors.js';
 import { payloadOf, plainOf, valueAfter, valueOf, type Plain } from './plain.js';
 import { readSnapshot, snapshotBytes } from './snapshot-bytes.js';
@@ -53,8 +51,7 @@ const collection: fc.Arbitrary<Exclude<Plain, { type: 'stream' }>> = fc.oneof(
 );
 
 /** Low limits, so that small values take the forms of large ones, too. */
-const limits: fc.Arbitrary<EncodingLimits> = fc.record({
-  hashSeed: fc.constant(DEFAULT_ENCODING_LIMITS.hashSeed),
+const lowLimits = fc.record({
   listMaxListpackSize: fc.constantFrom(-2, -1, 1, 3, 128),
   hashMaxListpackEntries: fc.constantFrom(0, 5, 512),
   hashMaxListpackValue: fc.constantFrom(8, 64),
@@ -66,11 +63,10 @@ const limits: fc.Arbitrary<EncodingLimits> = fc.record({
   streamNodeMaxBytes: fc.constantFrom(0, 100, 4096),
   streamNodeMaxEntries: fc.constantFrom(0, 3, 100),
 });
+const limits = lowLimits.map((low): EncodingLimits => ({ ...DEFAULT_ENCODING_LIMITS, ...low }));
 
 const idPart = fc.oneof(fc.bigInt(0n, 5n), fc.bigInt(0n, 2n ** 31n), fc.bigInt(0n, 2n ** 64n - 1n));
-const streamId = fc
-  .tuple(idPart, idPart)
-  .map(([ms, sequence]) => (ms << 64n) + sequence);
+const streamId = fc.tuple(idPart, idPart).map(([ms, sequence]) => (ms << 64n) + sequence);
 
 const stream = fc
   .record({
@@ -96,10 +92,23 @@ const stream = fc
     ];
     for (const group of recipe.groups) {
       commands.push(['XGROUP', 'CREATE', 'k', group, '$']);
-      for (const consumer of recipe.consumers) commands.push(['XGROUP', 'CREATECONSUMER', 'k', group, consumer]);
+      for (const consumer of recipe.consumers)
+        commands.push(['XGROUP', 'CREATECONSUMER', 'k', group, consumer]);
       for (const [i, c, atMs, times] of recipe.pending.filter(([i]) => i < ids.length)) {
         const consumer = recipe.consumers[c % recipe.consumers.length];
-        commands.push(['XCLAIM', 'k', group, consumer, 0, ids[i], 'TIME', atMs, 'RETRYCOUNT', times, 'FORCE']);
+        commands.push([
+          'XCLAIM',
+          'k',
+          group,
+          consumer,
+          0,
+          ids[i],
+          'TIME',
+          atMs,
+          'RETRYCOUNT',
+          times,
+          'FORCE',
+        ]);
       }
     }
     for (const i of recipe.deletions) if (i < ids.length) commands.push(['XDEL', 'k', ids[i]]);
@@ -123,7 +132,9 @@ describe('values', () => {
           payload.fill(0);
           return decoded;
         });
-        expect(contents.map((decoded) => decoded.ok && plainOf(decoded.content))).toEqual(originals.map(plainOf));
+        expect(contents.map((decoded) => decoded.ok && plainOf(decoded.content))).toEqual(
+          originals.map(plainOf),
+        );
       }),
       { numRuns: 200 },
     );

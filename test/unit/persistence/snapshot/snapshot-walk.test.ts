@@ -48,7 +48,10 @@ function contentsOf(keyspace: Keyspace): Map<string, Contents> {
   const contents = new Map<string, Contents>();
   for (const database of keyspace.databases) {
     database.forEach((entry) => {
-      contents.set(`${database.index}/${entry.key}`, { value: plainOf(entry), expireAtMs: entry.expiresAtMs ?? -1 });
+      contents.set(`${database.index}/${entry.key}`, {
+        value: plainOf(entry),
+        expireAtMs: entry.expiresAtMs ?? -1,
+      });
     });
   }
   return contents;
@@ -81,9 +84,18 @@ function call(keyspace: Keyspace, ...words: (string | number)[]): unknown {
 }
 
 /** Sends a command with items, a thousand at a time. */
-function callWithItems(keyspace: Keyspace, head: string[], count: number, item: (i: number) => (string | number)[]): void {
+function callWithItems(
+  keyspace: Keyspace,
+  head: string[],
+  count: number,
+  item: (i: number) => (string | number)[],
+): void {
   for (let first = 0; first < count; first += 1000)
-    call(keyspace, ...head, ...Array.from({ length: Math.min(1000, count - first) }, (_, i) => item(first + i)).flat());
+    call(
+      keyspace,
+      ...head,
+      ...Array.from({ length: Math.min(1000, count - first) }, (_, i) => item(first + i)).flat(),
+    );
 }
 
 function makeValue(random: SeededRandom, keyspace: Keyspace, key: string, large: boolean): void {
@@ -94,7 +106,8 @@ function makeValue(random: SeededRandom, keyspace: Keyspace, key: string, large:
   else if (kind === 3) callWithItems(keyspace, ['RPUSH', key], count, (i) => [`element ${i}`]);
   else if (kind === 4) callWithItems(keyspace, ['HSET', key], count, (i) => [`field ${i}`, `value ${i}`]);
   else if (kind === 5) callWithItems(keyspace, ['SADD', key], count, (i) => [`member ${i}`]);
-  else if (kind === 6) callWithItems(keyspace, ['ZADD', key], count, (i) => [(i * 7919) % 1000, `member ${i}`]);
+  else if (kind === 6)
+    callWithItems(keyspace, ['ZADD', key], count, (i) => [(i * 7919) % 1000, `member ${i}`]);
   else {
     for (let i = 1; i <= count; i++) call(keyspace, 'XADD', key, i, 'field', `value ${i}`);
     call(keyspace, 'XGROUP', 'CREATE', key, 'group', 0);
@@ -106,11 +119,29 @@ function makeValue(random: SeededRandom, keyspace: Keyspace, key: string, large:
 function changesOf(key: string, i: number): Record<string, (string | number)[][]> {
   return {
     none: [['PING']],
-    string: [['SETRANGE', key, i, 'changed'], ['SETBIT', key, i, 1], ['APPEND', key, 'more']],
-    list: [['LPOP', key], ['LSET', key, i, 'changed'], ['LINSERT', key, 'AFTER', `element ${i}`, 'new'], ['LPUSH', key, 'new']],
-    hash: [['HSET', key, `field ${i}`, 'changed'], ['HDEL', key, `field ${i}`]],
-    set: [['SADD', key, `new ${i}`], ['SREM', key, `member ${i}`]],
-    zset: [['ZADD', key, i % 1000, `member ${i}`], ['ZREM', key, `member ${i}`]],
+    string: [
+      ['SETRANGE', key, i, 'changed'],
+      ['SETBIT', key, i, 1],
+      ['APPEND', key, 'more'],
+    ],
+    list: [
+      ['LPOP', key],
+      ['LSET', key, i, 'changed'],
+      ['LINSERT', key, 'AFTER', `element ${i}`, 'new'],
+      ['LPUSH', key, 'new'],
+    ],
+    hash: [
+      ['HSET', key, `field ${i}`, 'changed'],
+      ['HDEL', key, `field ${i}`],
+    ],
+    set: [
+      ['SADD', key, `new ${i}`],
+      ['SREM', key, `member ${i}`],
+    ],
+    zset: [
+      ['ZADD', key, i % 1000, `member ${i}`],
+      ['ZREM', key, `member ${i}`],
+    ],
     stream: [
       ['XDEL', key, i],
       ['XACK', key, 'group', i],
@@ -126,7 +157,9 @@ function disturb(random: SeededRandom, keyspace: Keyspace, step: number): void {
   const index = random.integer(3);
   call(keyspace, 'SELECT', index);
   // The large values have the lowest numbers.
-  let key = random.chance(0.3) ? `key ${random.integer(10)}` : (keyspace.databases[index].random(random)?.key ?? 'none');
+  let key = random.chance(0.3)
+    ? `key ${random.integer(10)}`
+    : (keyspace.databases[index].random(random)?.key ?? 'none');
   const kind = random.integer(40);
   if (kind === 0 && step > 20) call(keyspace, 'FLUSHDB');
   else if (kind === 1) call(keyspace, 'SWAPDB', 0, 1);
