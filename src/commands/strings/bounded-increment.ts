@@ -8,7 +8,13 @@ import { int64Of, safeIntegerOf, setText, StringVariant, textOf } from '../../va
 import { STRING } from '../../value-types/string/type.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';
 import { expireFormAt, expireTimeAt, PERSISTED, type ExpireForm } from '../expire-time.js';
-import { addLongDoubles, formatLongDouble, LONGEST_FLOAT, parseLongDouble, type LongDouble } from '../long-double.js';
+import {
+  addLongDoubles,
+  formatLongDouble,
+  LONGEST_FLOAT,
+  parseLongDouble,
+  type LongDouble,
+} from '../long-double.js';
 import { writeAs } from '../lookups.js';
 import { adds, INCRBY, INCRBYFLOAT } from './increment.js';
 
@@ -64,7 +70,8 @@ const INTEGERS: Numbers<Integer> = {
   one: 1,
   least: INT64_MIN,
   greatest: INT64_MAX,
-  at: (request, index) => (Number.isNaN(request.safeInteger(index)) ? request.int64(index) : request.safeInteger(index)),
+  at: (request, index) =>
+    Number.isNaN(request.safeInteger(index)) ? request.int64(index) : request.safeInteger(index),
   of: (entry) => (Number.isNaN(safeIntegerOf(entry)) ? int64Of(entry) : safeIntegerOf(entry)),
   add(first, second) {
     const sum = typeof first === 'number' && typeof second === 'number' ? first + second : NaN;
@@ -73,7 +80,8 @@ const INTEGERS: Numbers<Integer> = {
   negate: (number) => -number,
   isLess: (first, second) => first < second,
   format: String,
-  write: ({ reply }, number) => (typeof number === 'number' ? reply.integer(number) : reply.bigInteger(number)),
+  write: ({ reply }, number) =>
+    typeof number === 'number' ? reply.integer(number) : reply.bigInteger(number),
 };
 
 type Finite = Exclude<LongDouble, 'infinite'>;
@@ -135,7 +143,8 @@ function parseOptions(request: Request): Options | null {
     else if (!options.saturates && request.isWord(i, 'saturate')) options.saturates = true;
     else if (!options.keepsTime && !options.persists && request.isWord(i, 'enx')) options.keepsTime = true;
     else if (mayExpire && !options.keepsTime && request.isWord(i, 'persist')) options.persists = true;
-    else if (hasValue && mayExpire && (options.form = expireFormAt(request, i)) !== null) options.timeAt = ++i;
+    else if (hasValue && mayExpire && (options.form = expireFormAt(request, i)) !== null)
+      options.timeAt = ++i;
     else return null;
   }
   return options;
@@ -147,7 +156,8 @@ function increment<N>(client: Client, request: Request, options: Options, number
   const { isLess, least, greatest, complaint } = numbers;
   const step = stepAt === 0 ? numbers.one : numbers.at(request, stepAt);
   if (step === null) return reply.error(`ERR Increment ${complaint}`);
-  if (options.isFloat && (step === least || step === greatest)) return reply.error('ERR BYFLOAT increment cannot be Infinity');
+  if (options.isFloat && (step === least || step === greatest))
+    return reply.error('ERR BYFLOAT increment cannot be Infinity');
   const low = lowAt === 0 ? least : numbers.at(request, lowAt);
   if (low === null) return reply.error(`ERR LBOUND ${complaint}`);
   const high = highAt === 0 ? greatest : numbers.at(request, highAt);
@@ -159,12 +169,14 @@ function increment<N>(client: Client, request: Request, options: Options, number
   if (Number.isNaN(atMs) || writeAs(client, entry, STRING) === null) return;
   const current = entry.exists ? numbers.of(entry) : numbers.zero;
   if (current === null) return reply.error(numbers.valueError);
-  if (options.isFloat && (current === least || current === greatest)) return reply.error('ERR value cannot be Infinity');
+  if (options.isFloat && (current === least || current === greatest))
+    return reply.error('ERR value cannot be Infinity');
   const sum = numbers.add(current, step);
   const bounded = isLess(sum, low) ? low : isLess(high, sum) ? high : sum;
   const isRefused = bounded !== sum && !options.saturates;
   const applied = isRefused ? numbers.zero : numbers.add(bounded, numbers.negate(current));
-  if (isLess(applied, least) || isLess(greatest, applied)) return reply.error('ERR applied increment would overflow');
+  if (isLess(applied, least) || isLess(greatest, applied))
+    return reply.error('ERR applied increment would overflow');
   reply.arrayHeader(2);
   numbers.write(client, isRefused ? current : bounded);
   numbers.write(client, applied);

@@ -1,6 +1,5 @@
 /** INCR and its relatives. They compute with numbers while these are safe integers, otherwise with bigints. */
 import { keyEvent } from '../../keyspace/key-events.js';
-import type { Entry } from '../../keyspace/entry.js';
 import { TypeCode } from '../../keyspace/value.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
@@ -14,13 +13,12 @@ import {
   setInteger,
   setText,
   StringVariant,
-  textOf,
   writeString,
 } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, WOULD_BE_INFINITE, WOULD_OVERFLOW } from '../error-texts.js';
-import { addFloats, LONGEST_FLOAT, parseLongDouble, type LongDouble } from '../long-double.js';
+import { addFloats } from '../long-double.js';
 import { writeAs } from '../lookups.js';
 
 export const INCRBY = keyEvent('String', 'incrby');

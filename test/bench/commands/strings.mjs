@@ -20,6 +20,7 @@ export const stringCases = [
   { before: 'SET new:<n> token', run: 'DELIFEQ new:<n> token', onlyIn: 'valkey' },
   { before: 'SET new:<n> token', run: 'DELEX new:<n> IFEQ token', onlyIn: 'redis' },
   { run: 'DIGEST <string>', onlyIn: 'redis' },
+  { run: 'INCREX <counter> BYINT 17 UBOUND 1000000000000 EX 100000 ENX', onlyIn: 'redis' },
   'STRLEN <string>',
   'GETRANGE <string> 8 -8',
   'SUBSTR <string> 8 -8',

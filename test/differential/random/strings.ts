@@ -29,7 +29,12 @@ const expiry = fc.oneof(
 
 // The digests of the empty string and of `1`.
 const digest = fc.constantFrom('2d06800538d394c2', '65CD25028F98F158', 'abc');
-const comparison = fc.oneof(row('ifeq', value), row('ifne', value), row('ifdeq', digest), row('ifdne', digest));
+const comparison = fc.oneof(
+  row('ifeq', value),
+  row('ifne', value),
+  row('ifdeq', digest),
+  row('ifdne', digest),
+);
 
 export const strings: Arbitrary<RandomCommand> = fc.oneof(
   command('set', key, value),
@@ -46,8 +51,26 @@ export const strings: Arbitrary<RandomCommand> = fc.oneof(
     command('msetex', count, several(row(key, value)), options('nx', 'xx', expiry)),
     command('delex', key, maybe(comparison)),
     command('digest', key),
-    command('increx', key, options(row('byint', number), row('lbound', number), row('ubound', number), 'saturate', 'enx', 'persist', expiry)),
-    command('increx', key, 'byfloat', float, options(row('lbound', float), row('ubound', float), 'saturate', expiry)),
+    command(
+      'increx',
+      key,
+      options(
+        row('byint', number),
+        row('lbound', number),
+        row('ubound', number),
+        'saturate',
+        'enx',
+        'persist',
+        expiry,
+      ),
+    ),
+    command(
+      'increx',
+      key,
+      'byfloat',
+      float,
+      options(row('lbound', float), row('ubound', float), 'saturate', expiry),
+    ),
   ),
   command('get', key),
   command('getset', key, value),

@@ -102,10 +102,10 @@ describe('the elements of a stream entry', () => {
   it('a stream entry is refused when its elements are too large for a node', () => {
     const server = new TestServer();
     const client = server.connect();
-    // A real request of this size would take gigabytes. This text is never read, so it takes no memory.
-    const text = 'x'.repeat(300 * MIB);
+    // A real request of this size would take gigabytes.
     const request = requestOf(['XADD', 's', '*', 'a', '', 'b', '', '', '']);
-    request.texts = () => ['XADD', 's', '*', 'a', text, 'b', text, text, text];
+    const lengthOf = request.lengthOf.bind(request);
+    request.lengthOf = (index) => lengthOf(index) || 300 * MIB;
     server.server.dispatcher.process(client.client, request);
     server.endTurn();
     expect(client.replies()).toEqual([errorReply('ERR Elements are too large to be stored')]);

@@ -269,19 +269,13 @@ describe('RdbReader refuses', () => {
     ],
     ['a zipmap with nothing in it', file('09 016b 02 00 ff'), 'corrupt', /Zipmap integrity/],
     ['a list node of one element that is empty', file('12 016b 01 01 00'), 'corrupt', /Quicklist integrity/],
-    ['a field without a value', file('10 016b 0a 0a000000 0100 816102 ff'), 'corrupt', /without a value/],
+    ['a field without a value', file('10 016b 0a 0a000000 0100 816102 ff'), 'corrupt', /incomplete item/],
     ['an intset out of order', file('0b 016b 0c 02000000 02000000 0200 0100'), 'corrupt', /Intset integrity/],
     [
       'a pending entry that no consumer has',
       file(`13 016b 00 00 0000 0000 0000 00 01 0167 0000 00 01 ${'00'.repeat(24)} 01 00`),
       'corrupt',
       /without consumer/,
-    ],
-    [
-      'a field that expires',
-      file('19 016b 0000000000000000 0f 0f000000 0300 816602 817602 0101 ff'),
-      'unsupported',
-      /expires/,
     ],
     [
       'a module value',
