@@ -101,7 +101,8 @@ export const setStringCommands = [
 
 /** The options of the last SET or MSETEX. The numbers are indexes of arguments, and 0 if there is none. */
 const options = {
-  condition: null as 'nx' | 'xx' | Comparison | null,
+  condition: null as 'nx' | 'xx' | null,
+  comparison: null as Comparison | null,
   operandAt: 0,
   getAt: 0,
   keepsTime: false,
@@ -109,9 +110,9 @@ const options = {
   timeAt: 0,
 };
 
-/** Returns false for a syntax error. An option may be repeated, but not joined with another one of its kind. */
+/** Returns false for a syntax error. The order of the checks gives the combinations that Redis accepts. */
 function parseOptions(request: Request, from: number, isSet: boolean): boolean {
-  options.condition = options.form = null;
+  options.condition = options.comparison = options.form = null;
   options.operandAt = options.getAt = options.timeAt = 0;
   options.keepsTime = false;
   for (let i = from; i < request.count; i++) {
@@ -122,12 +123,14 @@ function parseOptions(request: Request, from: number, isSet: boolean): boolean {
       options.timeAt = i;
     } else if (request.isWord(i, 'keepttl') && options.form === null) options.keepsTime = true;
     else if (request.isWord(i, 'get') && isSet) options.getAt = i;
+    else if (request.isWord(i, 'nx') && options.condition !== 'xx') options.condition = 'nx';
+    else if (request.isWord(i, 'xx') && options.condition !== 'nx') options.condition = 'xx';
     else {
-      const presence = request.isWord(i, 'nx') ? 'nx' : request.isWord(i, 'xx') ? 'xx' : null;
-      const condition = presence ?? (isSet ? comparisonAt(request, i) : null);
-      if (condition === null || (options.condition ?? condition) !== condition) return false;
-      options.condition = condition;
-      if (presence === null && (options.operandAt = ++i) === request.count) return false;
+      const comparison = isSet && options.condition === null ? comparisonAt(request, i) : null;
+      if (comparison === null || (options.comparison ?? comparison) !== comparison || ++i === request.count)
+        return false;
+      options.comparison = comparison;
+      options.operandAt = i;
     }
   }
   return true;
@@ -166,20 +169,18 @@ function propagateSet(
 function set(client: Client, request: Request): void {
   const { reply } = client;
   if (!parseOptions(request, 3, true)) return reply.error(SYNTAX_ERROR);
-  const { condition, operandAt, getAt, keepsTime, form } = options;
+  const { condition, comparison, operandAt, getAt, keepsTime, form } = options;
   const atMs = form === null ? null : expireTimeAt(client, request, options.timeAt, form, true);
   if (Number.isNaN(atMs)) return;
   const entry = client.database.at(request, 1);
-  if (operandAt !== 0) {
-    if (entry.forPeek().exists && entry.type !== TypeCode.String) return reply.error(WRONG_TYPE);
-    if (entry.exists && !hasValidOperand(client, condition as Comparison, request, operandAt)) return;
+  const isPresenceMet = condition === null || entry.forPeek().exists === (condition === 'xx');
+  if (comparison !== null && isPresenceMet && entry.forPeek().exists) {
+    if (entry.type !== TypeCode.String) return reply.error(WRONG_TYPE);
+    if (!hasValidOperand(client, comparison, request, operandAt)) return;
   }
   if (getAt !== 0 && !replyWithValue(client, entry)) return;
   entry.forWrite();
-  const isMet =
-    operandAt === 0
-      ? condition === null || entry.exists === (condition === 'xx')
-      : holdsFor(condition as Comparison, entry, request, operandAt);
+  const isMet = isPresenceMet && (comparison === null || holdsFor(comparison, entry, request, operandAt));
   if (isMet) store(entry, request, 2, keepsTime ? entry.expiresAtMs : atMs);
   if (getAt === 0) {
     if (isMet) reply.ok();

@@ -135,7 +135,10 @@ export class Compaction {
     // The blocks of a table that is being loaded, or that only a snapshot reads, would stay where they are.
     if (this.server.persistenceStatus.loading !== null || this.keyspace.hasDiscarded) return false;
     const drains =
-      this.mayDrain && !this.isPurging && unfittingBytes > 0 && touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
+      this.mayDrain &&
+      !this.isPurging &&
+      unfittingBytes > 0 &&
+      touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
     if (!drains && this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
     dropKeptBlocks();
     if (drains) regions.beginDraining(unfittingBytes);

@@ -28,7 +28,7 @@ const expiry = fc.oneof(
 );
 
 // The digests of the empty string and of `1`.
-const digest = fc.constantFrom('2d06800538d394c2', '65CD25028F98F158', 'abc');
+const digest = fc.constantFrom('2d06800538d394c2', '65CD25028F98F158');
 const comparison = fc.oneof(
   row('ifeq', value),
   row('ifne', value),

@@ -115,7 +115,9 @@ export function valueAfter(
 }
 
 function directivesOf(limits: EncodingLimits): Record<string, string> {
-  const settings = Object.entries(limits).filter(([name, limit]) => limit !== DEFAULT_ENCODING_LIMITS[name as keyof EncodingLimits]);
+  const settings = Object.entries(limits).filter(
+    ([name, limit]) => limit !== DEFAULT_ENCODING_LIMITS[name as keyof EncodingLimits],
+  );
   return Object.fromEntries(
     settings.map(([name, limit]) => [name.replace(/[A-Z]/g, '-$&').toLowerCase(), String(limit)]),
   );
