@@ -175,7 +175,7 @@ describe.each(ORACLES)('this server and %s', (oracle) => {
         const fields = fieldsOfPairs(pairs);
         const parts = tree(fields.get('arguments'));
         const others = [...fields]
-          .filter(([name]) => !['display_text', 'arguments', 'name'].includes(name))
+          .filter(([name]) => !['display_text', 'summary', 'arguments', 'name'].includes(name))
           .sort();
         return [others, parts];
       });

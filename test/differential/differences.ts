@@ -147,6 +147,11 @@ const DECLARATIONS: readonly Difference[] = [
   },
   {
     oracles: ['valkey9'],
+    reason: 'It has got the command in another release.',
+    subjects: ['COMMAND DOCS msetex'],
+  },
+  {
+    oracles: ['valkey9'],
     reason:
       'It has got the expiry of fields in another release than Redis, and declares the commands in its own way.',
     subjects: [/^COMMAND (DOCS )?h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)( |$)/],

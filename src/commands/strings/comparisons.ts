@@ -40,7 +40,7 @@ export const comparisonCommands = [
     },
   ),
   compares('delifeq key@0 value', 3, '9.0.0', 'Deletes a string if it has a value.', delifeq, {
-    keys: [keyAt(1, 'RW', 'access', 'delete')],
+    keys: [keyAt(1, 'RM', 'delete')],
   }),
 ];
 
