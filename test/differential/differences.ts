@@ -54,9 +54,9 @@ const DATA_COMMANDS: readonly Difference[] = [
     subjects: [/^xread .*\+/i],
   },
   {
-    oracles: ['redis8'],
+    oracles: CURRENT_ORACLES,
     reason:
-      'It lowers ENTRIESREAD to the number of added entries. Redis 7.2 and Valkey keep the given number.',
+      'They correct an ENTRIESREAD that is too high, Valkey at the next read. Redis 7.2 keeps the given number.',
     subjects: [/^xgroup .* entriesread [1-9]/i],
     changesState: true,
   },
@@ -401,11 +401,6 @@ const DIRECTIVES: readonly Difference[] = [
       /^default of .*lazy/,
       ...named('default of', 'hide-user-data-from-log log-format repl-backlog-size syslog-ident'),
     ],
-  },
-  {
-    oracles: CURRENT_ORACLES,
-    reason: 'Their parts of this server are not there yet.',
-    subjects: named('default of', 'stream-idmp-duration stream-idmp-maxsize'),
   },
   {
     oracles: CURRENT_ORACLES,

@@ -12,7 +12,7 @@ import { GROUPS } from './random/groups.js';
 import { blocking, lists } from './random/lists.js';
 import { sequencesFor } from './random/sequences.js';
 import { sortedSets } from './random/sorted-sets.js';
-import { BEFORE_CLAIMS, claims } from './random/streams.js';
+import { BEFORE_CLAIMS, BEFORE_LONG_STREAMS, claims, longStreams } from './random/streams.js';
 
 /** The environment can ask for more runs: `DIFFERENTIAL_RUNS=5000`. */
 const RUNS = { redis: 200, redis8: 100, valkey9: 100 };
@@ -57,6 +57,8 @@ describe.each(ORACLES)(
     }
 
     test('for claims of pending entries', () => check(sequencesOf(claims), 2, BEFORE_CLAIMS));
+
+    test('for streams of several nodes', () => check(sequencesOf(longStreams), 2, BEFORE_LONG_STREAMS));
 
     test('for blocking commands inside transactions', () => {
       const inTransactions = sequencesOf(fc.oneof(blocking, lists, sortedSets)).map((commands) => [

@@ -33,7 +33,7 @@ export class Trimming {
   private readonly minId = new StreamId();
   /** Remove whole nodes only. */
   private isApproximate = false;
-  /** The greatest number of entries to remove; 0 for no limit, and -1 until it is known. */
+  /** The greatest number of entries to remove; -1 until it is known. */
   private limit = -1;
   private mode: Mode | null = null;
   /** The entries that ACKED removes behind one that it keeps. */
@@ -83,7 +83,7 @@ export class Trimming {
     // Redis propagates an exact trimming with the original LIMIT, which a replica must accept.
     if (limit !== -1 && !isApproximate && !client.isTrusted)
       return refuse(client, 'ERR syntax error, LIMIT cannot be used without the special ~ option');
-    if (client.isTrusted || !isApproximate) this.limit = 0;
+    if (client.isTrusted || !isApproximate || limit === 0) this.limit = Infinity;
     else if (limit === -1) {
       const byNodes = DEFAULT_LIMIT_NODES * client.server.keyspace.limits.streamNodeMaxEntries;
       this.limit = byNodes <= 0 ? DEFAULT_LIMIT : Math.min(byNodes, HIGHEST_DEFAULT_LIMIT);
@@ -142,37 +142,46 @@ export class Trimming {
   }
 
   /** The number of entries to remove without a look at groups. It counts whole nodes where it can. */
-  private surplus({ cursor, size }: Stream): number {
-    const { isByLength, minId, limit } = this;
-    const excess = Math.max(0, size - this.maxLength);
-    if (excess === 0 || (isByLength && !this.isApproximate)) return excess;
+  private surplus(stream: Stream): number {
+    const { cursor, size } = stream;
+    if (size <= this.maxLength) return 0;
+    if (this.isByLength && !this.isApproximate) return size - this.maxLength;
     let count = 0;
-    for (let has = cursor.first(); has; has = cursor.nextNode()) {
-      const withNode = count + cursor.nodeEntries;
-      if (limit !== 0 && withNode > limit) break;
-      if (isByLength ? withNode > excess : !cursor.isNodeBelow(minId)) {
-        if (!this.isApproximate) while (cursor.id.compare(minId) < 0 && ++count < withNode) cursor.next();
-        break;
-      }
-      count = withNode;
-    }
+    let has = cursor.first();
+    for (
+      ;
+      has && count + cursor.nodeEntries <= this.limit && this.allowsNode(stream, count);
+      has = cursor.nextNode()
+    )
+      count += cursor.nodeEntries;
+    for (; has && !this.isApproximate && cursor.id.compare(this.minId) < 0; has = cursor.next()) count++;
     return count;
   }
 
-  /** As {@link surplus}, entry by entry. As in Redis, `~` then only stands for the limit. */
+  /** Whether the threshold allows the removal of the cursor's whole node, after so many entries. */
+  private allowsNode({ cursor, size }: Stream, removed: number): boolean {
+    return this.isByLength
+      ? size - removed - cursor.nodeEntries >= this.maxLength
+      : cursor.isNodeBelow(this.minId);
+  }
+
+  /**
+   * As {@link surplus}, entry by entry. As in Redis, it ends with the first node that the threshold does not allow to remove
+   * whole, and `~` only stands for the limit.
+   */
   private removable(stream: Stream): number {
     const { cursor, size } = stream;
-    const { scattered, limit } = this;
+    const { scattered, minId } = this;
     let atFront = 0;
     let hasKept = false;
-    for (
-      let has = cursor.first(), beginsNode = true;
-      has;
-      beginsNode = cursor.isLastOfNode, has = cursor.next()
-    ) {
+    let isLastNode = false;
+    for (let has = cursor.first(); has; has = cursor.next()) {
       const removed = atFront + scattered.length;
-      if (this.isByLength ? size - removed <= this.maxLength : cursor.id.compare(this.minId) >= 0) break;
-      if (beginsNode && limit !== 0 && removed + cursor.nodeEntries > limit) break;
+      if (this.isByLength ? size - removed <= this.maxLength : cursor.id.compare(minId) >= 0) break;
+      if (cursor.isFirstOfNode) {
+        if (isLastNode || removed + cursor.nodeEntries > this.limit) break;
+        isLastNode = !this.allowsNode(stream, removed);
+      }
       if (this.mode === 'acked' && isUnread(stream, cursor.id)) break;
       if (this.mode === 'acked' && isPending(stream, cursor.id)) hasKept = true;
       else if (hasKept) scattered.push(new StreamId().set(cursor.id));

@@ -28,7 +28,7 @@ export const encodingDirectives = {
   'hll-sparse-max-bytes': bytes(3000),
   'stream-node-max-bytes': bytes(4096),
   'stream-node-max-entries': entries(100),
-  'stream-idmp-duration': integer({ default: 100, min: 1, max: 86_400 }),
-  'stream-idmp-maxsize': integer({ default: 100, min: 1, max: 10_000 }),
+  'stream-idmp-duration': integer({ default: 100, min: 1, max: 86_400, isRecent: true }),
+  'stream-idmp-maxsize': integer({ default: 100, min: 1, max: 10_000, isRecent: true }),
   'notify-keyspace-events': keyspaceEvents(),
 } satisfies DirectiveTable;

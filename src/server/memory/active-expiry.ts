@@ -7,6 +7,7 @@
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { expireDueFields } from '../../value-types/hash/expiry.js';
+import { expireDueProducers } from '../../value-types/stream/expiry.js';
 
 /** Redis's values for `active-expire-effort` 1, and the change for each further point. */
 const LOOKS_PER_STEP = 20;
@@ -18,11 +19,18 @@ const LESS_REPEAT_SHARE = 0.01;
 const LOOKS_PER_SLICE = 1600;
 const MORE_LOOKS_PER_SLICE = 128;
 
+/** The parts of values that expire by themselves: fields of hashes, or message ids of streams. */
+interface Parts {
+  readonly expireDue: (database: Database, mostSteps: number) => number;
+  nextDatabase: number;
+}
+
 export class ActiveExpiry {
   /** DEBUG SET-ACTIVE-EXPIRE. */
   enabled = true;
   private nextDatabase = 0;
-  private nextDatabaseForFields = 0;
+  private readonly fields: Parts = { expireDue: expireDueFields, nextDatabase: 0 };
+  private readonly producers: Parts = { expireDue: expireDueProducers, nextDatabase: 0 };
 
   /** @param effort `active-expire-effort`: 1 to 10 */
   constructor(
@@ -32,7 +40,9 @@ export class ActiveExpiry {
 
   /** Runs a slice. Returns true if many expired keys are left. Only a master expires keys by itself. */
   slice(): boolean {
-    if (!this.enabled || this.keyspace.expiryMode !== 'delete') return false;
+    if (!this.enabled) return false;
+    const hasProducers = this.expireParts(this.producers, LOOKS_PER_SLICE);
+    if (this.keyspace.expiryMode !== 'delete') return hasProducers;
     const { databases } = this.keyspace;
     const beyondLeast = this.effort() - 1;
     const looksPerStep = LOOKS_PER_STEP + beyondLeast * MORE_LOOKS_PER_STEP;
@@ -47,16 +57,16 @@ export class ActiveExpiry {
         if (this.step(database, looksPerStep) <= fewEnough) break;
       }
     }
-    return this.expireFields(maxLooks) || looks >= maxLooks;
+    return this.expireParts(this.fields, maxLooks) || hasProducers || looks >= maxLooks;
   }
 
-  /** Returns true if expired fields may be left. */
-  private expireFields(mostSteps: number): boolean {
+  /** Returns true if expired parts may be left. */
+  private expireParts(parts: Parts, mostSteps: number): boolean {
     const { databases } = this.keyspace;
     let steps = 0;
     for (let i = 0; i < databases.length && steps < mostSteps; i++) {
-      steps += expireDueFields(databases[this.nextDatabaseForFields], mostSteps - steps);
-      this.nextDatabaseForFields = (this.nextDatabaseForFields + 1) % databases.length;
+      steps += parts.expireDue(databases[parts.nextDatabase], mostSteps - steps);
+      parts.nextDatabase = (parts.nextDatabase + 1) % databases.length;
     }
     return steps >= mostSteps;
   }

@@ -71,9 +71,15 @@ const withoutIdleTimes: Rule = (reply) =>
       )
     : reply;
 
+/** XREADGROUP with CLAIM has the idle time as the third element of each entry. */
+const withoutClaimedIdleTimes: Rule = (reply) => {
+  if (!Array.isArray(reply)) return reply;
+  return typeof reply[2] === 'number' ? [reply[0], reply[1], reply[3]] : reply.map(withoutClaimedIdleTimes);
+};
+
 /**
  * Fields that differ: this server has no radix tree, and 7.2 also creates a consumer when it finds no entries
- * to read. Only Redis 8 has the fields about producers.
+ * to read. Redis 8 has the fields about producers for every stream, this server only for those that use them.
  */
 const FIELDS_OF_THEIR_OWN: ReadonlySet<unknown> = new Set([
   'radix-tree-keys',
@@ -131,6 +137,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   hexpiretime: eachAboutTheSame,
   hpexpiretime: eachAboutTheSame,
   xpending: withoutIdleTimes,
+  xreadgroup: withoutClaimedIdleTimes,
   xinfo: streamInfo,
   object: encoding,
 };

@@ -13,6 +13,7 @@ import {
   options,
   type RandomCommand,
 } from './arguments.js';
+import { only } from './sequences.js';
 
 const streamId = fc.oneof(
   {
@@ -38,6 +39,15 @@ const trimming = fc.oneof(
   row('maxlen', maybe(fc.constantFrom('=', '~')), count),
   row('minid', maybe(fc.constantFrom('=', '~')), streamId),
 );
+
+const mode = fc.constantFrom('keepref', 'DELREF', 'acked');
+
+/** `IDS n id…` with a number that is mostly correct. */
+function idsOf(id: Arbitrary<string>): Arbitrary<string[]> {
+  return fc
+    .tuple(several(id), fc.integer({ min: 0, max: 20 }))
+    .map(([ids, chance]) => ['IDS', String(ids.length + (chance === 0 ? 1 : chance === 1 ? -1 : 0)), ...ids]);
+}
 
 const entriesRead = fc.integer({ min: -2, max: 6 }).map(String);
 
@@ -100,6 +110,13 @@ export const streams: Arbitrary<RandomCommand> = fc.oneof(
   command('xpending', key, group, maybe(streamBound, streamBound, count, maybe(consumer))),
   command('xinfo', 'stream', key),
   command('xinfo', 'groups', key),
+  only(
+    ['redis8'],
+    command('xdelex', key, options(mode), idsOf(streamId)),
+    command('xackdel', key, group, options(mode), idsOf(streamId)),
+    command('xnack', key, group, fc.constantFrom('fail', 'x'), idsOf(streamId), options('force')),
+    command('xcfgset', key, options(row('idmp-duration', count), row('idmp-maxsize', count))),
+  ),
 );
 
 /**
@@ -139,4 +156,83 @@ export const claims: Arbitrary<RandomCommand> = fc.oneof(
     options('force', 'justid', row('retrycount', count), row('lastid', streamId)),
   ),
   command('xautoclaim', claimed, '0', streamBound, options(row('count', claimCount), 'justid')),
+);
+
+const longStream = fc.constant('k1');
+const usedId = fc.integer({ min: 0, max: 32 }).map((sequence) => `1-${sequence}`);
+const longTrimming = row(
+  fc.oneof(
+    row('maxlen', maybe('~'), fc.integer({ min: 5, max: 30 }).map(String)),
+    row('minid', maybe('~'), usedId),
+  ),
+  options(row('limit', count)),
+);
+
+/** The commands that must precede {@link longStreams}: a stream of several nodes, and two groups. */
+export const BEFORE_LONG_STREAMS: readonly RandomCommand[] = [
+  ['config', 'set', 'stream-node-max-entries', '4', 'stream-node-max-bytes', '200'],
+  ...Array.from({ length: 24 }, () => ['xadd', 'k1', '1-*', 'f1', 'v']),
+  ...['g1', 'g2'].flatMap((name) => [
+    ['xgroup', 'create', 'k1', name, '0'],
+    ['xreadgroup', 'group', name, 'alice', 'count', '4', 'streams', 'k1', '>'],
+    ['xreadgroup', 'group', name, 'bob', 'count', '4', 'noack', 'streams', 'k1', '>'],
+    ['xgroup', 'createconsumer', 'k1', name, 'bob'],
+  ]),
+];
+
+/** Commands that mostly succeed, so that nodes, pending entries and the modes of deletion meet each other. */
+export const longStreams: Arbitrary<RandomCommand> = fc.oneof(
+  command('xadd', longStream, maybe(longTrimming), '1-*', several(row(field, value), 2)),
+  command('xtrim', longStream, longTrimming),
+  command('xdel', longStream, usedId),
+  command('xrange', longStream, usedId, '+', maybe('count', count)),
+  command('xrevrange', longStream, usedId, '-', maybe('count', count)),
+  command(
+    'xreadgroup',
+    'group',
+    group,
+    consumer,
+    'count',
+    count,
+    'streams',
+    longStream,
+    fc.constantFrom('>', '>', '0'),
+  ),
+  command('xack', longStream, group, several(usedId)),
+  command('xpending', longStream, group, '-', '+', '100', maybe(consumer)),
+  // Here the entries that ACKED trims behind a kept one count for `max-deleted-entry-id`.
+  only(['redis', 'valkey9'], command('xinfo', 'stream', longStream)),
+  // Valkey finds nothing when the last entry was deleted.
+  only(['redis8'], command('xread', 'streams', longStream, '+')),
+  {
+    weight: 6,
+    arbitrary: only(
+      ['redis8'],
+      command('xadd', longStream, mode, longTrimming, '1-*', 'f1', value),
+      command('xtrim', longStream, longTrimming, mode),
+      command('xdelex', longStream, maybe(mode), idsOf(usedId)),
+      command('xackdel', longStream, group, maybe(mode), idsOf(usedId)),
+      command(
+        'xnack',
+        longStream,
+        group,
+        fc.constantFrom('silent', 'fail'),
+        idsOf(usedId),
+        options('force', row('retrycount', fc.constantFrom('0', '7', '-1'))),
+      ),
+      command(
+        'xreadgroup',
+        'group',
+        group,
+        consumer,
+        'claim',
+        fc.constantFrom('0', '100000'),
+        'count',
+        count,
+        'streams',
+        longStream,
+        '>',
+      ),
+    ),
+  },
 );

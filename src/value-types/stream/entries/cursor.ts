@@ -51,6 +51,10 @@ export class EntryCursor {
     return wordIn(this.bytes, this.node + Node.Entries);
   }
 
+  get isFirstOfNode(): boolean {
+    return this.start === this.entriesStart;
+  }
+
   get isLastOfNode(): boolean {
     return this.end === this.entriesEnd;
   }
