@@ -41,14 +41,15 @@ interface Reader extends Position {
 }
 
 const INITIAL_BYTES = 4096;
-/** Matches a command with its leading arguments that are keys. */
-const COMMANDS = new RegExp(
-  `\\r\\n([A-Za-z-]+)((?:\\r\\n\\$\\d+\\r\\n(?:${KEY_PREFIX}\\d|${SHARED_KEY_PREFIX})\\S*)+)\\r\\n`,
-  'g',
+/** Matches a command, other than a deletion, with its leading arguments that are keys. */
+const WRITES = new RegExp(
+  `\\r\\n(?!(?:DEL|UNLINK)\\r)[A-Za-z-]+((?:\\r\\n\\$\\d+\\r\\n(?:${KEY_PREFIX}\\d|${SHARED_KEY_PREFIX})\\S*)+)\\r\\n`,
+  'gi',
 );
+/** Matches a deletion with all its keys. After a MIGRATE these are keys of every kind of client. */
+const REMOVALS = /\r\n(?:DEL|UNLINK)((?:\r\n\$\d+\r\n\S+)+)\r\n/gi;
 const KEYS = new RegExp(`\\n(${KEY_PREFIX}\\d+)`, 'g');
 const FLUSHES = /\r\nFLUSHALL\r\n/gi;
-const REMOVALS: ReadonlySet<string> = new Set(['DEL', 'UNLINK']);
 
 export class Histories {
   private readonly histories = new Map<string, History>();
@@ -181,10 +182,15 @@ export class Histories {
     history.length = length;
     const text = bytes.latin1Slice();
     for (const { index } of text.matchAll(FLUSHES)) this.flushes.push({ replid, offset: base + index });
-    for (const match of text.matchAll(COMMANDS)) {
-      const [whole, command, keys] = match;
-      const isRemoval = REMOVALS.has(command.toUpperCase());
-      const place = { replid, offset: base + match.index + whole.length - 1, isRemoval };
+    this.notePlaces(text.matchAll(WRITES), { replid, offset: base, isRemoval: false });
+    this.notePlaces(text.matchAll(REMOVALS), { replid, offset: base, isRemoval: true });
+  }
+
+  /** @param start the place at which the searched text begins */
+  private notePlaces(matches: Iterable<RegExpExecArray>, start: Place): void {
+    for (const match of matches) {
+      const [whole, keys] = match;
+      const place = { ...start, offset: start.offset + match.index + whole.length - 1 };
       for (const [, key] of keys.matchAll(KEYS)) {
         const places = this.places.get(key) ?? [];
         places.push(place);
