@@ -9,6 +9,7 @@ import {
   type SlotClaim,
 } from '../../cli/cluster/plan/open-slot.js';
 import type { Slot } from '../../cluster/view/slots.js';
+import type { DataService } from '../../launch/data-server.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import {
   ALL_STEPS,
@@ -68,13 +69,14 @@ export class ClusterManager {
     });
   }
 
-  /** The masters that answer, and that no node holds to have failed. */
+  /** The masters that answer CLUSTER COUNTKEYSINSLOT, and that no node holds to have failed. The program gives up at any other. */
   private get masters(): string[] {
     const { world } = this;
     const running = world.members.filter(({ dataService, isPaused }) => dataService !== null && !isPaused);
     const nodes = running.flatMap(({ name }) => [...world.cluster(name).view.nodes]);
     const failed = new Set<string>(nodes.filter(({ health }) => health === 'failed').map(({ id }) => id));
     return running
+      .filter(({ dataService }) => dataService !== null && countsKeys(dataService))
       .map(({ name }) => name)
       .filter((name) => world.cluster(name).view.myself.isMaster && !failed.has(world.id(name)));
   }
@@ -143,4 +145,9 @@ export class ClusterManager {
     this.operators.set(options.slot, operator);
     return operator;
   }
+}
+
+/** A node refuses to count its keys before it has loaded them, and while it does not lead its durable group. */
+function countsKeys({ replication: { group } }: DataService): boolean {
+  return group.hasStarted && group.isLeading;
 }
