@@ -1,6 +1,5 @@
 /** The options and the reply that SCAN, HSCAN, SSCAN and ZSCAN share. */
-import { matchesGlob } from '../resp/glob.js';
-import { sliceBytes } from '../resp/short-bytes.js';
+import { rangeMatchesGlob } from '../resp/glob.js';
 import { parseUint64 } from '../resp/numbers.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
@@ -64,7 +63,7 @@ export function scanOptions(
 }
 
 export function isMatch({ pattern }: ScanOptions, bytes: Buffer, start: number, end: number): boolean {
-  return pattern === null || matchesGlob(pattern, sliceBytes(bytes, start, end - start));
+  return pattern === null || rangeMatchesGlob(pattern, bytes, start, end);
 }
 
 /** Writes the beginning of a reply. The caller then writes `count` elements. */

@@ -5,6 +5,8 @@ import { Entry } from './entry.js';
 import type { Keyspace } from './keyspace.js';
 import { KeyTable } from './store/key-table.js';
 
+const KEYS_AT_ONCE = 64;
+
 export class Database {
   /** The keys. Another dataset replaces the whole table. */
   table: KeyTable;
@@ -65,13 +67,14 @@ export class Database {
     const entry = new Entry(this);
     const found: number[] = [];
     let next = cursor;
-    let visited = 0;
-    do {
-      next = table.index.scan(next, found);
-      visited += found.length;
-      for (const address of found) visit(entry.locateRecord(table, address));
+    for (let left = count; left > 0; left -= found.length) {
       found.length = 0;
-    } while (next !== 0 && visited < count);
+      next = table.index.scan(next, Math.min(left, KEYS_AT_ONCE), found);
+      // The processor waits for all records at once.
+      for (const address of found) table.records.touch(address);
+      for (const address of found) visit(entry.locateRecord(table, address));
+      if (next === 0) break;
+    }
     return next;
   }
 

@@ -36,10 +36,11 @@ export class Entry extends Value {
   private hiddenAddress = 0;
   private expires = false;
   private hash = 0;
-  /** The key is this range, or {@link keyText} if there is one. */
-  private keyBytes = NO_BYTES;
-  private keyStart = 0;
-  private keyLength = 0;
+  /** The key is this range, unless it was given as text. For an entry of a scan it lies in the record, and has no hash yet. */
+  keyBytes = NO_BYTES;
+  keyStart = 0;
+  keyLength = 0;
+  private isKeyInRecord = false;
   private keyText: string | null = null;
 
   constructor(public database: Database) {
@@ -72,9 +73,11 @@ export class Entry extends Value {
 
   locateRecord(table: KeyTable, address: number): this {
     this.table = table;
-    this.keyText = table.records.key(address);
-    this.keyLength = this.keyText.length;
-    this.hash = table.hashOf(address);
+    this.keyBytes = table.records.bytesOf(address);
+    this.keyStart = table.records.keyStart(address);
+    this.keyLength = table.records.word(address, Word.KeyLength);
+    this.keyText = null;
+    this.isKeyInRecord = true;
     return this.show(address);
   }
 
@@ -278,6 +281,7 @@ export class Entry extends Value {
 
   /** Removes a key that exists, whether or not it has expired. The caller reports the change. */
   remove(): void {
+    if (this.isKeyInRecord) this.keepKey();
     this.keyspace.hooks.beforeRemoval?.(this);
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
     if (this.outside !== null) this.giveUpOutside().free();
@@ -317,6 +321,7 @@ export class Entry extends Value {
 
   /** Tells WATCH and tracking of a change, without an event and without counting it. */
   touch(): void {
+    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash) || hooks.observesRange(this))
       hooks.keyTouched(this.database, this.key);
@@ -324,6 +329,7 @@ export class Entry extends Value {
 
   /** Reports that the key may serve clients that are blocked on it. A new key does so by itself. */
   ready(): void {
+    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyReady(this.database, this.key);
   }
@@ -403,6 +409,7 @@ export class Entry extends Value {
 
   /** Creates or moves the record. */
   private place(length: number, keptBytes: number, expires: boolean): void {
+    if (this.isKeyInRecord) this.keepKey();
     const isNew = this.address === 0;
     this.address = isNew
       ? this.createRecord(length, expires)
@@ -460,7 +467,15 @@ export class Entry extends Value {
     this.snapshotNumber = snapshotNumber;
   }
 
+  /** Makes the key independent of the record. */
+  private keepKey(): void {
+    this.keyText = this.key;
+    this.hash = this.table.hashOfBytes(this.keyBytes, this.keyStart, this.keyStart + this.keyLength);
+    this.isKeyInRecord = false;
+  }
+
   private reportRemoval(): void {
+    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyRemoved(this.database, this.key);
   }

@@ -28,7 +28,7 @@ const reads = commandsWith({
 
 export function dumpCommands(persistence: Persistence): CommandSpec[] {
   const largePayloads = new LargePayloads(persistence);
-  const encoders = new Map<string, DumpEncoder>();
+  const encoders = new Map<number, DumpEncoder>();
   const handler: CommandHandler = (client, request) => restore(persistence, largePayloads, client, request);
   const restores = commandsWith({
     group: 'generic',
@@ -69,7 +69,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
 /** @param encoders by their options */
 function dump(
   { snapshots }: Persistence,
-  encoders: Map<string, DumpEncoder>,
+  encoders: Map<number, DumpEncoder>,
   client: Client,
   request: Request,
 ): void {
@@ -88,7 +88,7 @@ function dump(
   };
   // A shared encoder would keep the buffer of a large payload.
   if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
-  const name = `${options.version} ${options.compression}`;
+  const name = options.compression ? options.version : -options.version;
   const encoder = encoders.get(name) ?? new DumpEncoder(options);
   encoders.set(name, encoder);
   encoder.reply(entry, dialect, client.reply);

@@ -3,11 +3,9 @@
  * length is checked against the blob before it is used. A blob that breaks its format is refused.
  */
 
+import { CompactElements } from './compact-elements.js';
 import { backLengthSize } from './listpack-size.js';
 import { corrupt } from './errors.js';
-
-/** An element: bytes, or an integer (a bigint beyond the safe range). */
-export type PackedElement = string | number | bigint;
 
 const END_MARK = 0xff;
 
@@ -15,44 +13,44 @@ const END_MARK = 0xff;
  * The elements of a listpack in order.
  * @param name the name for error texts
  */
-export function readListpack(blob: Buffer, name = 'Listpack'): PackedElement[] {
+export function readListpack(blob: Buffer, name = 'Listpack'): CompactElements {
   const broken = (): never => corrupt(`${name} integrity check failed.`);
   if (blob.length < 7 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK) broken();
-  const elements: PackedElement[] = [];
+  const elements = new CompactElements(blob);
   const end = blob.length - 1;
   let at = 6;
   while (at < end) {
     const start = at;
     const first = blob[at];
     if (first < 0x80) {
-      elements.push(first);
+      elements.addInteger(first);
       at += 1;
     } else if (first < 0xc0) {
       at += 1;
       const length = first & 0x3f;
-      elements.push(textAt(blob, at, length, end, name));
+      elements.addRange(at, checkedEnd(at + length, end, name));
       at += length;
     } else if (first < 0xe0) {
       if (at + 2 > end) broken();
       const value = ((first & 0x1f) << 8) | blob[at + 1];
-      elements.push(value >= 4096 ? value - 8192 : value);
+      elements.addInteger(value >= 4096 ? value - 8192 : value);
       at += 2;
     } else if (first < 0xf0) {
       if (at + 2 > end) broken();
       const length = ((first & 0x0f) << 8) | blob[at + 1];
       at += 2;
-      elements.push(textAt(blob, at, length, end, name));
+      elements.addRange(at, checkedEnd(at + length, end, name));
       at += length;
     } else if (first === 0xf0) {
       if (at + 5 > end) broken();
       const length = blob.readUInt32LE(at + 1);
       at += 5;
-      elements.push(textAt(blob, at, length, end, name));
+      elements.addRange(at, checkedEnd(at + length, end, name));
       at += length;
     } else {
       const width = listpackIntegerWidth(first) ?? broken();
       if (at + 1 + width > end) broken();
-      elements.push(integerAt(blob, at + 1, width));
+      elements.addInteger(integerAt(blob, at + 1, width));
       at += 1 + width;
     }
     const sizeBytes = at - start;
@@ -90,21 +88,21 @@ function listpackIntegerWidth(encoding: number): number | null {
   }
 }
 
-/** The members of an intset, as their decimal text. */
-export function readIntset(blob: Buffer): string[] {
+/** The members of an intset. */
+export function readIntset(blob: Buffer): CompactElements {
   if (blob.length < 8) corrupt('Intset integrity check failed.');
   const width = blob.readUInt32LE(0);
   const count = blob.readUInt32LE(4);
   if ((width !== 2 && width !== 4 && width !== 8) || blob.length !== 8 + count * width) {
     corrupt('Intset integrity check failed.');
   }
-  const members: string[] = [];
+  const members = new CompactElements(blob);
   let previous: number | bigint = -Infinity;
   for (let i = 0; i < count; i++) {
     const member = integerAt(blob, 8 + i * width, width);
     if (member <= previous) corrupt('Intset integrity check failed.');
     previous = member;
-    members.push(String(member));
+    members.addInteger(member);
   }
   return members;
 }
@@ -113,11 +111,11 @@ export function readIntset(blob: Buffer): string[] {
  * The elements of a ziplist in order.
  * @param name the name for error texts
  */
-export function readZiplist(blob: Buffer, name = 'Ziplist'): PackedElement[] {
+export function readZiplist(blob: Buffer, name = 'Ziplist'): CompactElements {
   const broken = (): never => corrupt(`${name} integrity check failed.`);
   if (blob.length < 11 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK)
     broken();
-  const elements: PackedElement[] = [];
+  const elements = new CompactElements(blob);
   const end = blob.length - 1;
   let at = 10;
   let last = at;
@@ -132,15 +130,15 @@ export function readZiplist(blob: Buffer, name = 'Ziplist'): PackedElement[] {
     if (first < 0xc0) {
       const { length, headerBytes } = ziplistStringLength(blob, at, end) ?? broken();
       at += headerBytes;
-      elements.push(textAt(blob, at, length, end, name));
+      elements.addRange(at, checkedEnd(at + length, end, name));
       at += length;
     } else if (first >= 0xf1 && first <= 0xfd) {
-      elements.push((first & 0x0f) - 1);
+      elements.addInteger((first & 0x0f) - 1);
       at += 1;
     } else {
       const width = ziplistIntegerWidth(first) ?? broken();
       if (at + 1 + width > end) broken();
-      elements.push(integerAt(blob, at + 1, width));
+      elements.addInteger(integerAt(blob, at + 1, width));
       at += 1 + width;
     }
     last = start;
@@ -182,9 +180,9 @@ function ziplistIntegerWidth(encoding: number): number | null {
 }
 
 /** Fields and values of a zipmap, alternating. */
-export function readZipmap(blob: Buffer): string[] {
+export function readZipmap(blob: Buffer): CompactElements {
   if (blob.length < 2 || blob[blob.length - 1] !== END_MARK) corrupt('Zipmap integrity check failed.');
-  const pieces: string[] = [];
+  const pieces = new CompactElements(blob);
   const end = blob.length - 1;
   let at = 1;
   while (at < end) {
@@ -202,7 +200,7 @@ export function readZipmap(blob: Buffer): string[] {
       if (at >= end) corrupt('Zipmap integrity check failed.');
       unused = blob[at++];
     }
-    pieces.push(textAt(blob, at, length, end, 'Zipmap'));
+    pieces.addRange(at, checkedEnd(at + length, end, 'Zipmap'));
     at += length + unused;
     if (at > end) corrupt('Zipmap integrity check failed.');
   }
@@ -211,9 +209,8 @@ export function readZipmap(blob: Buffer): string[] {
   return pieces;
 }
 
-function textAt(blob: Buffer, at: number, length: number, end: number, name: string): string {
-  if (at + length > end) corrupt(`${name} integrity check failed.`);
-  return blob.latin1Slice(at, at + length);
+function checkedEnd(end: number, limit: number, name: string): number {
+  return end <= limit ? end : corrupt(`${name} integrity check failed.`);
 }
 
 function integerAt(blob: Buffer, at: number, width: number): number | bigint {

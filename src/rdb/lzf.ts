@@ -6,6 +6,7 @@
  *     111ooooo LLLLLLLL oooooooo               the same with 7 + L
  */
 
+import { allocateBytes } from '../resp/byte-ranges.js';
 import { corrupt } from './errors.js';
 
 const TABLE_BITS = 14;
@@ -24,58 +25,50 @@ export class LzfCompressor {
    */
   private readonly table = new Int32Array(1 << TABLE_BITS);
   private base = 1;
-  private output = Buffer.allocUnsafe(1024);
+  /** The result of the last call. */
+  output = allocateBytes(1024);
 
-  /**
-   * Compresses the first `length` bytes of `input` into at most `maxBytes`.
-   * @returns a view that is valid until the next call, or null when it does not fit.
-   */
-  compress(input: Buffer, maxBytes: number, length = input.length): Buffer | null {
-    if (length < 4 || maxBytes < 1) return null;
-    if (this.output.length < maxBytes) this.output = Buffer.allocUnsafe(maxBytes * 2);
-    const { table, output } = this;
-    if (this.base + length > 0x7fff_0000) {
+  /** Compresses some bytes into at most `maxBytes` of {@link output}. Returns their number, or 0 when they do not fit. */
+  compress(input: Buffer, start: number, length: number, maxBytes: number): number {
+    if (length < 4 || maxBytes < 1) return 0;
+    if (this.output.length < maxBytes) this.output = allocateBytes(maxBytes * 2);
+    const { table } = this;
+    if (this.base + length > 0x3fff_0000) {
       table.fill(0);
       this.base = 1;
     }
-    const base = this.base;
-    // Also needed when this call returns null: its positions must not count as positions of the next input.
-    this.base = base + length;
+    const base = this.base - start;
+    // Also needed when this call fails: its positions must not count as positions of the next input.
+    this.base += length;
     let out = 0;
-    let literalStart = 0;
-    let position = 0;
-    const lastStart = length - 2;
+    let literalStart = start;
+    let position = start;
+    const lastStart = start + length - 2;
+    let three = (input[position] << 8) | input[position + 1];
     while (position < lastStart) {
-      const hash = hashOfThree(input, position);
+      three = ((three << 8) | input[position + 2]) & 0xff_ffff;
+      const hash = hashOf(three);
       const candidate = table[hash] - base;
       table[hash] = position + base;
       // The first position is never used as a source, so that the output equals that of Redis.
-      if (
-        candidate < 1 ||
-        position - candidate > FARTHEST ||
-        input[candidate] !== input[position] ||
-        input[candidate + 1] !== input[position + 1] ||
-        input[candidate + 2] !== input[position + 2]
-      ) {
+      if (candidate <= start || position - candidate > FARTHEST || threeAt(input, candidate) !== three) {
         position++;
         continue;
       }
       const limit = Math.min(LONGEST_MATCH, lastStart - position);
-      let matched = Math.min(3, limit);
+      if (limit < 3) break;
+      let matched = 3;
       while (matched < limit && input[candidate + matched] === input[position + matched]) matched++;
-      if (matched < 3) break;
       out = this.writeLiterals(input, literalStart, position, out, maxBytes);
-      if (out === -1 || out + 3 > maxBytes) return null;
+      if (out === -1 || out + 3 > maxBytes) return 0;
       out = this.writeMatch(matched - 2, position - candidate - 1, out);
       const end = position + matched;
       // Only the end of a match becomes a source of later ones, because hashing all of it takes long and gains little.
-      for (position = end - 2; position < end; position++) {
-        if (position < lastStart) table[hashOfThree(input, position)] = position + base;
-      }
+      for (position = end - 2; position < end; position++)
+        table[hashOf((three = threeAt(input, position)))] = position + base;
       literalStart = end;
     }
-    out = this.writeLiterals(input, literalStart, length, out, maxBytes);
-    return out === -1 ? null : output.subarray(0, out);
+    return Math.max(0, this.writeLiterals(input, literalStart, start + length, out, maxBytes));
   }
 
   private writeLiterals(input: Buffer, start: number, end: number, out: number, maxBytes: number): number {
@@ -104,8 +97,11 @@ export class LzfCompressor {
   }
 }
 
-function hashOfThree(bytes: Buffer, position: number): number {
-  const three = (bytes[position] << 16) | (bytes[position + 1] << 8) | bytes[position + 2];
+function threeAt(bytes: Buffer, position: number): number {
+  return (bytes[position] << 16) | (bytes[position + 1] << 8) | bytes[position + 2];
+}
+
+function hashOf(three: number): number {
   return Math.imul(three, 0x9e3779b1) >>> (32 - TABLE_BITS);
 }
 

@@ -3,7 +3,7 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
-import { copyBytes } from '../resp/byte-ranges.js';
+import { copyBytes, scratchBytesOf } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
 import { LONGEST_BUFFER_BYTES } from '../resp/string-limits.js';
@@ -31,8 +31,6 @@ export class RdbOutput {
   private readonly spare: Buffer[] = [];
   private used = 0;
   private readonly compressor: LzfCompressor | null;
-  /** Holds the bytes of a text while it is compressed. */
-  private uncompressed = Buffer.alloc(0);
 
   /** @param version the version that the bytes are for; it must hold the extensions of all values that are written */
   constructor(
@@ -128,40 +126,22 @@ export class RdbOutput {
 
   /** A string in its shortest form: as an integer, compressed, or plain. */
   string(text: string): void {
-    const length = text.length;
-    if (length <= 11) {
-      const integer = int32Of(text);
-      if (integer !== null) return this.integerString(integer);
-    }
-    if (length > SHORTEST_COMPRESSED && length <= LONGEST_COMPRESSED && this.compressor !== null) {
-      if (this.uncompressed.length < length) this.uncompressed = Buffer.allocUnsafeSlow(length * 2);
-      this.uncompressed.latin1Write(text, 0);
-      if (this.compressed(this.uncompressed, length, this.compressor)) return;
-    }
-    this.lengthOf(length);
-    this.rawText(text);
+    this.range(scratchBytesOf(text), 0, text.length);
   }
 
   /** As {@link string}, for a part of a buffer. */
   range(bytes: Buffer, start: number, end: number): void {
     const length = end - start;
-    if (length > SHORTEST_COMPRESSED) return this.blob(bytes.subarray(start, end));
+    if (length > SHORTEST_COMPRESSED && this.compressed(bytes, start, length)) return;
     const integer = integerIn(bytes, start, end);
     if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
     this.lengthOf(length);
-    this.reserve(length);
-    copyBytes(bytes, start, this.bytes, this.used, length);
-    this.used += length;
+    this.rawRange(bytes, start, length);
   }
 
   /** A string whose bytes are in a buffer. */
   blob(bytes: Buffer): void {
-    const length = bytes.length;
-    if (length > SHORTEST_COMPRESSED && length <= LONGEST_COMPRESSED && this.compressor !== null) {
-      if (this.compressed(bytes, length, this.compressor)) return;
-    }
-    this.lengthOf(length);
-    this.raw(bytes);
+    this.range(bytes, 0, bytes.length);
   }
 
   raw(bytes: Buffer): void {
@@ -197,15 +177,23 @@ export class RdbOutput {
     }
   }
 
-  /** @param length the string's length, which may be less than that of `bytes` */
-  private compressed(bytes: Buffer, length: number, compressor: LzfCompressor): boolean {
-    const packed = compressor.compress(bytes, length - COMPRESSION_GAIN, length);
-    if (packed === null) return false;
+  /** Returns false, and writes nothing, if the string is not compressed. */
+  private compressed(bytes: Buffer, start: number, length: number): boolean {
+    const { compressor } = this;
+    if (compressor === null || length > LONGEST_COMPRESSED) return false;
+    const packedLength = compressor.compress(bytes, start, length, length - COMPRESSION_GAIN);
+    if (packedLength === 0) return false;
     this.byte(StringEncoding.Compressed);
-    this.lengthOf(packed.length);
+    this.lengthOf(packedLength);
     this.lengthOf(length);
-    this.raw(packed);
+    this.rawRange(compressor.output, 0, packedLength);
     return true;
+  }
+
+  private rawRange(bytes: Buffer, start: number, length: number): void {
+    this.reserve(length);
+    copyBytes(bytes, start, this.bytes, this.used, length);
+    this.used += length;
   }
 
   private reserve(count: number): void {
@@ -217,21 +205,4 @@ export class RdbOutput {
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;
   }
-}
-
-/** The value of a canonical decimal 32-bit integer, or null for other texts. Allocates nothing. */
-function int32Of(text: string): number | null {
-  const length = text.length;
-  const isNegative = text.charCodeAt(0) === 45;
-  const first = isNegative ? 1 : 0;
-  if (length === first) return null;
-  if (text.charCodeAt(first) === 48) return length === 1 ? 0 : null;
-  let value = 0;
-  for (let i = first; i < length; i++) {
-    const digit = text.charCodeAt(i) - 48;
-    if (digit < 0 || digit > 9) return null;
-    value = value * 10 + digit;
-  }
-  if (isNegative) value = -value;
-  return value >= -0x8000_0000 && value <= 0x7fff_ffff ? value : null;
 }

@@ -1,8 +1,14 @@
 /** The two shapes that most collections have in a snapshot. */
-import type { PackedElement } from '../rdb/compact-encodings.js';
+import { hashBytes, type HashSeed } from '../keyspace/store/key-hash.js';
+import type { Value } from '../keyspace/value.js';
+import type { CompactElements } from '../rdb/compact-elements.js';
 import { corrupt } from '../rdb/errors.js';
 import type { RdbInput } from '../rdb/input.js';
+import { ByteRange } from '../resp/byte-range.js';
 import type { LoadStep } from './value-type.js';
+
+const hashed = new ByteRange();
+const sharedCells = new Int32Array(4096);
 
 /** A count and that many pieces. @param readHead reads what stands before the pieces, and returns their number */
 export function counted(
@@ -20,26 +26,49 @@ export function counted(
   };
 }
 
+export type CompactReader = (blob: Buffer, name: string) => CompactElements;
+
 /**
  * One string in a compact encoding of Redis, such as a listpack.
  * @param name the name of the form in errors, for example `Hash listpack`
- * @param stride the number of elements for each item
- * @param add adds the item that begins at an index, and returns false if it exists already
+ * @param stride the number of elements for each item, of which the first is its field or member
+ * @param add adds the item that begins at an index. No other item has the same first element.
  */
 export function compact(
-  read: (blob: Buffer, name: string) => readonly PackedElement[],
+  { limits }: Value,
+  read: CompactReader,
   name: string,
   stride: number,
-  add: (elements: readonly PackedElement[], index: number) => boolean,
+  add: (elements: CompactElements, index: number) => void,
 ): LoadStep {
   return (input) => {
     const elements = read(input.blob(), name);
     if (elements.length % stride !== 0) corrupt(`${name} with an incomplete item`);
-    for (let i = 0; i < elements.length; i += stride) {
-      if (add(elements, i)) continue;
+    if (hasDuplicate(elements, stride, limits.hashSeed)) {
       const form = name.slice(name.lastIndexOf(' ') + 1).toLowerCase();
       corrupt(`${name} integrity check failed: ${form} with dup elements`);
     }
+    for (let i = 0; i < elements.length; i += stride) add(elements, i);
     return true;
   };
+}
+
+/** A search in the packed value for each item would take quadratic time. */
+function hasDuplicate(elements: CompactElements, stride: number, seed: HashSeed): boolean {
+  const slots = 2 ** (33 - Math.clz32(elements.length / stride));
+  // Pairs of a hash and an index plus one.
+  const cells =
+    2 * slots <= sharedCells.length ? sharedCells.fill(0, 0, 2 * slots) : new Int32Array(2 * slots);
+  for (let i = 0; i < elements.length; i += stride) {
+    const { bytes, start, end } = elements.range(i, hashed);
+    const hash = hashBytes(bytes, start, end, seed);
+    let slot = hash & (slots - 1);
+    for (; cells[2 * slot + 1] !== 0; slot = (slot + 1) & (slots - 1))
+      if (cells[2 * slot] === hash && String(elements.at(cells[2 * slot + 1] - 1)) === String(elements.at(i)))
+        return true;
+    cells[2 * slot] = hash;
+    cells[2 * slot + 1] = i + 1;
+  }
+  hashed.clear();
+  return false;
 }

@@ -1,7 +1,7 @@
 /** Commands that find keys: KEYS, SCAN, RANDOMKEY. They leave out the keys of slots that are being imported. */
+import type { Entry } from '../../keyspace/entry.js';
 import { isWord } from '../../resp/ascii.js';
-import { matchesGlob } from '../../resp/glob.js';
-import { writeBulks } from '../../resp/reply-sink.js';
+import { rangeMatchesGlob } from '../../resp/glob.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { typeOf } from '../../value-types/index.js';
@@ -38,32 +38,54 @@ export const listingCommands = [
   ),
 ];
 
-function keys({ database, reply }: Client, request: Request): void {
-  const pattern = request.text(1);
-  const { hiddenSlots } = database.keyspace;
-  const found: string[] = [];
-  database.forEach(({ key, isExpired }) => {
-    if (isExpired || hiddenSlots?.hasKey(key) === true) return;
-    if (pattern === '*' || matchesGlob(pattern, key)) found.push(key);
+/** The keys of a reply, where they lie in their records. */
+class FoundKeys {
+  private readonly buffers: Buffer[] = [];
+  private readonly bounds: number[] = [];
+
+  get count(): number {
+    return this.buffers.length;
+  }
+
+  add({ keyBytes, keyStart, keyLength }: Entry): void {
+    this.buffers.push(keyBytes);
+    this.bounds.push(keyStart, keyStart + keyLength);
+  }
+
+  write({ reply }: Client): void {
+    const { buffers, bounds } = this;
+    for (let i = 0; i < buffers.length; i++) reply.bulkBuffer(buffers[i], bounds[2 * i], bounds[2 * i + 1]);
+  }
+}
+
+function isListed(entry: Entry, pattern: string | null): boolean {
+  const { keyBytes, keyStart, keyLength } = entry;
+  if (pattern !== null && !rangeMatchesGlob(pattern, keyBytes, keyStart, keyStart + keyLength)) return false;
+  return entry.keyspace.hiddenSlots?.hasKey(entry.key) !== true;
+}
+
+function keys(client: Client, request: Request): void {
+  const pattern = request.is(1, '*') ? null : request.text(1);
+  const found = new FoundKeys();
+  client.database.forEach((entry) => {
+    if (isListed(entry, pattern) && !entry.isExpired) found.add(entry);
   });
-  writeBulks(reply, found);
+  client.reply.arrayHeader(found.count);
+  found.write(client);
 }
 
 function scan(client: Client, request: Request): void {
   const cursor = cursorAt(client, request, 1);
   const options = Number.isNaN(cursor) ? null : scanOptions(client, request, 2, 'type');
   if (options === null) return;
-  const { database } = client;
-  const { hiddenSlots } = database.keyspace;
   const { pattern, type } = options;
-  const found: string[] = [];
-  const next = database.scan(cursor, options.count, (entry) => {
-    const { key } = entry;
-    if (hiddenSlots?.hasKey(key) === true || (pattern !== null && !matchesGlob(pattern, key))) return;
-    if (entry.forPeek().exists && (type === null || isWord(type, typeOf(entry).name))) found.push(key);
+  const found = new FoundKeys();
+  const next = client.database.scan(cursor, options.count, (entry) => {
+    if (!isListed(entry, pattern) || !entry.forPeek().exists) return;
+    if (type === null || isWord(type, typeOf(entry).name)) found.add(entry);
   });
-  writeScanHead(client, next, found.length);
-  for (const key of found) client.reply.bulk(key);
+  writeScanHead(client, next, found.count);
+  found.write(client);
 }
 
 function randomkey({ database, reply, server }: Client): void {

@@ -2,7 +2,7 @@
  * LCS: the longest common subsequence of two strings, by dynamic programming over the lengths of their
  * prefixes.
  */
-import { TypeCode } from '../../keyspace/value.js';
+import { TypeCode, type Value } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
@@ -24,6 +24,9 @@ export const lcsCommand = commandsWith({
   'Finds the longest common subsequence of two strings.',
   lcs,
 );
+
+/** A new table costs more than the comparison of short strings. */
+const sharedTable = new Int32Array(16 * 1024);
 
 interface LcsOptions {
   lengthOnly: boolean;
@@ -55,13 +58,12 @@ function lcs(client: Client, request: Request): void {
   const cells = (first.length + 1) * (second.length + 1);
   if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
     return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
-  const a = textOf(first);
-  const b = textOf(second);
-  const table = makeTable(a, b);
-  const length = table[table.length - 1];
+  const table = makeTable(first, second);
+  const length = table[cells - 1];
   if (options.lengthOnly) return reply.integer(length);
-  const matches = matchesFromEnd(table, a, b);
+  const matches = matchesFromEnd(table, first, second);
   if (options.indexes) return writeMatches(client, matches, length, options);
+  const a = textOf(first);
   let common = '';
   for (const { aStart, aEnd } of matches.reverse()) common += a.slice(aStart, aEnd + 1);
   reply.bulk(common);
@@ -88,32 +90,34 @@ function parseOptions(client: Client, request: Request): LcsOptions | null {
 }
 
 /** The table of the length of the LCS of every prefix of `a` with every prefix of `b`, row by row. */
-function makeTable(a: string, b: string): Uint32Array {
-  const width = b.length + 1;
-  const table = new Uint32Array((a.length + 1) * width);
-  for (let i = 1; i <= a.length; i++) {
-    const byte = a.charCodeAt(i - 1);
-    let cell = i * width;
-    for (let j = 0; j < b.length; j++) {
-      cell++;
-      table[cell] =
-        byte === b.charCodeAt(j)
-          ? table[cell - width - 1] + 1
-          : Math.max(table[cell - width], table[cell - 1]);
+function makeTable(a: Value, { bytes, start, length }: Value): Int32Array {
+  const width = length + 1;
+  const cells = (a.length + 1) * width;
+  const table = cells <= sharedTable.length ? sharedTable.fill(0, 0, width) : new Int32Array(cells);
+  for (let i = 0, cell = width; i < a.length; i++) {
+    const byte = a.bytes[a.start + i];
+    let left = (table[cell++] = 0);
+    let diagonal = 0;
+    for (let j = 0; j < length; j++, cell++) {
+      const above = table[cell - width];
+      // A cell is at most 1 more than its diagonal neighbour. The processor could not predict branches here.
+      left = diagonal + ((above - diagonal) | (left - diagonal) | (((byte ^ bytes[start + j]) - 1) >>> 31));
+      table[cell] = left;
+      diagonal = above;
     }
   }
   return table;
 }
 
 /** Traces the table back from its last cell. Returns the matches of one LCS, the last one first. */
-function matchesFromEnd(table: Uint32Array, a: string, b: string): Match[] {
+function matchesFromEnd(table: Int32Array, a: Value, b: Value): Match[] {
   const width = b.length + 1;
   const matches: Match[] = [];
   let current: Match | null = null;
   let i = a.length;
   let j = b.length;
   while (i > 0 && j > 0) {
-    if (a.charCodeAt(i - 1) === b.charCodeAt(j - 1)) {
+    if (a.bytes[a.start + i - 1] === b.bytes[b.start + j - 1]) {
       i--;
       j--;
       if (current === null) {

@@ -220,10 +220,10 @@ export class HashIndex {
    * Finds the next references in the order of their hashes.
    * @param cursor 0 to begin, otherwise the result of the last call. A reference that is in the index all the time is
    * found at least once, however the index changes between the calls.
-   * @param found receives at least one reference, unless there are no more
+   * @param found is empty, and receives at least `count` references unless there are no more
    * @returns the next cursor; 0 when there are no more
    */
-  scan(cursor: number, found: number[]): number {
+  scan(cursor: number, count: number, found: number[]): number {
     let from = cursor;
     while (from < HASHES) {
       const segment = this.directory[from >>> this.directoryShift];
@@ -233,7 +233,7 @@ export class HashIndex {
       for (let home = segment.home(from); home < slots; home++) {
         if (segment.cells[2 * home + 1] === 0) continue;
         segment.collect(home, found);
-        if (found.length === 0) continue;
+        if (found.length < count) continue;
         const next = Math.ceil(firstHash + ((home + 1) * segmentHashes) / slots);
         return next < HASHES ? next : 0;
       }

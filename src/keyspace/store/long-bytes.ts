@@ -13,6 +13,8 @@ import { LargeValue } from './large-value.js';
 
 /** Bytes that grow get this share as spare room, so that growth takes constant time for each byte. */
 const SPARE_SHARE = 1 / 4;
+/** Shorter bytes belong to no key, and soon move into a record. They grow in few steps. */
+const SMALL_BYTES = 8 * 1024;
 
 export class LongBytes extends LargeValue {
   block = NO_BYTES;
@@ -34,10 +36,13 @@ export class LongBytes extends LargeValue {
     const old = this.block;
     const roomBytes = old.length;
     this.length = length;
-    const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length) + 256;
+    const isRoomy =
+      roomBytes > SMALL_BYTES && roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length) + 256;
     if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) return;
-    const spareBytes = length > roomBytes ? Math.floor(keptBytes * SPARE_SHARE) : 0;
-    const block = allocateBlock(Math.min(Math.max(length, keptBytes + spareBytes), LONGEST_BUFFER_BYTES));
+    const grownBytes = length < SMALL_BYTES ? SMALL_BYTES : keptBytes + Math.floor(keptBytes * SPARE_SHARE);
+    const block = allocateBlock(
+      Math.min(Math.max(length, length > roomBytes && keptBytes > 0 ? grownBytes : 0), LONGEST_BUFFER_BYTES),
+    );
     copyBytes(old, 0, block, 0, keptBytes);
     this.free();
     this.block = block;

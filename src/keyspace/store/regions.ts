@@ -48,6 +48,8 @@ export class Regions {
   touchedBytes = 0;
   /** The size of the last block for which the holes had too little room. The reader sets it to 0. */
   unfittingBytes = 0;
+  private isDraining = false;
+  private hasRetired = false;
   private wantedBytes = FORESEEN_BYTES;
   private windowBytes = SMALLEST_WINDOW_BYTES;
   private readonly regions = new Map<ArrayBufferLike, Region>();
@@ -83,6 +85,7 @@ export class Regions {
 
   /** Whether a block should move: it lies in a retired region or in a window that is being drained. */
   isLeaving(block: Buffer): boolean {
+    if (!this.isDraining && !this.hasRetired) return false;
     const region = this.regions.get(block.buffer);
     return region === undefined || this.isDrained(region, block.byteOffset, block.length);
   }
@@ -117,12 +120,14 @@ export class Regions {
       this.touchedBytes -= region.touchedBytes;
       this.regions.delete(region.buffer as ArrayBuffer);
       region.buffer = null;
+      this.hasRetired = true;
     }
     return this.regions.size < before;
   }
 
   /** Begins to drain windows that have room for blocks of a size. The holes of the others must take their blocks. */
   beginDraining(sizeBytes: number): void {
+    this.isDraining = true;
     this.wantedBytes = sizeBytes;
     let smallHoleBytes = 0;
     const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 4 * sizeBytes));
@@ -150,6 +155,7 @@ export class Regions {
       region.drainedWindows.clear();
       this.listHolesAgain(region, wasDrained);
     }
+    this.isDraining = false;
     this.unfittingBytes = 0;
     return this.hasRoom(this.wantedBytes, 1);
   }

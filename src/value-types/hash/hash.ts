@@ -140,6 +140,7 @@ export class Hash {
   /**
    * Sets a field, which keeps its expire time. Returns true when it is new. The sources must lie outside of this hash.
    * {@link expiresAtMs} and {@link setExpiry} apply to this field afterwards.
+   * @param isMissing the caller knows that the field is new
    */
   set(
     field: Buffer,
@@ -148,10 +149,11 @@ export class Hash {
     source: Buffer,
     start: number,
     end: number,
+    isMissing = false,
   ): boolean {
     const { value } = this;
     if (value.large === null) {
-      const offset = this.offsetOf(field, fieldStart, fieldEnd);
+      const offset = isMissing ? -1 : this.offsetOf(field, fieldStart, fieldEnd);
       if (this.staysPacked(fieldEnd - fieldStart, end - start, offset < 0)) {
         this.place = offset < 0 ? value.length : offset;
         if (offset >= 0) this.replacePacked(offset, source, start, end);

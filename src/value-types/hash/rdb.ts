@@ -1,13 +1,14 @@
 /** Hashes in snapshots. Redis and Valkey each have their own types for a hash with expire times. */
 import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
-import { readListpack, readZiplist, readZipmap, type PackedElement } from '../../rdb/compact-encodings.js';
+import { readListpack, readZiplist, readZipmap } from '../../rdb/compact-encodings.js';
+import type { PackedElement } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { compact, counted } from '../loading.js';
+import { compact, counted, type CompactReader } from '../loading.js';
 import { STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
 
@@ -111,16 +112,11 @@ function loadTriples(value: Value): LoadStep {
   return loadCompact(value, readListpack, 'Hash listpack', 3);
 }
 
-function loadCompact(
-  value: Value,
-  read: (blob: Buffer, name: string) => PackedElement[],
-  name: string,
-  stride: 2 | 3,
-): LoadStep {
+function loadCompact(value: Value, read: CompactReader, name: string, stride: 2 | 3): LoadStep {
   const hash = new Hash(value);
-  return compact(read, name, stride, (elements, i) => {
-    const atMs = stride === 2 || elements[i + 2] === 0 ? NEVER : checked(elements[i + 2]);
-    return add(hash, loadedField.setElement(elements[i]), loadedValue.setElement(elements[i + 1]), atMs);
+  return compact(value, read, name, stride, (elements, i) => {
+    const atMs = stride === 2 || elements.at(i + 2) === 0 ? NEVER : checked(elements.at(i + 2));
+    add(hash, elements.range(i, loadedField), elements.range(i + 1, loadedValue), atMs, true);
   });
 }
 
@@ -131,8 +127,8 @@ function checked(atMs: PackedElement): number {
   return Math.min(Math.max(atMs, 1), LATEST_MS);
 }
 
-function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number): boolean {
-  const isNew = hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end);
+function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number, isMissing = false): boolean {
+  const isNew = hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end, isMissing);
   if (atMs !== NEVER) hash.setExpiry(atMs, true);
   field.clear();
   value.clear();

@@ -1,6 +1,7 @@
 /** The entry of the list type. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
-import { readListpack, readZiplist, type PackedElement } from '../../rdb/compact-encodings.js';
+import { readListpack, readZiplist } from '../../rdb/compact-encodings.js';
+import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ListContainer, ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
@@ -123,8 +124,8 @@ function readNode(list: List, input: RdbInput): void {
   push(list, loaded);
 }
 
-function pushAll(list: List, elements: readonly PackedElement[]): void {
-  for (const element of elements) push(list, loaded.setElement(element));
+function pushAll(list: List, elements: CompactElements): void {
+  for (let i = 0; i < elements.length; i++) push(list, elements.range(i, loaded));
 }
 
 function push(list: List, element: ByteRange): void {

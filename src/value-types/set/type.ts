@@ -1,11 +1,11 @@
 /** The entry of the set type. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
-import { readIntset, readListpack, type PackedElement } from '../../rdb/compact-encodings.js';
+import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { compact, counted } from '../loading.js';
+import { compact, counted, type CompactReader } from '../loading.js';
 import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { widthOf } from './intset.js';
 import { IS_INTSET, IS_LISTPACK, IS_TABLE, MemberSet } from './member-set.js';
@@ -79,13 +79,9 @@ function loadMembers(value: Value): LoadStep {
   });
 }
 
-function loadCompact(
-  value: Value,
-  read: (blob: Buffer, name: string) => PackedElement[],
-  name: string,
-): LoadStep {
+function loadCompact(value: Value, read: CompactReader, name: string): LoadStep {
   const set = new MemberSet(value);
-  return compact(read, name, 1, (elements, i) => add(set, loaded.setElement(elements[i])));
+  return compact(value, read, name, 1, (elements, i) => add(set, elements.range(i, loaded)));
 }
 
 function add(set: MemberSet, member: ByteRange): boolean {

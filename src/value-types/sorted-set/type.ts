@@ -98,19 +98,19 @@ function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadSt
 function loadCompact(value: Value, read: typeof readListpack, name: string): LoadStep {
   const set = new SortedSet(value);
   let greatest = -Infinity;
-  return compact(read, name, 2, (elements, i) => {
-    const element = elements[i + 1];
+  return compact(value, read, name, 2, (elements, i) => {
+    const element = elements.at(i + 1);
     const score = typeof element === 'string' ? parseDouble(element) : Number(element);
     const isLast = score > greatest;
     if (isLast) greatest = score;
-    return add(set, loadedMember.setElement(elements[i]), score, isLast);
+    add(set, elements.range(i, loadedMember), score, isLast, true);
   });
 }
 
 /** Returns false when the member exists already. */
-function add(set: SortedSet, member: ByteRange, score: number, isLast: boolean): boolean {
+function add(set: SortedSet, member: ByteRange, score: number, isLast: boolean, isMissing = false): boolean {
   if (Number.isNaN(score)) corrupt('Zset with NAN score detected');
-  const isNew = !set.find(member.bytes, member.start, member.end);
+  const isNew = isMissing || !set.find(member.bytes, member.start, member.end);
   if (isNew) set.insert(member.bytes, member.start, member.end, score, isLast);
   member.clear();
   return isNew;

@@ -25,6 +25,7 @@ type Pieces<Result = void> = Generator<Piece, Result>;
 const BROKEN_NODE = 'Stream listpack integrity check failed.';
 const NOT_IN_ORDER = 'Stream entries are not in order';
 
+const element = new ByteRange();
 const writer = new CommandWriter();
 const entry = new Request();
 const message = new ByteRange();
@@ -72,12 +73,16 @@ function addNode(stream: Stream, key: string, blob: Buffer): void {
   const elements = readListpack(blob, 'Stream listpack');
   let at = 0;
   const wide = (): number | bigint => {
-    const element = elements.at(at++);
-    return element === undefined || typeof element === 'string' ? corrupt(BROKEN_NODE) : element;
+    const integer = at < elements.length ? elements.at(at++) : '';
+    return typeof integer === 'string' ? corrupt(BROKEN_NODE) : integer;
   };
   const count = (): number => {
-    const element = wide();
-    return element >= 0 && element <= elements.length ? Number(element) : corrupt(BROKEN_NODE);
+    const integer = wide();
+    return integer >= 0 && integer <= elements.length ? Number(integer) : corrupt(BROKEN_NODE);
+  };
+  const copyElement = (index: number): void => {
+    const { bytes, start, end } = elements.range(index, element);
+    writer.bytes(bytes, start, end);
   };
   /** Puts an entry into the form in which XADD has it. A request has at least one word, so the fields begin at 1. */
   const entryOf = (fields: number, fieldAt: number, valueAt: number, step: number): Request => {
@@ -86,8 +91,10 @@ function addNode(stream: Stream, key: string, blob: Buffer): void {
       .clear()
       .begin(1 + 2 * fields)
       .text('');
-    for (let i = 0; i < fields * step; i += step)
-      writer.text(String(elements[fieldAt + i])).text(String(elements[valueAt + i]));
+    for (let i = 0; i < fields * step; i += step) {
+      copyElement(fieldAt + i);
+      copyElement(valueAt + i);
+    }
     return writer.locate(entry);
   };
   const [live, deleted, nodeFields] = [count(), count(), count()];
@@ -112,6 +119,7 @@ function addNode(stream: Stream, key: string, blob: Buffer): void {
     stream.appendToNode(id, request, 1, isDeleted);
   }
   entry.clear();
+  element.clear();
   writer.clear();
   if (at !== elements.length || stream.size !== sizeBefore + live) corrupt(BROKEN_NODE);
 }

@@ -15,6 +15,16 @@ const repetitive = fc
   .array(fc.tuple(fc.string({ minLength: 1, maxLength: 12 }), fc.nat(60)), { maxLength: 40 })
   .map((parts) => Buffer.from(parts.map(([text, times]) => text.repeat(times)).join('')));
 
+function compress(compressor: LzfCompressor, bytes: Buffer, maxBytes: number): Buffer | null {
+  const length = compressor.compress(Buffer.concat([bytes, bytes]), bytes.length, bytes.length, maxBytes);
+  return length === 0 ? null : compressor.output.subarray(0, length);
+}
+
+function elementsOf(listpack: Buffer) {
+  const elements = readListpack(listpack);
+  return Array.from({ length: elements.length }, (_, index) => elements.at(index));
+}
+
 describe('Crc64', () => {
   it('Crc64 gives the check value of CRC-64/Jones', () => {
     const crc = new Crc64();
@@ -51,7 +61,7 @@ describe('LZF', () => {
           fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
         ),
         (bytes) => {
-          const packed = compressor.compress(bytes, bytes.length - 4);
+          const packed = compress(compressor, bytes, bytes.length - 4);
           if (packed === null) return;
           expect(packed.length).toBeLessThanOrEqual(bytes.length - 4);
           expect(decompressLzf(packed, bytes.length).equals(bytes)).toBe(true);
@@ -65,15 +75,15 @@ describe('LZF', () => {
     const distinct = Buffer.from(Array.from({ length: 60 }, (_, i) => (i * 37) & 0xff));
     // This input is not compressed, because the match near its end does not save enough.
     const first = Buffer.concat([distinct, distinct.subarray(10, 13), distinct.subarray(0, 2)]);
-    expect(compressor.compress(first, first.length - 4)).toBeNull();
+    expect(compress(compressor, first, first.length - 4)).toBeNull();
     const next = Buffer.concat([distinct.subarray(40, 60), Buffer.alloc(20, 'r'), distinct.subarray(40, 60)]);
-    const packed = compressor.compress(next, 56);
+    const packed = compress(compressor, next, 56);
     expect(packed === null ? null : decompressLzf(packed, next.length).equals(next)).toBe(true);
   });
 
   it('runs are compressed well', () => {
-    expect(new LzfCompressor().compress(Buffer.alloc(10_000, 'x'), 9_996)?.length).toBeLessThan(150);
-    expect(new LzfCompressor().compress(Buffer.from('abc'.repeat(100)), 296)?.length).toBeLessThan(20);
+    expect(compress(new LzfCompressor(), Buffer.alloc(10_000, 'x'), 9_996)?.length).toBeLessThan(150);
+    expect(compress(new LzfCompressor(), Buffer.from('abc'.repeat(100)), 296)?.length).toBeLessThan(20);
   });
 
   it('random bytes are refused without access out of bounds', () => {
@@ -107,7 +117,7 @@ describe('listpacks', () => {
         const sizeBytes = elements.reduce((sum, element) => sum + packedSize(element), 7);
         const blob = builder.finish();
         expect(blob.length).toBe(sizeBytes);
-        expect(readListpack(blob).map(String)).toEqual(elements);
+        expect(elementsOf(blob).map(String)).toEqual(elements);
       }),
     );
   });
@@ -115,7 +125,7 @@ describe('listpacks', () => {
   it('a listpack with more elements than the header can count is read by scanning', () => {
     const builder = new ListpackBuilder();
     for (let i = 0; i < 70_000; i++) builder.appendInteger(i % 100);
-    expect(readListpack(builder.finish()).length).toBe(70_000);
+    expect(elementsOf(builder.finish()).length).toBe(70_000);
   });
 
   it('a listpack can be read backwards with the sizes behind the elements', () => {
