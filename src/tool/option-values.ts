@@ -2,10 +2,13 @@
 import { InvalidArgumentError } from 'commander';
 import { parseAddress, type HostAndPort } from '../client/address.js';
 import { LAST_PORT } from '../topologies/ports/ports.js';
-import type { Engine } from '../topologies/programs.js';
+import { STOCK_NAMES } from '../topologies/stock-programs.js';
 
 export const SENTINEL_PORT = 26379;
 export const SERVER_PORT = 6379;
+
+export const ENGINE_NAMES = ['vedette', ...STOCK_NAMES] as const;
+export type EngineName = (typeof ENGINE_NAMES)[number];
 
 export function countFrom(least: number): (text: string) => number {
   return (text) => {
@@ -21,9 +24,11 @@ export function portNumber(text: string): number {
   return port;
 }
 
-export function engineName(text: string): Engine {
-  if (text === 'vedette' || text === 'stock') return text;
-  throw new InvalidArgumentError('It is vedette or stock.');
+export function engineName(text: string): EngineName {
+  const name = ENGINE_NAMES.find((known) => known === text);
+  if (name === undefined)
+    throw new InvalidArgumentError('It is vedette or stock, or redis or valkey to choose one.');
+  return name;
 }
 
 /** Parses an option that may be repeated. */

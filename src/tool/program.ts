@@ -8,6 +8,7 @@ import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
+import { findEngines } from './compare/engines.js';
 import { discover, discoverCluster } from './discover.js';
 import { LabError } from '../topologies/errors.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
@@ -123,7 +124,10 @@ export async function runVedette(
     const screen = screenFor({});
     const outputs = { reportFile: flags.out, resultsFile: flags.json };
     if (flags.from !== undefined) status = redraw(platform, screen, flags.from, outputs);
-    else status = await compare(platform, terminal, screen, settingsOf(flags), outputs);
+    else {
+      const settings = { ...settingsOf(flags), engines: await findEngines(platform, flags) };
+      status = await compare(platform, terminal, screen, settings, outputs);
+    }
   });
 
   try {

@@ -51,7 +51,8 @@ function unhealthy(
   if (instances.length !== count) return `${sentinel.name} knows ${instances.length} of ${count} ${role}s`;
   for (const instance of instances) {
     const fields = fieldsOf(instance);
-    const flags = fields?.get('flags');
+    // Valkey keeps this flag of the other sentinels after a failover, although it was about the former master.
+    const flags = fields?.get('flags')?.replace(',master_down', '');
     const name = `${role} ${fields?.get('name')}`;
     if (flags !== role) return `${sentinel.name} sees ${name} as ${flags}`;
     if (role === 'slave' && fields?.get('master-link-status') !== 'ok') {

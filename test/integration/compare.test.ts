@@ -2,7 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -14,6 +14,7 @@ import { runVedette } from '../../src/tool/program.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { exampleResults } from '../support/comparison.js';
 import { shellBlocks } from '../support/documentation.js';
+import { oracleProgram } from '../support/oracles.js';
 import { needs, needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
@@ -36,6 +37,7 @@ const SHOWN = PAGES.flatMap(shellBlocks)
 async function compareOnce(
   fault: string,
   engine = 'stock',
+  ...further: string[]
 ): Promise<{ results: CompareResults; said: string }> {
   needsEngines(engine);
   const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
@@ -45,7 +47,7 @@ async function compareOnce(
   const status = await runVedette(platform, terminal, [
     'compare',
     ...inDirectory(shown),
-    ...['--engine', engine, ...shorter, '--json', file],
+    ...['--engine', engine, ...shorter, ...further, '--json', file],
   ]);
   expect(terminal.errors).toContain('trial 1');
   expect(status).toBe(0);
@@ -168,6 +170,25 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     expect(columns.map(({ trials }) => trials.length)).toEqual([1, 0]);
     // A topology removes its directory after its processes have ended.
     expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  test('names Valkey, and sees its failovers and the return of its old masters', async () => {
+    needs('valkey9');
+    const { results, said } = await compareOnce(
+      'kill',
+      'valkey',
+      '--stock-bin',
+      dirname(oracleProgram('valkey9')),
+    );
+    for (const { mode, product, version, trials } of results.columns) {
+      expect([mode, product, version]).toEqual([mode, 'Valkey', expect.stringMatching(/^9\.1\./)]);
+      expect(trials[0]!.promotions).toBeGreaterThan(0);
+      expect(trials[0]!.phases.map(({ phase }) => phase)).toEqual(
+        expect.arrayContaining(['promoted', 'rejoined']),
+      );
+    }
+    expect(said).toContain('Cluster Valkey 9.1.');
+    expect(said).not.toMatch(/Redis 7|did not fail over/);
   });
 
   test('gives the reason for a skipped column', async () => {

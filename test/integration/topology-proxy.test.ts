@@ -5,6 +5,7 @@ import { startSentinelTopology } from '../../src/index.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { analyse } from '../../src/tool/compare/analysis.js';
 import { settingsOf } from '../../src/tool/compare/command.js';
+import { findEngines } from '../../src/tool/compare/engines.js';
 import { Interruption } from '../../src/tool/compare/interruption.js';
 import { runsOf, valueOf } from '../../src/tool/compare/operations.js';
 import { columnsOf } from '../../src/tool/compare/settings.js';
@@ -82,7 +83,7 @@ test('`compare --proxy` follows a killed master through the proxy', OPTIONS, asy
     engine: ['vedette'],
     proxy: true,
   } as const;
-  const settings = settingsOf(flags);
+  const settings = { ...settingsOf(flags), engines: await findEngines(platform, flags) };
   const interruption = new Interruption(platform);
   onTestFinished(() => interruption.stop());
   const column = columnsOf(settings).find(({ variant }) => variant === 'proxied')!;

@@ -2,6 +2,7 @@
  * The time without writes that the configuration implies, step by step. The figures follow from the protocols and from
  * the programs' own intervals, not from measurements. Pure.
  */
+import type { Product } from '../../topologies/stock-programs.js';
 import type { BudgetStep } from './results.js';
 import type { Column, Fault, NamedEngine } from './settings.js';
 
@@ -90,6 +91,21 @@ function sentinelSteps(engine: 'vedette' | 'stock', downAfterMs: number): readon
   ];
 }
 
+/** Valkey has the election delay of Redis before 9.1. */
+function electsAtOnce(product: Product | undefined): boolean {
+  const [major = 0, minor = 0] = product?.version.split('.').map(Number) ?? [];
+  return product?.name === 'Valkey' && (major > 9 || (major === 9 && minor >= 1));
+}
+
+function valkeyElection(nodeTimeoutMs: number): Span {
+  const delayMs = Math.min(Math.floor(nodeTimeoutMs / 30), 500);
+  return [
+    0,
+    2 * delayMs + 200,
+    `Valkey: at once if the replicas agree on the best one, else within ${2 * delayMs} ms; two ticks`,
+  ];
+}
+
 function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number): readonly Span[] {
   const half = Math.round(nodeTimeoutMs / 2);
   const delay = 'the protocol: 500 ms and up to 500 ms at random';
@@ -111,7 +127,9 @@ function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number):
       'node timeout, up to half of it since the last ping, a tick of 100 ms',
     ],
     [0, half, 'suspicions travel with the pings, one every half timeout'],
-    [500, 1200, `${delay}; a tick before and after`],
+    electsAtOnce(engine.product)
+      ? valkeyElection(nodeTimeoutMs)
+      : [500, 1200, `${delay}; a tick before and after`],
     [0, 50, 'votes, on disk first'],
     [0, 50, 'MOVED, or the table of slots'],
   ];

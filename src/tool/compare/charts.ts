@@ -1,7 +1,7 @@
 /** The charts of the report, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
 import { maxOf } from '../../platform/arrays.js';
-import { firstOf, kindOf, nameOfColumn, triedOf } from './figures.js';
+import { contestantOf, firstOf, kindOf, nameOfColumn, triedOf } from './figures.js';
 import type { ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
 import { median } from './statistics.js';
 
@@ -92,7 +92,7 @@ function timeline(columns: readonly ColumnResults[]): ReportChart {
             axis: 'y',
             position: 'left',
             offset: true,
-            labels: columns.map((column) => [kindOf(column), column.durability ?? column.engine]),
+            labels: columns.map((column) => [kindOf(column), contestantOf(column)]),
             grid: { offset: true, color: '#808080' },
             ticks: { autoSkip: false },
           },

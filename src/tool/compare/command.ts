@@ -1,15 +1,8 @@
 /** The command-line options of `vedette compare`. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { maxOf } from '../../platform/arrays.js';
-import type { Engine } from '../../topologies/programs.js';
-import {
-  ELECTION_DELAYS,
-  FAULTS,
-  type CompareSettings,
-  type ElectionDelay,
-  type Fault,
-  type NamedEngine,
-} from './settings.js';
+import { ENGINE_NAMES, type EngineName } from '../option-values.js';
+import { ELECTION_DELAYS, FAULTS, type CompareSettings, type ElectionDelay, type Fault } from './settings.js';
 
 export interface CompareFlags {
   readonly fault: Fault;
@@ -17,9 +10,9 @@ export interface CompareFlags {
   readonly downAfter: number;
   readonly rate: number;
   readonly clients: number;
-  readonly engine: readonly NamedEngine['name'][];
+  readonly engine: readonly EngineName[];
   readonly electionDelay?: readonly ElectionDelay[];
-  readonly stockBin?: string;
+  readonly stockBin?: readonly string[];
   readonly out?: string;
   readonly json?: string;
   readonly from?: string;
@@ -52,7 +45,12 @@ export function compareOptions(
     .option('--down-after <ms>', 'down-after-milliseconds, and cluster-node-timeout', countFrom(1), 1000)
     .option('--rate <ops>', 'operations per second, at fixed times', countFrom(1), 500)
     .option('--clients <count>', 'clients that share these operations', countFrom(2), 10)
-    .option('--engine <names>', 'vedette, stock, or both: vedette,stock', engineNames, ['vedette'])
+    .option(
+      '--engine <names>',
+      'one or more of vedette, stock, redis and valkey, such as vedette,stock',
+      engineNames,
+      ['vedette'],
+    )
     .option(
       '--election-delay <names>',
       "of Vedette's cluster: standard, fast, or standard,fast (default: both; with --durable standard)",
@@ -62,7 +60,11 @@ export function compareOptions(
     .option('--fast', 'also try Vedette with down-when-refused, as in `vedette up --fast`')
     .option('--proxy', 'also try clients that know only a proxy; count commands that ran twice')
     .option('--tls', 'use TLS for all connections')
-    .option('--stock-bin <directory>', 'directory of redis-server and redis-sentinel, if not on the path')
+    .option(
+      '--stock-bin <directory>',
+      'directory of the programs of Redis or Valkey, if not on the path; may be repeated',
+      (directory, earlier: readonly string[] = []) => [...earlier, directory],
+    )
     .option('--out <file>', 'write a report, one HTML file')
     .option('--json <file>', 'write the results as JSON')
     .option('--from <file>', 'run no trials; report results that --json wrote')
@@ -75,20 +77,15 @@ function faultsHelp(): string {
 }
 
 /** @throws RangeError for options that contradict each other */
-export function settingsOf(flags: CompareFlags): CompareSettings {
-  const { stockBin } = flags;
+export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'> {
   const comparesDurability = flags.durable ?? false;
-  if (comparesDurability && flags.engine.includes('stock')) {
+  if (comparesDurability && flags.engine.some((name) => name !== 'vedette')) {
     throw new RangeError(
       '--durable compares two modes of Vedette: stock Redis has only one. Leave out --engine',
     );
   }
   if (flags.fast === true && !flags.engine.includes('vedette'))
     throw new RangeError('Stock Redis has no down-when-refused. Add vedette to --engine');
-  const stock: Engine =
-    stockBin === undefined
-      ? 'stock'
-      : { server: `${stockBin}/redis-server`, sentinel: `${stockBin}/redis-sentinel` };
   return {
     fault: flags.fault,
     trials: flags.trials,
@@ -102,7 +99,6 @@ export function settingsOf(flags: CompareFlags): CompareSettings {
       ...(flags.proxy === true ? (['proxied'] as const) : []),
     ],
     hasTls: flags.tls ?? false,
-    engines: flags.engine.map((name) => ({ name, engine: name === 'stock' ? stock : name })),
   };
 }
 
@@ -125,10 +121,11 @@ function faultName(text: string): Fault {
   return fault;
 }
 
-function engineNames(text: string): NamedEngine['name'][] {
+function engineNames(text: string): EngineName[] {
   return [...new Set(text.split(','))].map((name) => {
-    if (name === 'vedette' || name === 'stock') return name;
-    throw new InvalidArgumentError('It must be vedette, stock or vedette,stock.');
+    const known = ENGINE_NAMES.find((each) => each === name);
+    if (known !== undefined) return known;
+    throw new InvalidArgumentError('It must be vedette, stock or a list such as vedette,redis,valkey.');
   });
 }
 

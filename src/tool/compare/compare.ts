@@ -8,7 +8,7 @@ import type { Screen } from '../screen.js';
 import { statusOfSignal } from '../signals.js';
 import { budgetOf, totalOf } from './budget.js';
 import { expectedTrialsMs, formatEstimate } from './duration.js';
-import { capitalised, countOfTrials, nameOfColumn, triedOf } from './figures.js';
+import { capitalised, countOfTrials, identityOf, nameOfColumn, triedOf } from './figures.js';
 import { headlineOf } from './headline.js';
 import { Interrupted } from './interruption.js';
 import { Progress } from './progress.js';
@@ -123,14 +123,14 @@ function announce(screen: Screen, settings: CompareSettings, expectedMs: readonl
 }
 
 function nameOf(column: Column): string {
-  return nameOfColumn({ ...column, engine: column.engine.name });
+  return nameOfColumn({ ...column, ...identityOf(column.engine) });
 }
 
 /** All results in one table, or a table for each engine and variant if their columns do not fit into a line. */
 function partsForTerminal(results: CompareResults): CompareResults[] {
   const tried = triedOf(results);
   if (tried.length <= COLUMNS_IN_A_LINE) return [results];
-  const partOf = ({ engine, variant }: ColumnResults): string => variant ?? engine;
+  const partOf = ({ engine, label, variant }: ColumnResults): string => variant ?? label ?? engine;
   const parts = new Set(tried.map(partOf));
   return [...parts].map((part) => ({
     ...results,

@@ -1,6 +1,7 @@
 /** Figures over all trials of a column, for the table and the summary. Pure. */
 import { minOf } from '../../platform/arrays.js';
 import type { ColumnResults, CompareResults, LatencyPoint, Phase, TrialResult } from './results.js';
+import type { NamedEngine } from './settings.js';
 import { median, sum, worst } from './statistics.js';
 
 export interface Spread {
@@ -18,11 +19,33 @@ export function kindOf({
   return electionDelay === 'fast' ? `fast ${mode}` : mode;
 }
 
+/** The fields of a column's results that tell its engine. */
+export function identityOf({
+  name,
+  product,
+  label,
+}: NamedEngine): Pick<ColumnResults, 'engine' | 'product' | 'label'> {
+  return {
+    engine: name,
+    ...(product === undefined ? {} : { product: product.name }),
+    ...(label === undefined ? {} : { label }),
+  };
+}
+
+/** What tells a column from the others of its kind: the mode if the comparison is about that, otherwise the engine. */
+export function contestantOf({
+  durability,
+  label,
+  engine,
+}: Pick<ColumnResults, 'durability' | 'label' | 'engine'>): string {
+  return durability ?? label ?? engine;
+}
+
 /** `sentinel vedette`; `sentinel durable` if the comparison is about the two modes. */
 export function nameOfColumn(
-  column: Pick<ColumnResults, 'mode' | 'engine' | 'durability' | 'electionDelay' | 'variant'>,
+  column: Pick<ColumnResults, 'mode' | 'engine' | 'label' | 'durability' | 'electionDelay' | 'variant'>,
 ): string {
-  return `${kindOf(column)} ${column.durability ?? column.engine}`;
+  return `${kindOf(column)} ${contestantOf(column)}`;
 }
 
 /** Whether the comparison is about plain and durable mode. */

@@ -4,6 +4,7 @@ import { expectsNewMaster } from './budget.js';
 import { safetyOf } from './durability.js';
 import {
   capitalised,
+  contestantOf,
   failuresIn,
   kindOf,
   nameOfColumn,
@@ -78,7 +79,7 @@ function fastestOf(results: CompareResults): string {
 
 function contendersOf(results: CompareResults): Contender[] {
   const tried = triedOf(results);
-  const hasOneOfEachKind = new Set(tried.map(({ engine, durability }) => durability ?? engine)).size === 1;
+  const hasOneOfEachKind = new Set(tried.map(contestantOf)).size === 1;
   return tried
     .map((column): Contender => {
       const times = column.trials.map(({ windowMs }) => windowMs ?? Infinity).sort((a, b) => a - b);

@@ -31,6 +31,10 @@ export interface CompareResults {
 export interface ColumnResults {
   readonly mode: Mode;
   readonly engine: 'vedette' | 'stock';
+  /** Of a stock engine: `Redis` or `Valkey`. It is Redis when absent. */
+  readonly product?: string;
+  /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
+  readonly label?: string;
   /** Null if the comparison is not about it; then it is plain. */
   readonly durability: Durability | null;
   /** Null with Sentinel. */

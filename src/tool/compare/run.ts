@@ -3,6 +3,7 @@ import { VEDETTE_VERSION } from '../../config/version.js';
 import type { Platform } from '../../platform/platform.js';
 import { analyse } from './analysis.js';
 import { budgetOf } from './budget.js';
+import { identityOf } from './figures.js';
 import { Interruption } from './interruption.js';
 import { SCHEMA, type ColumnResults, type CompareResults, type TrialResult } from './results.js';
 import { columnsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
@@ -60,7 +61,7 @@ export async function runComparison(
     environment: { vedette: VEDETTE_VERSION, operatingSystem: platform.processes.operatingSystem },
     columns: columns.map((column, index): ColumnResults => ({
       mode: column.mode,
-      engine: column.engine.name,
+      ...identityOf(column.engine),
       durability: column.durability,
       electionDelay: column.electionDelay,
       ...(column.variant === undefined ? {} : { variant: column.variant }),

@@ -1,5 +1,6 @@
 /** The settings of a comparison: fault, load and topologies. */
 import type { Engine } from '../../topologies/programs.js';
+import type { Product } from '../../topologies/stock-programs.js';
 
 export const MODES = ['sentinel', 'cluster'] as const;
 export type Mode = (typeof MODES)[number];
@@ -41,7 +42,7 @@ export interface CompareSettings {
   readonly rate: number;
   readonly clients: number;
   readonly engines: readonly NamedEngine[];
-  /** Vedette's cluster gets a column for each. Redis has only the standard delay. */
+  /** Vedette's cluster gets a column for each. Stock servers have only their standard delay. */
   readonly electionDelays: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
@@ -54,6 +55,10 @@ export interface CompareSettings {
 export interface NamedEngine {
   readonly name: 'vedette' | 'stock';
   readonly engine: Engine;
+  /** Only of a stock engine. */
+  readonly product?: Product;
+  /** Stands for the name in reports where `stock` would not tell which program is meant. */
+  readonly label?: string;
 }
 
 /** One kind of topology of one engine and mode: a column of the table. */

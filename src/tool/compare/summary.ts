@@ -155,7 +155,7 @@ function otherKeysOf(columns: readonly ColumnResults[]): string[] {
   const others = spreadOf(cluster, ({ otherKeysWindowMs }) => otherKeysWindowMs);
   if (others === null) return [];
   return [
-    'With sentinels one master has all keys. In the cluster it has a third of them; ' +
+    `With sentinels one master has all keys. In ${cluster.label === undefined ? 'the cluster' : `the cluster of ${cluster.label}`} it has a third of them; ` +
       `keys of the other masters were unavailable for ${formatMs(others.median)} ms, as a cluster stops as a whole ` +
       'from FAIL to the promotion unless cluster-require-full-coverage is off.',
   ];

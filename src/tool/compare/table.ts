@@ -47,12 +47,17 @@ export function headingsOf(results: CompareResults): string[] {
   );
 }
 
-/** `vedette 0.1.0`, `(Redis 7.2.6)`; or `stock`, `Redis 7.0.15`. */
+/** `vedette 0.1.0`, `(Redis 7.2.6)`; or `stock`, `Redis 7.0.15`; or `stock`, `Valkey 9.1.0`. */
 export function programOf(
   { environment }: Pick<CompareResults, 'environment'>,
-  { engine, version }: Pick<ColumnResults, 'engine' | 'version'>,
+  {
+    engine,
+    product = 'Redis',
+    label,
+    version,
+  }: Pick<ColumnResults, 'engine' | 'product' | 'label' | 'version'>,
 ): string[] {
-  const level = `Redis ${version ?? 'unknown'}`;
+  const level = label ?? `${product} ${version ?? 'unknown'}`;
   return engine === 'vedette' ? [`vedette ${environment.vedette}`, `(${level})`] : ['stock', level];
 }
 

@@ -61,7 +61,9 @@ export async function runTrial(
   const groups: ClientGroup[] = [];
   try {
     interruption.check();
-    const version = (await subject.master.info('redis_version', 'server')) ?? 'unknown';
+    // Valkey's `redis_version` is always 7.2.4.
+    const field = column.engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
+    const version = (await subject.master.info(field, 'server')) ?? 'unknown';
     const observation = await interruption.unless(
       observe(platform, column, settings, subject, network, groups, interruption),
     );

@@ -4,8 +4,9 @@ import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
-import { countFrom, engineName, portNumber } from '../option-values.js';
+import { countFrom, engineName, portNumber, type EngineName } from '../option-values.js';
 import type { Engine } from '../../topologies/programs.js';
+import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
@@ -28,6 +29,12 @@ export interface UpFlags {
   readonly watch?: true;
   readonly watchPort?: number;
 }
+
+/** The options as they were typed, with the name of an engine instead of its programs. */
+type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
+  readonly engine: EngineName;
+  readonly stockBin?: string;
+};
 
 /** The topology to start: its description, and the function that starts it. */
 export interface Plan {
@@ -63,7 +70,8 @@ export function addUpCommands(
         portNumber,
       )
       .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
-  ).action(async (flags: UpSentinelFlags, command: Command) => {
+  ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
+    const flags = { ...typed, engine: engineOf(platform, typed) };
     const makePlan = (directory: KeptDirectory | null): Plan =>
       planSentinel(platform, flags, command, directory);
     onStatus(await run(platform, terminal, flags, ['server', 'sentinel'], makePlan));
@@ -86,17 +94,35 @@ export function addUpCommands(
         countFrom(1),
         1000,
       ),
-  ).action(async (flags: UpClusterFlags, command: Command) => {
+  ).action(async (typed: Typed<UpClusterFlags>, command: Command) => {
+    const flags = { ...typed, engine: engineOf(platform, typed) };
     const makePlan = (directory: KeptDirectory | null): Plan =>
       planCluster(platform, flags, command, directory);
     onStatus(await run(platform, terminal, flags, ['node'], makePlan));
   });
 }
 
+function engineOf(platform: Platform, { engine, stockBin }: Typed<UpFlags>): Engine {
+  return engine === 'vedette'
+    ? engine
+    : findStockEngine(platform, engine, stockBin === undefined ? [] : [stockBin]);
+}
+
 function commonOptions(command: Command): Command {
   return command
     .option('--dir <directory>', 'keep configuration, logs and data there, and continue with them next time')
-    .option('--engine <name>', 'vedette, or stock for the installed Redis', engineName, 'vedette')
+    .option(
+      '--engine <name>',
+      'vedette, redis, valkey, or stock for whichever of the two is installed',
+      engineName,
+      'vedette',
+    )
+    .addOption(
+      new Option(
+        '--stock-bin <directory>',
+        'directory of the programs of Redis or Valkey, if not on the path',
+      ).implies({ engine: 'stock' }),
+    )
     .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
     .option('--fast', 'replace a killed master at once instead of after the timeout')
     .option('--tls', 'encrypt all connections, with certificates made for this topology')

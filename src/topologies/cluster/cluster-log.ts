@@ -27,20 +27,20 @@ export interface ClusterLogEntry {
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 const LINE = /^\d+:[A-Z] (\d{2}) ([A-Z][a-z]{2}) (\d{4}) (\d{2}):(\d{2}):(\d{2})\.(\d{3}) [.\-*#] (.*)$/;
 
-/** Later versions of Redis write a node's name in parentheses after its id. */
+/** Later versions write a node's name in parentheses after its id. Valkey says `primary` for `master`. */
 const STEPS: readonly (readonly [ClusterEvent, RegExp])[] = [
   ['fail', /^Marking node ([0-9a-z]{40})(?: \(.*\))? as failing/],
   ['fail', /^FAIL message received from [0-9a-z]{40}(?: \(.*?\))? about ([0-9a-z]{40})/],
   ['state-fail', /^Cluster state changed: fail()/],
   ['state-ok', /^Cluster state changed: ok()/],
   ['manual-failover', /^Manual failover (?:user request accepted|requested by replica)()/],
-  ['manual-failover', /^(?:Forced|Taking over the master \(user request\)).*failover()/],
+  ['manual-failover', /^(?:Forced failover|Taking over the (?:master|primary))()/],
   ['election-scheduled', /^Start of election delayed for (\d+ milliseconds \(rank #\d+)/],
   ['election-held-back', /^Currently unable to failover: (.*)$/],
   ['election-started', /^Starting a failover election for (epoch \d+)/],
   ['vote', /^Failover auth granted to ([0-9a-z]{40})/],
   ['vote-denied', /^Failover auth denied to ([0-9a-z]{40}.*)$/],
-  ['promoted', /^Failover election won: I'm the new master()/],
+  ['promoted', /^Failover election won: I'm the new (?:master|primary)()/],
   [
     'follows',
     /^Configuration change detected\. Reconfiguring myself as a replica of (?:node )?([0-9a-z]{40})/,

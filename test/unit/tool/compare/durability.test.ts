@@ -19,7 +19,10 @@ const flags = { fault: 'kill', trials: 1, downAfter: 1000, rate: 500, clients: 1
 
 describe('vedette compare --durable', () => {
   test('has a column for each mode, plain beside durable', () => {
-    const columns = columnsOf(settingsOf({ ...flags, engine: ['vedette'] }));
+    const columns = columnsOf({
+      ...settingsOf({ ...flags, engine: ['vedette'] }),
+      engines: [{ name: 'vedette', engine: 'vedette' }],
+    });
     expect(columns.map(({ mode, durability }) => `${mode} ${durability}`)).toEqual([
       'sentinel plain',
       'sentinel durable',

@@ -44,7 +44,9 @@ test.each<[Partial<CompareFlags>, string]>([
   ],
 ])('the options %j give the columns %s', (flags, names) => {
   const load = { trials: 1, downAfter: 1000, rate: 500, clients: 10 };
-  const columns = columnsOf(settingsOf({ fault: 'kill', ...load, engine: ['vedette'], ...flags }));
+  const engine = (flags.engine ?? ['vedette']) as readonly ('vedette' | 'stock')[];
+  const engines = engine.map((name) => ({ name, engine: name }));
+  const columns = columnsOf({ ...settingsOf({ fault: 'kill', ...load, ...flags, engine }), engines });
   expect(columns.map((each) => nameOfColumn({ ...each, engine: each.engine.name })).join(', ')).toBe(names);
 });
 

@@ -26,6 +26,10 @@ describe("events in a node's log", () => {
     ['Starting a failover election for epoch 7.', 'election-started', 'epoch 7'],
     [`Failover auth granted to ${ID} for epoch 7`, 'vote', 'node-4'],
     ["Failover election won: I'm the new master.", 'promoted', ''],
+    ["Failover election won: I'm the new primary.", 'promoted', ''],
+    ['Taking over the master (user request).', 'manual-failover', ''],
+    ["Taking over the primary (user request from 'id=3').", 'manual-failover', ''],
+    ['Forced failover user request accepted.', 'manual-failover', ''],
     [`Configuration change detected. Reconfiguring myself as a replica of ${ID}`, 'follows', 'node-4'],
     [
       'Currently unable to failover: Waiting for votes, but majority still not reached.',
