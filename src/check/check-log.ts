@@ -259,7 +259,7 @@ class CommandScan {
         return;
       }
       if (found === 'annotation') this.annotation(reader.annotation, start);
-      else this.command(reader.args[0], start);
+      else this.command(reader.request.text(0), start);
       if (!this.isInTransaction && !this.isOver) this.validBytes = reader.wholeBytes;
     }
   }

@@ -33,28 +33,19 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
   };
 }
 
-function publish(client: Client, request: Request): void {
-  const args = request.texts();
-  const receivers = client.server.pubsub.publish(args[1], args[2]);
-  forwardMessage(client, args, false);
-  client.reply.integer(receivers);
-}
-
-function publishToShard(client: Client, request: Request): void {
-  const args = request.texts();
-  const receivers = client.server.pubsub.publishToShard(args[1], args[2]);
-  forwardMessage(client, args, true);
-  client.reply.integer(receivers);
-}
-
 /**
- * Forwards a message. Clients of replicas get it through the replication stream, whether or not this server
- * has subscribers; in a cluster, all nodes get it through the cluster bus.
+ * Clients of replicas get a message through the replication stream, whether or not this server has subscribers. In a cluster,
+ * all nodes get it through the cluster bus.
  */
-function forwardMessage(client: Client, args: string[], sharded: boolean): void {
-  const { cluster, dispatcher } = client.server;
-  if (cluster === null) dispatcher.propagateTexts(client, args);
-  else cluster.publish(args[1], args[2], sharded);
+function publish(client: Client, request: Request, isSharded: boolean): void {
+  const { pubsub, cluster, dispatcher } = client.server;
+  if (cluster === null) dispatcher.propagateAs(client, 3)?.text(request.text(0)).copy(request, 1, 3);
+  if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
+  const channel = request.text(1);
+  const message = request.text(2);
+  const receivers = isSharded ? pubsub.publishToShard(channel, message) : pubsub.publish(channel, message);
+  cluster?.publish(channel, message, isSharded);
+  client.reply.integer(receivers);
 }
 
 /**
@@ -171,7 +162,7 @@ export const pubsubCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: PUBLISH_FLAGS,
     channels: { first: 1, count: 1, arePatterns: false },
-    handler: publish,
+    handler: (client, request) => publish(client, request, false),
   },
   {
     name: 'spublish',
@@ -184,7 +175,7 @@ export const pubsubCommands: readonly CommandSpec[] = [
     flags: PUBLISH_FLAGS,
     keys: [keyAt(1, 'not_key')],
     channels: { first: 1, count: 1, arePatterns: false },
-    handler: publishToShard,
+    handler: (client, request) => publish(client, request, true),
   },
   {
     name: 'pubsub',

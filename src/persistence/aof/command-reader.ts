@@ -4,6 +4,10 @@
  *
  * Memory grows with the bytes that were read, not with the length that a header announces.
  */
+import { allocateBytes, NO_BYTES } from '../../resp/byte-ranges.js';
+import { CommandWriter } from '../../resp/command-writer.js';
+import { MOST_ARGUMENTS, Request } from '../../resp/request.js';
+import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 
 /** The results of {@link CommandReader.next}. */
 export type Found = 'command' | 'annotation' | 'more' | 'malformed';
@@ -18,9 +22,6 @@ export interface Malformation {
 /** The length limit of a header line. */
 const HEADER_LIMIT_BYTES = 128;
 const ANNOTATION_LIMIT_BYTES = 1024;
-const LARGEST_COUNT = 1024 * 1024 * 1024;
-/** The longest string V8 can hold. */
-const LONGEST_BULK_BYTES = 0x1fffffe8;
 
 const CR = 13;
 const LF = 10;
@@ -29,15 +30,15 @@ const DOLLAR = 36;
 const ASTERISK = 42;
 
 export class CommandReader {
-  /** The last command. Each command has an array of its own. */
-  args: string[] = [];
+  /** The last command. It is valid until the reader is called again. */
+  readonly request = new Request();
   /** The last annotation, without its line end. */
   annotation = '';
   malformation: Malformation | null = null;
   /** The number of complete lines, for messages to the user. */
   lines = 0;
 
-  private buffer: Buffer = Buffer.alloc(0);
+  private buffer = NO_BYTES;
   private end = 0;
   private position = 0;
   /** Bytes of the file before the buffer. */
@@ -45,7 +46,8 @@ export class CommandReader {
   /** The offset of the command or annotation that is being read. */
   private itemStart: number;
   private remaining = 0;
-  private partial: string[] = [];
+  /** A command that spans several blocks, or is not canonical. */
+  private readonly partial = new CommandWriter();
   private bulkLength = -1;
 
   /** @param startOffset bytes of the file before the first command: a snapshot may come first */
@@ -80,7 +82,7 @@ export class CommandReader {
     if (this.end + block.length > this.buffer.length) {
       const left = this.end - this.position;
       const needed = left + block.length;
-      const target = needed > this.buffer.length ? Buffer.allocUnsafeSlow(needed * 2) : this.buffer;
+      const target = needed > this.buffer.length ? allocateBytes(needed * 2) : this.buffer;
       this.buffer.copy(target, 0, this.position, this.end);
       this.buffer = target;
       this.bytesBefore += this.position;
@@ -95,20 +97,26 @@ export class CommandReader {
   next(): Found {
     if (this.remaining === 0) {
       if (this.position >= this.end) return 'more';
+      if (this.request.locate(this.buffer, this.position, this.end)) {
+        this.position = this.request.end;
+        this.lines += 1 + 2 * this.request.count;
+        this.itemStart = this.offset;
+        return 'command';
+      }
       const first = this.buffer[this.position];
       if (first === HASH) return this.readAnnotation();
       const count = this.readHeader(ASTERISK);
       if (typeof count !== 'number') return count;
-      if (count < 1 || count > LARGEST_COUNT) return this.fail(`Invalid number of arguments: ${count}`);
+      if (count < 1 || count > MOST_ARGUMENTS) return this.fail(`Invalid number of arguments: ${count}`);
       this.remaining = count;
-      this.partial = [];
+      this.partial.clear().begin(count);
       this.bulkLength = -1;
     }
     while (this.remaining > 0) {
       if (this.bulkLength < 0) {
         const length = this.readHeader(DOLLAR);
         if (typeof length !== 'number') return length;
-        if (length < 0 || length > LONGEST_BULK_BYTES) {
+        if (length < 0 || length > LONGEST_STRING_BYTES) {
           return this.fail(`Expected to read string of ${length} bytes, which is not in the suitable range`);
         }
         this.bulkLength = length;
@@ -119,13 +127,13 @@ export class CommandReader {
         const [a, b] = [this.buffer[bulkEnd], this.buffer[bulkEnd + 1]];
         return this.fail(`Expected \\r\\n, got: ${hex(a)}${hex(b)}`);
       }
-      this.partial.push(this.buffer.latin1Slice(this.position, bulkEnd));
+      this.partial.bytes(this.buffer, this.position, bulkEnd);
       this.position = bulkEnd + 2;
       this.lines++;
       this.bulkLength = -1;
       this.remaining--;
     }
-    this.args = this.partial;
+    this.partial.locate(this.request);
     this.itemStart = this.offset;
     return 'command';
   }

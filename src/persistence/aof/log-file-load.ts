@@ -189,12 +189,13 @@ export class LogFileLoad {
           if (position.take(commands.annotation)) unmarked.release();
           break;
         case 'command': {
-          const { args } = commands;
-          if (!replay.isKnown(args[0])) return { kind: 'unknown command', offset: start, name: args[0] };
+          const { request } = commands;
+          if (!replay.isKnown(request))
+            return { kind: 'unknown command', offset: start, name: request.text(0) };
           const mayWait = this.parts.server.role === 'replica' && position.current !== null;
           position.leave();
-          if (mayWait || unmarked.count > 0) unmarked.add({ args, start });
-          else this.execute({ args, start });
+          if (mayWait || unmarked.count > 0) unmarked.add({ request: request.keep(), start });
+          else this.execute({ request, start });
         }
       }
     }
@@ -202,10 +203,10 @@ export class LogFileLoad {
     return error === null ? null : { kind: 'failed command', offset: this.unitStart, error };
   }
 
-  private execute({ args, start }: LoggedCommand): void {
+  private execute({ request, start }: LoggedCommand): void {
     const { replay } = this.parts;
     if (!replay.isInTransaction) this.unitStart = start;
-    replay.execute(args);
+    replay.execute(request);
     this.delay.add();
   }
 

@@ -2,8 +2,7 @@
  * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated,
  * and access rules do not apply. Expired keys stay visible until the log deletes them.
  */
-import { CommandWriter } from '../../resp/command-writer.js';
-import { Request } from '../../resp/request.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
@@ -11,8 +10,6 @@ import type { Server } from '../../server/server.js';
 export class Replay {
   private readonly client: Client;
   private readonly watch: ReplayWatch;
-  private readonly writer = new CommandWriter();
-  private readonly request = new Request();
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
@@ -34,8 +31,8 @@ export class Replay {
     return this.client.transaction !== null;
   }
 
-  isKnown(name: string): boolean {
-    return this.server.commands.find(name) !== undefined;
+  isKnown(request: Request): boolean {
+    return this.server.commands.findRequested(request) !== undefined;
   }
 
   /** Each file begins with database 0 selected. */
@@ -70,10 +67,10 @@ export class Replay {
   }
 
   /** Executes a command, or adds it to the transaction that is being read. */
-  execute(args: string[]): void {
+  execute(request: Request): void {
     const { server, client } = this;
     this.watch.beginCommand();
-    server.dispatcher.process(client, this.writer.clear().words(args).locate(this.request));
+    server.dispatcher.process(client, request);
     if (this.isSuspended) this.afterwards(() => client.reply.clear());
     else client.reply.clear();
   }

@@ -4,12 +4,13 @@
  * If the file ends inside a command first, the write was incomplete, for example because of a power failure. The position
  * after the commands that are left of it is unknown. So they are not executed, and the master sends them again.
  */
+import type { Request } from '../../resp/request.js';
 
 /** More than this is no incomplete write. Another program has written to the log. */
 const LARGEST_WRITE_BYTES = 8 * 1024 * 1024;
 
 export interface LoggedCommand {
-  readonly args: string[];
+  readonly request: Request;
   /** Bytes of the file before the command. */
   readonly start: number;
 }
@@ -36,9 +37,8 @@ export class UnmarkedCommands {
 
   add(command: LoggedCommand): void {
     this.commands.push(command);
-    const name = command.args[0].toLowerCase();
-    if (name === 'multi') this.isInTransaction = true;
-    else if (name === 'exec') this.isInTransaction = false;
+    if (command.request.isWord(0, 'multi')) this.isInTransaction = true;
+    else if (command.request.isWord(0, 'exec')) this.isInTransaction = false;
     if (command.start - this.start > LARGEST_WRITE_BYTES) this.release();
   }
 

@@ -125,11 +125,6 @@ export interface ChannelArguments {
  */
 export type CommandHandler = (client: Client, request: Request) => void;
 
-/** The handler for a function that takes all arguments as strings. */
-export function withTexts(handler: (client: Client, args: string[]) => void): CommandHandler {
-  return (client, request) => handler(client, request.texts());
-}
-
 /** Called before each execution of the command, until it returns null. */
 export type LongArgumentFinder = (client: Client, request: Request) => LongArgument | null;
 

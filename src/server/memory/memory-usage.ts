@@ -96,7 +96,9 @@ export class MemoryUsage implements Gate {
 
   private isWithinLimit(): boolean {
     const { maxmemory } = this.server.config.values;
-    return maxmemory === 0 || this.read() - this.notCountedBytes <= maxmemory;
+    if (maxmemory === 0) return true;
+    const usedBytes = this.read();
+    return usedBytes <= maxmemory || usedBytes - this.notCountedBytes <= maxmemory;
   }
 
   /** Evicts keys if memory is short. False if the limit is exceeded and there is nothing to evict. */

@@ -9,7 +9,7 @@ function readAll(reader: CommandReader): (string | string[])[] {
   const found: (string | string[])[] = [];
   for (;;) {
     const kind = reader.next();
-    if (kind === 'command') found.push(reader.args);
+    if (kind === 'command') found.push(reader.request.texts());
     else if (kind === 'annotation') found.push(reader.annotation);
     else {
       if (kind === 'malformed') found.push('malformed');

@@ -100,8 +100,8 @@ function endsWithCommand(text: string): boolean {
   let isInTransaction = false;
   for (let found = reader.next(); found !== 'more'; found = reader.next()) {
     last = found;
-    if (found === 'command' && reader.args[0] === 'MULTI') isInTransaction = true;
-    if (found === 'command' && reader.args[0] === 'EXEC') isInTransaction = false;
+    if (found === 'command' && reader.request.text(0) === 'MULTI') isInTransaction = true;
+    if (found === 'command' && reader.request.text(0) === 'EXEC') isInTransaction = false;
   }
   return last === 'command' && !isInTransaction && !reader.isInsideItem;
 }
