@@ -6,7 +6,7 @@ import type { Entry } from '../keyspace/entry.js';
 import { FOOTER_BYTES, ValueTypeCode, type WritableRdbVersion } from '../rdb/format.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { extensionOf, typeOf } from '../value-types/index.js';
+import { commandsOfKey, extensionOf } from '../value-types/index.js';
 import { DumpEncoder, withFooter } from './rdb/dump-payload.js';
 
 /**
@@ -55,9 +55,5 @@ function oldestPayload(
 }
 
 function propagateCommands(client: Client, entry: Entry): void {
-  const { dispatcher } = client.server;
-  const { key, expiresAtMs } = entry;
-  dispatcher.propagateTexts(client, ['DEL', key]);
-  for (const command of typeOf(entry).commands(key, entry)) dispatcher.propagateTexts(client, command);
-  if (expiresAtMs !== null) dispatcher.propagateTexts(client, ['PEXPIREAT', key, String(expiresAtMs)]);
+  for (const command of commandsOfKey(entry)) client.server.dispatcher.propagateTexts(client, command);
 }

@@ -112,6 +112,12 @@ export class Replication {
     });
     this.acknowledged = new AcknowledgedStream(server, this.history, this.replicas);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
+    server.divergenceListeners.push(() => {
+      // The writes of a replica's own clients are not in its stream.
+      if (this.role !== null) return;
+      this.history.changeId();
+      this.replicas.disconnectAll();
+    });
     persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
     persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
     this.failover = new CoordinatedFailover(server, this.replicas, this.roleChanger());

@@ -190,6 +190,8 @@ export class Server {
   readonly cronTasks: ((nowMs: number) => void)[] = [];
   /** Called after FLUSHALL has emptied the keyspace. A save that is running is then useless. */
   readonly flushAllListeners: (() => void)[] = [];
+  /** Called when the dataset may have a change that cannot be propagated. Replicas and the log then need a new copy. */
+  readonly divergenceListeners: (() => void)[] = [];
   /** Called when the server is closed, so that the parts free their files, timers and connections. */
   readonly closeListeners: (() => void)[] = [];
   readonly clientCloseListeners: ((client: Client) => void)[] = [];

@@ -1,5 +1,6 @@
 /** The types of values by their codes. */
 import type { EncodingLimits } from '../keyspace/encoding-limits.js';
+import type { Entry } from '../keyspace/entry.js';
 import { DetachedValue, HAS_EXTENSION, type Value } from '../keyspace/value.js';
 import type { Extension } from '../rdb/dialect.js';
 import { corrupt, unsupported } from '../rdb/errors.js';
@@ -28,6 +29,14 @@ export function typeOf(value: Value): ValueType {
 /** The newest extension of the RDB format that a value needs; null if the classic format holds it. */
 export function extensionOf(value: Value): Extension | null {
   return (value.variant & HAS_EXTENSION) === 0 ? null : typeOf(value).extension(value);
+}
+
+/** The commands that give a key its present value and expire time, whatever it was before. */
+export function* commandsOfKey(entry: Entry): Iterable<readonly string[]> {
+  const { key, expiresAtMs } = entry;
+  yield ['DEL', key];
+  if (entry.exists) yield* typeOf(entry).commands(key, entry);
+  if (expiresAtMs !== null) yield ['PEXPIREAT', key, String(expiresAtMs)];
 }
 
 /** A value that is being read from a snapshot or a payload. */

@@ -11,6 +11,7 @@
 import { NO_BYTES } from '../../resp/byte-ranges.js';
 import { roundedSize } from './block-sizes.js';
 import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
+import { SizeLimitError } from './size-limit.js';
 
 /** The number of address bits inside a chunk and inside a page. */
 export const CHUNK_BITS = 17;
@@ -273,7 +274,7 @@ export class SlabMemory {
     // Chunk 0 is an ordinary one, because address 0 must stay unused.
     if (this.bytes.length === 0 && sizeBytes !== CHUNK_BYTES) this.addChunk();
     const chunk = this.freeChunks.pop() ?? this.bytes.length;
-    if (chunk >= MAX_CHUNKS) throw new RangeError('the database exceeds 32 GiB of keys and small values');
+    if (chunk >= MAX_CHUNKS) throw new SizeLimitError('the database exceeds 32 GiB of keys and small values');
     const bytes = allocateBlock(sizeBytes);
     this.bytes[chunk] = bytes;
     this.words[chunk] = wordsOf(bytes);

@@ -62,6 +62,9 @@ export class Aof implements RewrittenLog {
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
     server.cronTasks.push(() => this.cron());
+    server.divergenceListeners.push(() => {
+      if (this.isEnabled) this.rewrites.schedule();
+    });
     server.shutdown.addParticipant({ finish: (options, done) => this.finish(options, done) });
     server.closeListeners.push(() => void this.turnOff());
     config.applyWith(['appendonly'], (_names, done) => {

@@ -1,4 +1,5 @@
 /** The exceptions of command handlers. */
+import { SizeLimitError } from '../../keyspace/store/size-limit.js';
 import { isError } from '../../platform/is-error.js';
 import { ReplyTooLarge } from '../../resp/output-buffer.js';
 
@@ -13,6 +14,7 @@ export class CommandFailure extends Error {
 export function memoryErrorOf(error: unknown): string | null {
   if (error instanceof CommandFailure) return memoryErrorOf(error.cause);
   if (error instanceof ReplyTooLarge) return "OOM the reply does not fit in the server's memory";
+  if (error instanceof SizeLimitError) return `OOM ${error.message}`;
   const isAllocation = isError(error) && /allocation failed|^Failed to allocate/.test(error.message);
   return isAllocation ? 'OOM the system has refused memory, so the command was not completed' : null;
 }

@@ -14,6 +14,7 @@ import type { Server } from '../server.js';
 import { memoryErrorOf, storyOf } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
+import { settleInterruptedWrite } from './interrupted-write.js';
 import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
 
 /** Commands that act on a transaction instead of being queued in it. */
@@ -234,15 +235,15 @@ export class Dispatcher {
       if (client.noTouch || client.tracking !== null || server.marksOnlyWrites)
         this.runTracked(client, command, request);
       else command.handler!(client, request);
+      if (keyspace.dirty !== dirtyBefore && !this.replaced && propagation.isActive && client.propagates) {
+        if (command.isWrite || command.mayReplicate) propagation.addRequest(client.database.index, request);
+      }
     } catch (error) {
+      if (!client.isTrusted) settleInterruptedWrite(client, command, request);
       this.handleException(client, command, error, pendingBytes);
     } finally {
       reply.limit = limit;
       this.depth--;
-    }
-
-    if (keyspace.dirty !== dirtyBefore && !this.replaced && propagation.isActive && client.propagates) {
-      if (command.isWrite || command.mayReplicate) propagation.addRequest(client.database.index, request);
     }
     this.replaced = outerReplaced;
   }

@@ -9,7 +9,7 @@
  */
 import { withView } from '../../resp/byte-ranges.js';
 import { CommandWriter, encodeCommands } from '../../resp/command-writer.js';
-import type { Request } from '../../resp/request.js';
+import { Request } from '../../resp/request.js';
 
 /** The two destinations of propagated commands. */
 export type Destination = 'log' | 'replicas';
@@ -102,6 +102,19 @@ export class Propagation {
     this.starts[count] = this.writer.length;
     for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
     this.discardUnit();
+  }
+
+  /** Takes back the commands that were added since {@link length} had this value. */
+  truncate(length: number): void {
+    if (length < this.count) this.writer.length = this.starts[length];
+    for (; this.count > length; this.count--) this.narrowed?.delete(this.count - 1);
+  }
+
+  /** Takes back the last command if an exception has kept its writer from completing it. */
+  dropIncomplete(): void {
+    const { count, writer } = this;
+    if (count > 0 && !new Request().locate(writer.buffer, this.starts[count - 1], writer.length))
+      this.truncate(count - 1);
   }
 
   /** Forgets the collected commands. */

@@ -16,6 +16,7 @@ import {
   relocateBlock,
   wordsOf,
 } from '../../keyspace/store/blocks.js';
+import { SizeLimitError } from '../../keyspace/store/size-limit.js';
 import { copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { touchWords } from '../../keyspace/store/prefetchable.js';
@@ -222,7 +223,7 @@ export class EntrySegments {
 
   private newSegment(sizeBytes: number): number {
     const segment = this.freeSegments.pop() ?? this.bytes.length;
-    if (segment >= MAX_SEGMENTS) throw new RangeError('a collection exceeds 8 GiB');
+    if (segment >= MAX_SEGMENTS) throw new SizeLimitError('a collection exceeds 8 GiB');
     this.setSegment(segment, allocateBlock(sizeBytes));
     this.freeWords[segment] = 0;
     return segment;

@@ -1,0 +1,125 @@
+/** A write that throws half-way leaves the same data on the master, on its replica and in the log. */
+import { describe, expect, test } from 'vitest';
+import { SizeLimitError } from '../../../src/keyspace/store/size-limit.js';
+import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { requestOf } from '../../../src/resp/command-writer.js';
+import { keyRange, type CommandSpec } from '../../../src/server/dispatch/command.js';
+import type { Server } from '../../../src/server/server.js';
+import { LoggedServer } from '../../support/logged-server.js';
+import { startPair, type ReplicatedServer } from '../../support/replication-world.js';
+import { errorReply } from '../../support/resp.js';
+
+const NO_MEMORY = errorReply('OOM the system has refused memory, so the command was not completed');
+
+/** Registers `HALF key...`, which runs the handlers of these commands, begins to propagate something, and throws. */
+function registerHalf(
+  server: Server,
+  steps: string[],
+  error: Error = new RangeError('Array buffer allocation failed'),
+): void {
+  const spec: CommandSpec = {
+    name: 'half',
+    summary: 'Fails.',
+    since: '0',
+    group: 'generic',
+    arity: -1,
+    flags: ['write'],
+    keys: [keyRange(1, -1, 1, 'RW', 'update')],
+    handler: (client) => {
+      for (const request of steps.map((step) => requestOf(step.split(' ')))) {
+        server.commands.findCalled(request)!.handler!(client, request);
+      }
+      server.dispatcher.propagateAs(client, 3)?.text('SET');
+      throw error;
+    },
+  };
+  server.commands.register([spec]);
+}
+
+function pairWithHalf(steps: string[], error?: Error) {
+  const pair = startPair({ 'enable-debug-command': 'yes' });
+  const { world, master, replica } = pair;
+  registerHalf(master.withScripting().server, steps, error);
+  const digestOf = (server: ReplicatedServer): unknown => server.call('DEBUG', 'DIGEST');
+  const expectSameData = (fullSynchronisations: number): void => {
+    master.call('SET', 'later', 1);
+    world.settle(master, replica);
+    expect(digestOf(replica)).toBe(digestOf(master));
+    expect(master.server.statistics.syncFull).toBe(fullSynchronisations);
+  };
+  return { ...pair, expectSameData };
+}
+
+describe('the keys of the write are propagated as they are', () => {
+  test.each([
+    ['strings', 'SET k old EX 100', 'APPEND k new'],
+    ['a hash', 'HSET k a 1 b 2', 'HDEL k a'],
+    ['a list', 'RPUSH k a', 'LPOP k'],
+    ['a set', 'PING', 'SADD k a b'],
+    ['a sorted set', 'ZADD k 1 a', 'ZINCRBY k 0.1 a'],
+    ['a stream', 'XADD k 1-1 a 1', 'XGROUP CREATE k g 0'],
+  ])('%s', (_name, before, step) => {
+    const { master, expectSameData } = pairWithHalf([step]);
+    master.call(...before.split(' '));
+    expect(master.call('HALF', 'k', 'untouched')).toEqual(NO_MEMORY);
+    expectSameData(1);
+  });
+
+  test('in a transaction, which goes on', () => {
+    const { master, expectSameData } = pairWithHalf(['INCR k']);
+    for (const command of ['MULTI', 'INCR k', 'HALF k', 'INCR k']) master.call(...command.split(' '));
+    expect(master.call('EXEC')).toEqual([1, NO_MEMORY, 3]);
+    expectSameData(1);
+  });
+
+  test('in a script, which ends and cannot catch it', () => {
+    const { master, expectSameData } = pairWithHalf(['INCR k']);
+    const source = "redis.call('incr', 'k') pcall(redis.pcall, 'half', 'k') redis.call('incr', 'k')";
+    expect([master.call('EVAL', source, 0), master.call('GET', 'k')]).toEqual([NO_MEMORY, '2']);
+    expectSameData(1);
+  });
+
+  test('after a bug, which disconnects the client, and breaks WATCH', () => {
+    const { master, expectSameData } = pairWithHalf(['INCR k'], new TypeError('a bug'));
+    master.call('SET', 'unreported', 1);
+    master.call('WATCH', 'unreported');
+    master.send(master.connect(), 'HALF', 'k', 'unreported');
+    expect(master.logged('BUG REPORT START')).toHaveLength(1);
+    master.call('MULTI');
+    expect(master.call('EXEC')).toBeNull();
+    expectSameData(1);
+  });
+
+  test('at the limit of a size', () => {
+    const { master, expectSameData } = pairWithHalf(
+      ['INCR k'],
+      new SizeLimitError('a collection exceeds 8 GiB'),
+    );
+    expect(master.call('HALF', 'k')).toEqual(errorReply('OOM a collection exceeds 8 GiB'));
+    expectSameData(1);
+  });
+});
+
+describe('everybody gets a new copy of the dataset', () => {
+  test('after a write without keys', () => {
+    const { master, expectSameData } = pairWithHalf(['SET k v']);
+    expect(master.call('HALF')).toEqual(NO_MEMORY);
+    expectSameData(2);
+  });
+
+  test('after a write to a large value', () => {
+    const { master, expectSameData } = pairWithHalf(['SETRANGE k 17000000 x']);
+    expect(master.call('HALF', 'k')).toEqual(NO_MEMORY);
+    expectSameData(2);
+  });
+
+  test('the log is rewritten', () => {
+    const world = new VirtualWorld({ seed: 1 });
+    const server = LoggedServer.started(world);
+    registerHalf(server.test.server, ['SET k v']);
+    expect(server.call('HALF')).toEqual(NO_MEMORY);
+    world.advance(2000);
+    server.process.kill();
+    expect(LoggedServer.started(world).call('GET', 'k')).toBe('v');
+  });
+});
