@@ -11,10 +11,12 @@ const FRACTION_RANGE = 2 ** (8 * BYTES_PER_FRACTION);
 
 export class NodeRandomness implements Randomness {
   private readonly pool = Buffer.alloc(POOL_BYTES);
+  private readonly view = new DataView(this.pool.buffer, this.pool.byteOffset, POOL_BYTES);
   private position = POOL_BYTES;
 
   fraction(): number {
-    return this.pool.readUIntBE(this.take(BYTES_PER_FRACTION), BYTES_PER_FRACTION) / FRACTION_RANGE;
+    const at = this.take(BYTES_PER_FRACTION);
+    return (this.view.getUint32(at, true) * 2 ** 16 + this.view.getUint16(at + 4, true)) / FRACTION_RANGE;
   }
 
   integer(bound: number): number {

@@ -61,7 +61,7 @@ export class List {
   constructor(readonly value: Value) {}
 
   get size(): number {
-    return this.value.size;
+    return this.large?.size ?? this.value.count;
   }
 
   /** Lets {@link next} begin with the first element. */

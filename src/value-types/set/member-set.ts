@@ -33,7 +33,7 @@ export class MemberSet {
   constructor(readonly value: Value) {}
 
   get size(): number {
-    return this.value.size;
+    return this.dictionary?.size ?? this.value.count;
   }
 
   /** Lets {@link next} begin with the first member. */
