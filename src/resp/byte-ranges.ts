@@ -9,17 +9,20 @@ const SHORT_COMPARISON_BYTES = 256;
 const SHORT_TEXT_LENGTH = 24;
 const SCRATCH_BYTES = 8 * 1024;
 
+/** A symbol, because V8 does not optimize the access to a named property of typed arrays once it has seen one without it. */
+const VIEW = Symbol('view');
+
 interface ViewedBuffer extends Buffer {
-  dataView?: DataView;
+  [VIEW]?: DataView;
 }
 
 /** A view of the same bytes that reads and writes words at any position. */
 export function viewOf(bytes: ViewedBuffer): DataView {
-  return bytes.dataView ?? addView(bytes);
+  return bytes[VIEW] ?? addView(bytes);
 }
 
 function addView(bytes: ViewedBuffer): DataView {
-  return (bytes.dataView = new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+  return (bytes[VIEW] = new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
 }
 
 /** Gives a buffer its view before its first use, so that V8 sees only one shape of buffers in the hot path. */

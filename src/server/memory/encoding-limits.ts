@@ -8,44 +8,61 @@ import type { HashSeed } from '../../keyspace/store/key-hash.js';
  * @param hashSeed random, so that clients cannot choose keys that collide
  */
 export function encodingLimitsOf(config: ServerConfig, hashSeed: HashSeed): EncodingLimits {
-  const { values } = config;
-  return {
-    hashSeed,
-    get listMaxListpackSize() {
-      return values['list-max-listpack-size'];
-    },
-    get hashMaxListpackEntries() {
-      return values['hash-max-listpack-entries'];
-    },
-    get hashMaxListpackValue() {
-      return values['hash-max-listpack-value'];
-    },
-    get setMaxIntsetEntries() {
-      return values['set-max-intset-entries'];
-    },
-    get setMaxListpackEntries() {
-      return values['set-max-listpack-entries'];
-    },
-    get setMaxListpackValue() {
-      return values['set-max-listpack-value'];
-    },
-    get zsetMaxListpackEntries() {
-      return values['zset-max-listpack-entries'];
-    },
-    get zsetMaxListpackValue() {
-      return values['zset-max-listpack-value'];
-    },
-    get streamNodeMaxBytes() {
-      return values['stream-node-max-bytes'];
-    },
-    get streamNodeMaxEntries() {
-      return values['stream-node-max-entries'];
-    },
-    get streamIdmpDurationSeconds() {
-      return values['stream-idmp-duration'];
-    },
-    get streamIdmpMaxSize() {
-      return values['stream-idmp-maxsize'];
-    },
-  };
+  return new ConfiguredLimits(config.values, hashSeed);
+}
+
+/** A class, because V8 keeps an object literal with getters as a slow dictionary. */
+class ConfiguredLimits implements EncodingLimits {
+  constructor(
+    private readonly values: ServerConfig['values'],
+    readonly hashSeed: HashSeed,
+  ) {}
+
+  get listMaxListpackSize(): number {
+    return this.values['list-max-listpack-size'];
+  }
+
+  get hashMaxListpackEntries(): number {
+    return this.values['hash-max-listpack-entries'];
+  }
+
+  get hashMaxListpackValue(): number {
+    return this.values['hash-max-listpack-value'];
+  }
+
+  get setMaxIntsetEntries(): number {
+    return this.values['set-max-intset-entries'];
+  }
+
+  get setMaxListpackEntries(): number {
+    return this.values['set-max-listpack-entries'];
+  }
+
+  get setMaxListpackValue(): number {
+    return this.values['set-max-listpack-value'];
+  }
+
+  get zsetMaxListpackEntries(): number {
+    return this.values['zset-max-listpack-entries'];
+  }
+
+  get zsetMaxListpackValue(): number {
+    return this.values['zset-max-listpack-value'];
+  }
+
+  get streamNodeMaxBytes(): number {
+    return this.values['stream-node-max-bytes'];
+  }
+
+  get streamNodeMaxEntries(): number {
+    return this.values['stream-node-max-entries'];
+  }
+
+  get streamIdmpDurationSeconds(): number {
+    return this.values['stream-idmp-duration'];
+  }
+
+  get streamIdmpMaxSize(): number {
+    return this.values['stream-idmp-maxsize'];
+  }
 }
