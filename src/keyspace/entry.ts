@@ -35,7 +35,7 @@ export class Entry extends Value {
   /** The address of the record of a hidden key. */
   private hiddenAddress = 0;
   private expires = false;
-  private hash = 0;
+  private keyHash = 0;
   /** The key is this range, unless it was given as text. For an entry of a scan it lies in the record, and has no hash yet. */
   keyBytes = NO_BYTES;
   keyStart = 0;
@@ -53,7 +53,7 @@ export class Entry extends Value {
   locate(database: Database, hash: number, bytes: Buffer, start: number, length: number): this {
     this.database = database;
     this.table = database.table;
-    this.hash = hash;
+    this.keyHash = hash;
     this.keyBytes = bytes;
     this.keyStart = start;
     this.keyLength = length;
@@ -67,7 +67,7 @@ export class Entry extends Value {
     this.keyText = key;
     this.keyLength = key.length;
     const bytes = bytesOfKey(key);
-    this.hash = table.hashOfBytes(bytes, 0, key.length);
+    this.keyHash = table.hashOfBytes(bytes, 0, key.length);
     return this.show(table.find(this.hash, bytes, 0, key.length));
   }
 
@@ -281,7 +281,6 @@ export class Entry extends Value {
 
   /** Removes a key that exists, whether or not it has expired. The caller reports the change. */
   remove(): void {
-    if (this.isKeyInRecord) this.keepKey();
     this.keyspace.hooks.beforeRemoval?.(this);
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
     if (this.outside !== null) this.giveUpOutside().free();
@@ -321,7 +320,6 @@ export class Entry extends Value {
 
   /** Tells WATCH and tracking of a change, without an event and without counting it. */
   touch(): void {
-    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash) || hooks.observesRange(this))
       hooks.keyTouched(this.database, this.key);
@@ -329,7 +327,6 @@ export class Entry extends Value {
 
   /** Reports that the key may serve clients that are blocked on it. A new key does so by itself. */
   ready(): void {
-    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyReady(this.database, this.key);
   }
@@ -409,7 +406,6 @@ export class Entry extends Value {
 
   /** Creates or moves the record. */
   private place(length: number, keptBytes: number, expires: boolean): void {
-    if (this.isKeyInRecord) this.keepKey();
     const isNew = this.address === 0;
     this.address = isNew
       ? this.createRecord(length, expires)
@@ -467,15 +463,20 @@ export class Entry extends Value {
     this.snapshotNumber = snapshotNumber;
   }
 
+  /** Everything that moves or removes the record needs the hash first. */
+  private get hash(): number {
+    if (this.isKeyInRecord) this.keepKey();
+    return this.keyHash;
+  }
+
   /** Makes the key independent of the record. */
   private keepKey(): void {
     this.keyText = this.key;
-    this.hash = this.table.hashOfBytes(this.keyBytes, this.keyStart, this.keyStart + this.keyLength);
+    this.keyHash = this.table.hashOfBytes(this.keyBytes, this.keyStart, this.keyStart + this.keyLength);
     this.isKeyInRecord = false;
   }
 
   private reportRemoval(): void {
-    if (this.isKeyInRecord) this.keepKey();
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyRemoved(this.database, this.key);
   }

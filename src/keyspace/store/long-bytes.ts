@@ -36,10 +36,10 @@ export class LongBytes extends LargeValue {
     const old = this.block;
     const roomBytes = old.length;
     this.length = length;
-    const isRoomy =
-      roomBytes > SMALL_BYTES && roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length) + 256;
+    const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length * 1.25) + 512;
     if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) return;
-    const grownBytes = length < SMALL_BYTES ? SMALL_BYTES : keptBytes + Math.floor(keptBytes * SPARE_SHARE);
+    const grownBytes =
+      length < SMALL_BYTES ? 2 * length + 256 : keptBytes + Math.floor(keptBytes * SPARE_SHARE);
     const block = allocateBlock(
       Math.min(Math.max(length, length > roomBytes && keptBytes > 0 ? grownBytes : 0), LONGEST_BUFFER_BYTES),
     );

@@ -1,5 +1,6 @@
 /** The limits for clients: output, input, idle time, number and origin of connections. */
 import { describe, expect, test } from 'vitest';
+import { roundedSize } from '../../../src/keyspace/store/block-sizes.js';
 import { errorReply } from '../../support/resp.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 
@@ -172,7 +173,7 @@ describe('input', () => {
     expect(roomOf(waiting)).toBeGreaterThan(3100);
     server.advance(5000);
     expect(roomOf(large)).toBeLessThan(100);
-    expect(roomOf(waiting)).toBe(3 * 1007);
+    expect(roomOf(waiting)).toBe(roundedSize(3 * 1007));
     large.sendBytes(`${'x'.repeat(999_997)}\r\n`);
     waiting.sendBytes('ECHO y\r\n');
     observer.call('rpush', 'list', 'element');

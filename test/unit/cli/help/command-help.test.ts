@@ -47,7 +47,7 @@ describe('a hint', () => {
     expect(help.hint('get ')).toBe('key');
     expect(help.hint('get k')).toBe('key');
     expect(help.hint('config set ')).toBe('parameter value [parameter value ...]');
-    expect(help.hint('set k "two words" ex ')).toBe('seconds [NX|XX] [GET]');
+    expect(help.hint('set k "two words" ex ')).toMatch(/^seconds \[NX\|XX\|IFEQ .*\] \[GET\]$/);
     expect(help.hint('set "open ')).toBeNull();
     expect(help.hint('dbsize ')).toBe('');
   });

@@ -334,15 +334,6 @@ describe('Payloads that are refused', () => {
 
   it('an empty collection is refused', () => expect(problemOf('010009008b0a7400389120e7')).toBe('format'));
 
-  it('hashes with expiring fields are refused as listpack (25) and as hash table (24)', () => {
-    expect(
-      problemOf(
-        '1900d8c32cbb0300001f1f0000000600816602817602f400d8c32cbb030000098167028177020001ff0c008436d9888806ec99',
-      ),
-    ).toBe('format');
-    expect(problemOf('1800d8c32cbb03000002010166017600016701770c006fca9f112bd7ba07')).toBe('format');
-  });
-
   it('a wrong checksum, a zero checksum, a newer version and too few bytes are refused', () => {
     expect(problemOf('000568656c6c6f0a006372df766534200b')).toBe('footer');
     expect(problemOf('000568656c6c6f0a000000000000000000')).toBe('footer');

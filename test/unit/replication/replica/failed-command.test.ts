@@ -67,8 +67,8 @@ class Fixture {
 }
 
 const UNKNOWN: readonly [string, Commands, string][] = [
-  ['an unknown command', ['HSETEX h FIELDS 1 f v'], "unknown command 'HSETEX'"],
-  ['an unknown option', ['SET k v IFEQ old'], 'syntax error'],
+  ['an unknown command', ['ARSET h 0 v'], "unknown command 'ARSET'"],
+  ['an unknown option', ['SET k v NEWER old'], 'syntax error'],
   ['an unknown subcommand', ['XGROUP NEWER s g'], 'unknown subcommand'],
   ['a wrong number of arguments', ['INCR a b'], 'wrong number of arguments'],
   ['a database that does not exist', ['SELECT 20'], 'DB index is out of range'],
@@ -194,7 +194,7 @@ describe('the load of a log', () => {
   }
 
   it.each([
-    [['SET k v IFEQ old'], "'set'", 'syntax error'],
+    [['SET k v NEWER old'], "'set'", 'syntax error'],
     [['SELECT 20'], "'select'", 'out of range'],
     [['MULTI', 'SET a 1', 'INCR a b', 'EXEC'], "'incr'", 'wrong number'],
     [['MULTI', 'SET a 1', 'EXPIRE a 1 SOON', 'SET b 1', 'EXEC'], "'expire'", 'Unsupported option'],
@@ -212,7 +212,7 @@ describe('the load of a log', () => {
   it.each([
     [
       'an unknown option, if the operator wants that',
-      ['SET k v IFEQ old'],
+      ['SET k v NEWER old'],
       { 'propagation-error-behavior': 'ignore' },
     ],
     [
