@@ -78,7 +78,8 @@ export class RdbCheck implements RdbSink {
     // The sizes are only hints for the hash tables of a server.
   }
 
-  onEntry({ expireAtMs }: RdbEntry): void {
+  onEntry({ value, expireAtMs }: RdbEntry): void {
+    value.free();
     this.keys++;
     if (expireAtMs === -1) return;
     this.expires++;

@@ -130,6 +130,7 @@ function restore(
   const atMs = timeToLive === 0 ? null : options.isAbsolute ? timeToLive : timeToLive + keyspace.nowMs;
   // A replica keeps expired keys until its master deletes them.
   if (atMs !== null && atMs <= keyspace.nowMs && keyspace.expiryMode === 'delete') {
+    decoded.content.free();
     if (!exists) return;
     const word = config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
     dispatcher.propagateAs(client, 2)?.text(word).copy(request, 1);

@@ -4,7 +4,7 @@
  */
 import type { Server } from '../../server/server.js';
 import { RdbError } from '../../rdb/errors.js';
-import { RdbReader, type RdbSink } from '../rdb/reader.js';
+import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { databaseOf } from './keyspace-loader.js';
 
 export class SnapshotCheck implements RdbSink {
@@ -38,7 +38,9 @@ export class SnapshotCheck implements RdbSink {
 
   onAux(): void {}
   onSizeHint(): void {}
-  onEntry(): void {}
+  onEntry({ value }: RdbEntry): void {
+    value.free();
+  }
   onEmptyKey(): void {}
   onModuleAux(): void {}
   onEnd(): void {}
