@@ -13,6 +13,7 @@ import { sliceBytes } from '../resp/short-bytes.js';
 import type { Database } from './database.js';
 import { DELETED, EXPIRED, KEY_MISS, NEW_KEY, type KeyEvent } from './key-events.js';
 import type { Keyspace } from './keyspace.js';
+import { freeValue } from './store/blocks.js';
 import type { KeyTable } from './store/key-table.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
@@ -241,7 +242,7 @@ export class Entry extends Value {
   }
 
   setLarge(large: LargeValue): void {
-    if (this.outside !== null) this.giveUpOutside().free();
+    if (this.outside !== null) freeValue(this.giveUpOutside());
     if (this.address === 0 || !this.fits(0, this.length)) this.place(0, 0, this.expires);
     this.store(this.table.largeValues.add(large), Marks.IsLarge);
     this.showOutside(large);
@@ -283,7 +284,7 @@ export class Entry extends Value {
   remove(): void {
     this.keyspace.hooks.beforeRemoval?.(this);
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
-    if (this.outside !== null) this.giveUpOutside().free();
+    if (this.outside !== null) freeValue(this.giveUpOutside());
     if ((this.variant & HAS_EXTENSION) !== 0) this.setVariant(0);
     this.table.remove(this.hash, this.address);
     this.show(0).reportRemoval();

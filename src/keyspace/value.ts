@@ -4,7 +4,7 @@
  */
 import { copyBytes, NO_BYTES } from '../resp/byte-ranges.js';
 import type { EncodingLimits } from './encoding-limits.js';
-import { beginFrozen, endFrozen } from './store/blocks.js';
+import { beginFrozen, endFrozen, freeValue } from './store/blocks.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
 import { LONGEST_INLINE_BYTES } from './store/records.js';
@@ -102,7 +102,7 @@ export abstract class Value {
 
   /** Replaces the whole value by room for bytes, which the caller writes. This also ends the large form. */
   reset(type: TypeCode, variant: number, length: number, count: number): void {
-    if (this.large !== null) this.giveUpOutside().free();
+    if (this.large !== null) freeValue(this.giveUpOutside());
     this.type = type;
     this.variant = variant;
     this.count = count;

@@ -14,6 +14,7 @@ export const BLOCK_OVERHEAD_BYTES = 384;
 /** Some freed blocks are kept as they are, because new objects for a block cost more than most commands. */
 const LARGEST_KEPT_BYTES = 128 * 1024;
 const MOST_KEPT_BYTES = 1024 * 1024;
+const MOST_FREED_BYTES = 8 * 1024 * 1024;
 /** The objects of a new block take about as long as copying so many bytes. */
 const MOVE_COST_BYTES = 8 * 1024;
 
@@ -21,6 +22,8 @@ const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 },
 let keptBytes = 0;
 let frozenValues = 0;
 const sharedBlocks: Buffer[] = [];
+const postponedBlocks: Buffer[] = [];
+let isPostponing = false;
 const forgottenValues = new FinalizationRegistry<null>(endFrozen);
 /** Null in a process that is not only a server. Each block is a buffer of its own there. */
 let regions: Regions | null = null;
@@ -52,6 +55,7 @@ export function allocateBlock(leastBytes: number): Buffer {
 export function freeBlock(block: Buffer): void {
   const { length } = block;
   if (length === 0) return;
+  if (isPostponing) return void postponedBlocks.push(block);
   if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
   else if (length > LARGEST_KEPT_BYTES) regions?.free(block);
   else if (regions?.isLeaving(block) === true) regions.free(block);
@@ -60,6 +64,20 @@ export function freeBlock(block: Buffer): void {
     kept[classOf(length)].push(block);
     keptBytes += length;
   }
+}
+
+/** Frees a value. The blocks of a very large one only wait for {@link freePostponedBlocks}, so that no client waits for them. */
+export function freeValue(value: { readonly sizeBytes: number; free(): void }): void {
+  isPostponing = regions !== null && value.sizeBytes > MOST_FREED_BYTES;
+  value.free();
+  isPostponing = false;
+}
+
+/** Returns false if there was no such block. */
+export function freePostponedBlocks(count: number): boolean {
+  const blocks = postponedBlocks.splice(-count);
+  for (const block of blocks) freeBlock(block);
+  return blocks.length > 0;
 }
 
 /** As {@link freeBlock}, for a block that a frozen value may still read. */

@@ -2,12 +2,14 @@
  * The large values of a table, to which records refer by number, and their memory. A value is opened when it may change.
  * Its size is read again only when the total is needed.
  */
-import { blockCounts } from './blocks.js';
+import { blockCounts, freeValue } from './blocks.js';
 import type { LargeValue } from './large-value.js';
 
 /** The values are in pieces, because the growth of one array with millions of elements would stall the server. */
 const PIECE_BITS = 12;
 const PIECE_MASK = (1 << PIECE_BITS) - 1;
+/** Freeing the blocks of so many bytes takes about as long as freeing one more value. */
+const BYTES_FOR_VALUE = 16 * 1024;
 
 export class LargeValues {
   private readonly pieces: (LargeValue | null)[][] = [];
@@ -66,7 +68,10 @@ export class LargeValues {
   free(count: number): boolean {
     this.openValues = [];
     for (let left = count; left > 0 && this.length > 0; left--) {
-      this.pieces[--this.length >>> PIECE_BITS].pop()?.free();
+      const value = this.pieces[--this.length >>> PIECE_BITS].pop() ?? null;
+      if (value === null) continue;
+      left -= Math.floor(value.sizeBytes / BYTES_FOR_VALUE);
+      freeValue(value);
     }
     return this.length === 0;
   }

@@ -8,6 +8,7 @@
 
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
+import { freePostponedBlocks } from '../../keyspace/store/blocks.js';
 import type { Logger } from '../../log/logger.js';
 import { quoteBytes } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
@@ -70,7 +71,7 @@ export class KeyspaceLoader implements RdbSink {
     private readonly log: Logger,
   ) {
     // The new data need the memory of the old ones.
-    while (keyspace.freeDiscarded(Infinity));
+    while (keyspace.freeDiscarded(Infinity) || freePostponedBlocks(Infinity));
     this.database = keyspace.databases[0];
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     const { verifyChecksum } = options;

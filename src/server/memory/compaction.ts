@@ -1,13 +1,13 @@
 /**
  * Keeps the memory of the process close to that of its data. It works in slices of about a millisecond, on three levels:
- * it frees the tables of flushed databases, moves records out of sparse chunks, and moves blocks out of sparse regions,
+ * it frees flushed databases and very large values, moves records out of sparse chunks, and moves blocks out of sparse regions,
  * which then go back to the system.
  *
  * The work of a slice is a number of records or bytes instead of a duration, because in the simulator the time is constant
  * within a step.
  */
 import type { Keyspace } from '../../keyspace/keyspace.js';
-import { blockCounts, dropKeptBlocks, useRegions } from '../../keyspace/store/blocks.js';
+import { blockCounts, dropKeptBlocks, freePostponedBlocks, useRegions } from '../../keyspace/store/blocks.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { Regions } from '../../keyspace/store/regions.js';
 import type { Timer } from '../../platform/platform.js';
@@ -85,7 +85,12 @@ export class Compaction {
   work(): void {
     // A suspended command may have entries.
     if (this.server.dispatcher.isExecuting) return;
-    if (this.keyspace.freeDiscarded(VALUES_PER_SLICE) || this.moveRecords() || this.moveBlocks())
+    if (
+      freePostponedBlocks(VALUES_PER_SLICE) ||
+      this.keyspace.freeDiscarded(VALUES_PER_SLICE) ||
+      this.moveRecords() ||
+      this.moveBlocks()
+    )
       this.schedule();
     if (blockCounts.garbageBytes < MOST_GARBAGE_BYTES || this.regions === null) return;
     blockCounts.garbageBytes = 0;

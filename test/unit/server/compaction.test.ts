@@ -93,6 +93,16 @@ test('a cache whose values grow takes little more than maxmemory', () => {
   }
 });
 
+test('a very large collection is freed in slices after its deletion', () => {
+  for (let position = 0; position < 4000; position++)
+    client.call(...WRITES.hash(0, element(0, 3000), position));
+  const before = unusedBytes();
+  client.call('DEL', 0);
+  expect(unusedBytes() - before).toBeLessThan(MIB);
+  server.advance(200);
+  expect(unusedBytes() - before).toBeGreaterThan(10 * MIB);
+});
+
 test('FLUSHALL frees all memory, and MEMORY PURGE does not wait', () => {
   for (let key = 0; key < 1500; key++) client.call('SET', key, element(key, 9000));
   client.call('FLUSHALL');
