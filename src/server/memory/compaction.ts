@@ -16,7 +16,9 @@ import type { Server } from '../server.js';
 const MIB = 1024 * 1024;
 const RECORDS_PER_SLICE = 2000;
 const VALUES_PER_SLICE = 2000;
-const MOVED_BYTES_PER_SLICE = 4 * MIB;
+/** A copy to memory that the system has yet to provide takes several times as long as one into a hole. */
+const RETIRED_BYTES_PER_SLICE = MIB;
+const DRAINED_BYTES_PER_SLICE = 4 * MIB;
 const PAUSE_MS = 1;
 /** Regions may have so many bytes in holes, and this share of their used bytes more. */
 const ALLOWED_HOLE_BYTES = 8 * MIB;
@@ -122,7 +124,7 @@ export class Compaction {
     if (regions === null) return false;
     if (this.unmoved === null && !this.beginMoving(regions)) return false;
     const unmoved = (this.unmoved ??= keyspace.databases.map(({ table }) => table));
-    blockCounts.movableBytes = MOVED_BYTES_PER_SLICE;
+    blockCounts.movableBytes = this.hasRetired ? RETIRED_BYTES_PER_SLICE : DRAINED_BYTES_PER_SLICE;
     while (unmoved.at(-1)?.relocate(VALUES_PER_SLICE) === true) unmoved.pop();
     if (unmoved.length > 0) return true;
     this.unmoved = null;
