@@ -117,6 +117,14 @@ export class OutputBuffer implements ReplySink {
   }
 
   bulk(bytes: string): void {
+    const { chunk, used } = this;
+    if (used + bytes.length + FRAME_BYTES <= this.chunkBytes && !this.isMuted) {
+      this.used = writeLineEnd(
+        chunk,
+        writeLatin1(chunk, writeHeader(chunk, used, DOLLAR, bytes.length), bytes),
+      );
+      return;
+    }
     this.header(DOLLAR, bytes.length);
     this.raw(bytes);
     this.lineEnd();

@@ -1,4 +1,5 @@
 /** XINFO: describes a stream, its groups and their consumers. */
+import { withView } from '../../resp/byte-ranges.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -54,6 +55,26 @@ export const infoCommand: CommandSpec = {
 const DEFAULT_FULL_COUNT = 10;
 const PRODUCER_FIELDS = 6;
 
+/** The names of fields are most of a reply, and bytes are written faster than strings. */
+const NAMES = bytesByText([
+  ...(['groups', 'length', 'radix-tree-keys', 'radix-tree-nodes', 'last-generated-id'] as const),
+  ...([
+    'max-deleted-entry-id',
+    'entries-added',
+    'recorded-first-entry-id',
+    'idmp-duration',
+    'idmp-maxsize',
+  ] as const),
+  ...(['pids-tracked', 'iids-tracked', 'iids-added', 'iids-duplicates', 'last-delivered-id'] as const),
+  ...(['entries-read', 'lag', 'seen-time', 'active-time', 'pel-count'] as const),
+  ...(['nacked-count', 'consumers', 'pending', 'idle', 'inactive'] as const),
+  ...(['name', 'first-entry', 'last-entry', 'entries'] as const),
+]);
+
+function bytesByText<Text extends string>(texts: readonly Text[]): Record<Text, Buffer> {
+  return Object.fromEntries(texts.map((text) => [text, withView(Buffer.from(text))])) as Record<Text, Buffer>;
+}
+
 function existingStream(client: Client, request: Request): Stream | null {
   const stream = readAs(client, request, 2, STREAM);
   if (stream?.exists !== false) return stream;
@@ -61,19 +82,19 @@ function existingStream(client: Client, request: Request): Stream | null {
   return null;
 }
 
-function numberField(reply: ReplySink, name: string, value: number | null): void {
-  reply.bulk(name);
+function numberField(reply: ReplySink, name: Buffer, value: number | null): void {
+  reply.bulkBuffer(name);
   writeCounter(reply, value);
 }
 
-function idField(reply: ReplySink, name: string, id: StreamId): void {
-  reply.bulk(name);
+function idField(reply: ReplySink, name: Buffer, id: StreamId): void {
+  reply.bulkBuffer(name);
   writeId(reply, id);
 }
 
 function beginItem(reply: ReplySink, fields: number, name: string): void {
   reply.mapHeader(fields);
-  reply.bulk('name');
+  reply.bulkBuffer(NAMES.name);
   reply.bulk(name);
 }
 
@@ -91,11 +112,11 @@ function streamInfo(client: Client, request: Request): void {
   writeHead(reply, stream);
   if (isFull) return writeFull(reply, stream, count < 0 ? DEFAULT_FULL_COUNT : count || Infinity);
   const { cursor } = stream;
-  numberField(reply, 'groups', stream.groups.size);
-  reply.bulk('first-entry');
+  numberField(reply, NAMES.groups, stream.groups.size);
+  reply.bulkBuffer(NAMES['first-entry']);
   if (cursor.first()) writeEntry(reply, cursor);
   else reply.nullBulk();
-  reply.bulk('last-entry');
+  reply.bulkBuffer(NAMES['last-entry']);
   if (cursor.last()) writeEntry(reply, cursor);
   else reply.nullBulk();
 }
@@ -103,45 +124,45 @@ function streamInfo(client: Client, request: Request): void {
 /** Only a stream that has used producers gets their fields, because some clients refuse a reply with unknown ones. */
 function writeHead(reply: ReplySink, stream: Stream): void {
   const { nodeCount, producers } = stream;
-  numberField(reply, 'length', stream.size);
-  numberField(reply, 'radix-tree-keys', nodeCount);
+  numberField(reply, NAMES.length, stream.size);
+  numberField(reply, NAMES['radix-tree-keys'], nodeCount);
   // Streams have no radix tree here. A small tree in Redis has a root and one node per key.
-  numberField(reply, 'radix-tree-nodes', nodeCount + 1);
-  idField(reply, 'last-generated-id', stream.lastId);
-  idField(reply, 'max-deleted-entry-id', stream.maxDeletedId);
-  numberField(reply, 'entries-added', stream.entriesAdded);
-  idField(reply, 'recorded-first-entry-id', stream.firstId);
+  numberField(reply, NAMES['radix-tree-nodes'], nodeCount + 1);
+  idField(reply, NAMES['last-generated-id'], stream.lastId);
+  idField(reply, NAMES['max-deleted-entry-id'], stream.maxDeletedId);
+  numberField(reply, NAMES['entries-added'], stream.entriesAdded);
+  idField(reply, NAMES['recorded-first-entry-id'], stream.firstId);
   if (producers === null) return;
-  numberField(reply, 'idmp-duration', producers.durationSeconds);
-  numberField(reply, 'idmp-maxsize', producers.maxSize);
-  numberField(reply, 'pids-tracked', producers.byName.size);
-  numberField(reply, 'iids-tracked', producers.idCount);
-  numberField(reply, 'iids-added', producers.idsAdded);
-  numberField(reply, 'iids-duplicates', producers.duplicates);
+  numberField(reply, NAMES['idmp-duration'], producers.durationSeconds);
+  numberField(reply, NAMES['idmp-maxsize'], producers.maxSize);
+  numberField(reply, NAMES['pids-tracked'], producers.byName.size);
+  numberField(reply, NAMES['iids-tracked'], producers.idCount);
+  numberField(reply, NAMES['iids-added'], producers.idsAdded);
+  numberField(reply, NAMES['iids-duplicates'], producers.duplicates);
 }
 
 function writePosition(reply: ReplySink, stream: Stream, group: Group): void {
-  idField(reply, 'last-delivered-id', group.lastDeliveredId);
-  numberField(reply, 'entries-read', group.entriesRead);
-  numberField(reply, 'lag', lagOf(stream, group));
+  idField(reply, NAMES['last-delivered-id'], group.lastDeliveredId);
+  numberField(reply, NAMES['entries-read'], group.entriesRead);
+  numberField(reply, NAMES.lag, lagOf(stream, group));
 }
 
 function writeFull(reply: ReplySink, stream: Stream, most: number): void {
-  reply.bulk('entries');
+  reply.bulkBuffer(NAMES.entries);
   stream.cursor.first();
   writeEntries(reply, stream.cursor, Math.min(most, stream.size));
-  reply.bulk('groups');
+  reply.bulkBuffer(NAMES.groups);
   reply.arrayHeader(stream.groups.size);
   for (const group of stream.groups.inOrder()) {
     beginItem(reply, group.pending.releasedCount > 0 ? 8 : 7, group.name);
     writePosition(reply, stream, group);
     writePending(reply, group, null, most);
-    reply.bulk('consumers');
+    reply.bulkBuffer(NAMES.consumers);
     reply.arrayHeader(group.consumers.size);
     for (const consumer of group.consumers.inOrder()) {
       beginItem(reply, 5, consumer.name);
-      numberField(reply, 'seen-time', consumer.seenAtMs);
-      numberField(reply, 'active-time', consumer.activeAtMs);
+      numberField(reply, NAMES['seen-time'], consumer.seenAtMs);
+      numberField(reply, NAMES['active-time'], consumer.activeAtMs);
       writePending(reply, group, consumer, most);
     }
   }
@@ -149,9 +170,10 @@ function writeFull(reply: ReplySink, stream: Stream, most: number): void {
 
 function writePending(reply: ReplySink, { pending }: Group, of: Consumer | null, most: number): void {
   const size = of?.pendingCount ?? pending.size;
-  numberField(reply, 'pel-count', size);
-  if (of === null && pending.releasedCount > 0) numberField(reply, 'nacked-count', pending.releasedCount);
-  reply.bulk('pending');
+  numberField(reply, NAMES['pel-count'], size);
+  if (of === null && pending.releasedCount > 0)
+    numberField(reply, NAMES['nacked-count'], pending.releasedCount);
+  reply.bulkBuffer(NAMES.pending);
   reply.arrayHeader(Math.min(most, size));
   for (let has = pending.seek(MIN_ID, of), left = most; has && left-- > 0; has = pending.next(of)) {
     reply.arrayHeader(of === null ? 4 : 3);
@@ -169,8 +191,8 @@ function groupsInfo(client: Client, request: Request): void {
   reply.arrayHeader(stream.groups.size);
   for (const group of stream.groups.inOrder()) {
     beginItem(reply, 6, group.name);
-    numberField(reply, 'consumers', group.consumers.size);
-    numberField(reply, 'pending', group.pending.size);
+    numberField(reply, NAMES.consumers, group.consumers.size);
+    numberField(reply, NAMES.pending, group.pending.size);
     writePosition(reply, stream, group);
   }
 }
@@ -183,9 +205,9 @@ function consumersInfo(client: Client, request: Request): void {
   reply.arrayHeader(group.consumers.size);
   for (const { name, pendingCount, seenAtMs, activeAtMs } of group.consumers.inOrder()) {
     beginItem(reply, 4, name);
-    numberField(reply, 'pending', pendingCount);
-    numberField(reply, 'idle', Math.max(0, nowMs - seenAtMs));
-    numberField(reply, 'inactive', activeAtMs === -1 ? -1 : nowMs - activeAtMs);
+    numberField(reply, NAMES.pending, pendingCount);
+    numberField(reply, NAMES.idle, Math.max(0, nowMs - seenAtMs));
+    numberField(reply, NAMES.inactive, activeAtMs === -1 ? -1 : nowMs - activeAtMs);
   }
 }
 

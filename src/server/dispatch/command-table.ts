@@ -59,9 +59,7 @@ export class CommandTable {
 
   /** The command or subcommand that a request calls. It is the container itself only if there is no further argument. */
   findCalled(request: Request): Command | undefined {
-    const found = this.findRequested(request);
-    if (found === undefined || found.subcommands === null || request.count === 1) return found;
-    return found.subcommands.get(toLowerAscii(request.text(1)));
+    return this.findRequested(request)?.calledBy(request);
   }
 
   /** Finds a command by `name` or `container|subcommand`. */

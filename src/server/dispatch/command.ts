@@ -187,6 +187,7 @@ export class Command {
   private readonly findEffectiveCommand: CommandSpec['findEffectiveCommand'];
   readonly findLongArgument: LongArgumentFinder | null;
   readonly subcommands: Map<string, Command> | null;
+  private readonly subcommandList: readonly Command[];
   readonly categories: ReadonlySet<AclCategory>;
   /** Position in the table. ACL rules have one bit for each command. */
   readonly id: number;
@@ -277,6 +278,15 @@ export class Command {
       spec.subcommands === undefined
         ? null
         : new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, this, takeId)]));
+    this.subcommandList = Array.from(this.subcommands?.values() ?? []);
+  }
+
+  /** The subcommand that a request for this container calls. It is this command itself if there is none to look for. */
+  calledBy(request: Request): Command | undefined {
+    if (this.subcommands === null || request.count === 1) return this;
+    const list = this.subcommandList;
+    for (let i = 0; i < list.length; i++) if (request.isWord(1, list[i].spec.name)) return list[i];
+    return undefined;
   }
 
   /** The command whose flags apply to this call; see {@link CommandSpec.findEffectiveCommand}. */

@@ -362,8 +362,7 @@ export class Dispatcher {
 
   /** Finds the command or subcommand to call, or writes an error reply. */
   private resolve(client: Client, request: Request, named: Command | undefined): Command | null {
-    const isContainer = named !== undefined && named.subcommands !== null && request.count > 1;
-    const command = isContainer ? this.server.commands.findCalled(request) : named;
+    const command = named?.calledBy(request);
     if (command !== undefined && command.isCallable && command.acceptsArgumentCount(request.count))
       return command;
     this.rejectUnresolved(client, request, named, command);

@@ -27,7 +27,7 @@ export function prefetchKeys(
   for (let i = 0; i < count; i++) {
     const request = requests[i];
     const { buffer, keyHashes } = request;
-    const command = commands[i];
+    const command = commands[i]?.calledBy(request);
     if (command === undefined || keyHashes === null || !command.acceptsArgumentCount(request.count)) continue;
     const keys = command.keys.find(request);
     for (let k = 0; k < keys.count && found < MOST_KEYS; k++) {

@@ -4,9 +4,10 @@ import type { DetachedValue } from '../../keyspace/value.js';
 import { ByName } from './by-name.js';
 import type { Group } from './groups/group.js';
 import type { Producers } from './producers.js';
+import { StreamId } from './stream-id.js';
 
 /** The objects of a stream and of a chunk on V8's heap. */
-const OWN_BYTES = 256;
+const OWN_BYTES = 384;
 const CHUNK_OBJECT_BYTES = 160;
 
 /** The sums over the parts of a stream. Each part adds its changes. */
@@ -20,6 +21,9 @@ export class LargeStream extends LargeValue implements Totals {
   releasedEntries = 0;
   entryCount = 0;
   nodeCount = 0;
+  entriesAdded = 0;
+  readonly lastId = new StreamId();
+  readonly maxDeletedId = new StreamId();
   readonly groups = new ByName<Group>();
   producers: Producers | null = null;
 
@@ -38,6 +42,12 @@ export class LargeStream extends LargeValue implements Totals {
 
   get sizeBytes(): number {
     return OWN_BYTES + this.chunks.length * CHUNK_OBJECT_BYTES + this.partBytes;
+  }
+
+  setCounters(lastId: StreamId, maxDeletedId: StreamId, entriesAdded: number): void {
+    this.lastId.set(lastId);
+    this.maxDeletedId.set(maxDeletedId);
+    this.entriesAdded = entriesAdded;
   }
 
   copy(): LargeStream {
@@ -63,6 +73,7 @@ export class LargeStream extends LargeValue implements Totals {
   private clone(isFrozen: boolean): LargeStream {
     const clone = new LargeStream(this.chunks.map((chunk) => (isFrozen ? chunk.freezePart() : chunk.copy())));
     clone.nodeCount = this.nodeCount;
+    clone.setCounters(this.lastId, this.maxDeletedId, this.entriesAdded);
     for (const group of this.groups.values()) clone.groups.add(group.clone(clone, isFrozen));
     clone.producers = this.producers?.clone(clone, isFrozen) ?? null;
     return clone;

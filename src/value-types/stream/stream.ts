@@ -2,12 +2,12 @@
  * The handle of a stream. A short stream without groups and producers is packed: the value is its only chunk (see
  * entries/layout.ts). Any other one is a {@link LargeStream}, and never goes back. A stream may be empty.
  *
- * The ids that the getters return belong to the handle, and are valid until the same getter is used again.
+ * The ids that the getters return must not be changed, and are valid until the stream changes.
  */
 import { DetachedValue, HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import type { Extension } from '../../rdb/dialect.js';
 import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSizeOfBytes } from '../../rdb/listpack-size.js';
-import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
+import { viewOf } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import { packedElementBytes, writeElement } from '../packed-elements.js';
 import { ByName } from './by-name.js';
@@ -64,20 +64,23 @@ export class Stream {
 
   /** The greatest id ever added. A deletion of the entry does not change it. */
   get lastId(): StreamId {
-    const { bytes, start, length } = this.lastChunk;
-    return length === 0 ? MIN_ID : this.last.read(bytes, start + Head.LastId);
+    const { large, value } = this;
+    if (large !== null) return large.lastId;
+    return value.length === 0 ? MIN_ID : this.last.read(value.bytes, value.start + Head.LastId);
   }
 
   /** The greatest id that was deleted other than from the front by trimming. */
   get maxDeletedId(): StreamId {
-    const { bytes, start } = this.lastChunk;
-    return this.maxDeleted.read(bytes, start + Head.MaxDeletedId);
+    const { large, value } = this;
+    return large?.maxDeletedId ?? this.maxDeleted.read(value.bytes, value.start + Head.MaxDeletedId);
   }
 
   /** The number of entries ever added. */
   get entriesAdded(): number {
-    const { bytes, start } = this.lastChunk;
-    return viewOf(bytes).getFloat64(start + Head.EntriesAdded, true);
+    const { large, value } = this;
+    return large === null
+      ? viewOf(value.bytes).getFloat64(value.start + Head.EntriesAdded, true)
+      : large.entriesAdded;
   }
 
   get groups(): ByName<Group> {
@@ -109,11 +112,12 @@ export class Stream {
   }
 
   setCounters(lastId: StreamId, maxDeletedId: StreamId, entriesAdded: number): void {
-    const chunk = this.lastChunk;
-    const head = this.splice(chunk, 0, 0, 0, 0, 0);
-    lastId.write(chunk.bytes, head + Head.LastId);
-    maxDeletedId.write(chunk.bytes, head + Head.MaxDeletedId);
-    viewOf(chunk.bytes).setFloat64(head + Head.EntriesAdded, entriesAdded, true);
+    const { large } = this;
+    if (large !== null) return large.setCounters(lastId, maxDeletedId, entriesAdded);
+    const { bytes, start } = this.value;
+    lastId.write(bytes, start + Head.LastId);
+    maxDeletedId.write(bytes, start + Head.MaxDeletedId);
+    viewOf(bytes).setFloat64(start + Head.EntriesAdded, entriesAdded, true);
   }
 
   /** Appends an entry with the arguments from `first` on. Its id must be greater than those of all entries. */
@@ -158,16 +162,14 @@ export class Stream {
     );
     const end = isDeleted ? chunk.end : this.splice(chunk, chunk.length, 0, sizeBytes, 1, 0);
     const node = end - nodeBytes;
-    const { bytes, start } = chunk;
+    const { bytes } = chunk;
     addToWord(bytes, node + (isDeleted ? Node.Deleted : Node.Entries), 1);
     addToWord(bytes, node + Node.ListpackBytes, listpackBytes);
     id.write(bytes, node + Node.GreatestId);
     if (isDeleted) return;
     newEntry.write(bytes, end - NODE_TRAILER_BYTES, id, request, first);
     setNodeSize(bytes, node, nodeBytes + sizeBytes);
-    id.write(bytes, start + Head.LastId);
-    const view = viewOf(bytes);
-    view.setFloat64(start + Head.EntriesAdded, view.getFloat64(start + Head.EntriesAdded, true) + 1, true);
+    this.setCounters(id, this.maxDeletedId, this.entriesAdded + 1);
   }
 
   /** Deletes an entry. Returns false when it does not exist. */
@@ -187,12 +189,24 @@ export class Stream {
     for (let rest = count; chunks < cursor.lastChunkIndex && cursor.chunkAt(chunks).count <= rest; chunks++)
       rest -= cursor.chunkAt(chunks).count;
     if (chunks > 0) this.removeChunks(0, chunks);
-    while (this.size > kept && cursor.first()) {
-      const { start } = cursor;
-      const removed = Math.min(this.size - kept, cursor.nodeEntries);
-      if (removed < cursor.nodeEntries) for (let i = 1; i < removed; i++) cursor.next();
-      this.removeFromNode(start, removed);
+    const chunk = cursor.chunkAt(0);
+    let end = chunk.start + Head.Bytes;
+    let nodes = 0;
+    let entries = 0;
+    for (
+      ;
+      end < chunk.end && this.size - entries - wordIn(chunk.bytes, end + Node.Entries) >= kept;
+      nodes++
+    ) {
+      entries += wordIn(chunk.bytes, end + Node.Entries);
+      end += wordIn(chunk.bytes, end + Node.SizeBytes);
     }
+    if (nodes > 0) this.splice(chunk, Head.Bytes, end - chunk.start - Head.Bytes, 0, -entries, -nodes);
+    const rest = this.size - kept;
+    if (rest === 0 || !cursor.first()) return;
+    const { start } = cursor;
+    for (let i = 1; i < rest; i++) cursor.next();
+    this.removeFromNode(start, rest);
   }
 
   /** Adds a group whose name is new. */
@@ -224,6 +238,7 @@ export class Stream {
     if (this.large !== null) return this.large;
     const large = new LargeStream([this.value.copy()]);
     large.nodeCount = this.nodeCount;
+    large.setCounters(this.lastId, this.maxDeletedId, this.entriesAdded);
     this.value.setLarge(large);
     return large;
   }
@@ -247,16 +262,14 @@ export class Stream {
     const large = this.enlarged();
     const { chunks } = large;
     const chunk = new DetachedValue(TypeCode.Stream, this.value.limits);
-    let full = chunks[chunks.length - 1];
+    const full = chunks[chunks.length - 1];
     // The copy has no spare room. A chunk with a long entry has little anyway.
     if (full.length < 2 * FULL_CHUNK_BYTES) {
-      const roomy = full;
-      full = chunks[chunks.length - 1] = roomy.copy();
-      large.partBytes += full.sizeBytes - roomy.sizeBytes;
-      roomy.free();
+      const tight = (chunks[chunks.length - 1] = full.copy());
+      large.partBytes += tight.sizeBytes - full.sizeBytes;
+      full.free();
     }
     chunk.splice(0, 0, Head.Bytes, 0);
-    copyBytes(full.bytes, full.start, chunk.bytes, chunk.start, Head.Nodes);
     setWord(chunk.bytes, chunk.start + Head.Nodes, 0);
     large.partBytes += chunk.sizeBytes;
     chunks.push(chunk);
@@ -275,11 +288,7 @@ export class Stream {
       addToWord(chunk.bytes, chunk.start + nodeAt + Node.Deleted, count);
     } else if (count < chunk.count || lastChunkIndex === 0)
       this.splice(chunk, nodeAt, nodeBytes, 0, -count, -1);
-    else {
-      const { lastId, maxDeletedId, entriesAdded } = this;
-      this.removeChunks(chunkIndex, 1);
-      this.setCounters(lastId, maxDeletedId, entriesAdded);
-    }
+    else this.removeChunks(chunkIndex, 1);
   }
 
   private removeChunks(first: number, count: number): void {

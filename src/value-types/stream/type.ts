@@ -26,7 +26,7 @@ export const STREAM: ValueType<Stream> = {
   encoding: () => 'stream',
   freeEffort(value) {
     const { nodeCount, groups } = new Stream(value);
-    return groups.inOrder().reduce((sum, { pending }) => sum + 1 + pending.size, nodeCount);
+    return Array.from(groups.values()).reduce((sum, { pending }) => sum + 1 + pending.size, nodeCount);
   },
   digest(value, digest) {
     const { cursor } = new Stream(value);

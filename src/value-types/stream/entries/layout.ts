@@ -23,7 +23,7 @@ import {
 } from '../../packed-elements.js';
 import { ID_BYTES, StreamId, type Uint64 } from '../stream-id.js';
 
-/** The positions in the head of a chunk. Only the last chunk has the valid ids and count of added entries. */
+/** The positions in the head of a chunk. Only a packed stream uses the ids and the count of added entries. */
 export const enum Head {
   LastId = 0,
   MaxDeletedId = 16,
@@ -107,7 +107,10 @@ export class NewEntry {
       (hasOwnFields ? EntryFlag.HasOwnFields : 0);
     let length = numberBytes(this.tag) + (isNarrow ? numberBytes(id.sequenceLow) : ID_BYTES);
     let listpackBytes = packedIntegerSize(0) + packedIntegerSize(hasOwnFields ? 2 * fields + 4 : fields + 3);
-    listpackBytes += differenceBytes(id.ms, baseId.ms) + differenceBytes(id.sequence, baseId.sequence);
+    listpackBytes +=
+      isNarrow && baseId.sequenceHigh === 0
+        ? packedIntegerSize(distanceMs) + packedIntegerSize(id.sequenceLow - (baseId.sequenceLow >>> 0))
+        : differenceBytes(id.ms, baseId.ms) + differenceBytes(id.sequence, baseId.sequence);
     if (hasOwnFields) {
       length += numberBytes(fields);
       listpackBytes += packedIntegerSize(fields);

@@ -21,6 +21,9 @@ const MOST_ROWS = 256;
 const PAGE_OBJECT_BYTES = 160;
 const NO_WORDS: Int32Array = new Int32Array(0);
 
+/** It is replaced before a table gets a page. */
+const NO_PAGES: Page[] = [];
+
 interface Page {
   readonly block: Buffer;
   readonly words: Int32Array;
@@ -37,7 +40,7 @@ export class SortedRows {
   at = 0;
   private pageIndex = 0;
   /** Only the page of an empty table has no rows. */
-  private pages: Page[] = [];
+  private pages = NO_PAGES;
 
   constructor(
     private readonly keyWords: number,
