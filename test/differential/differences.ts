@@ -49,8 +49,8 @@ const DATA_COMMANDS: readonly Difference[] = [
     changesState: true,
   },
   {
-    oracles: ['redis'],
-    reason: 'It does not know the id `+` of XREAD.',
+    oracles: ['redis', 'valkey9'],
+    reason: 'Redis 7.0 lacks the id `+` of XREAD. Valkey finds no entry for it when none has the last id.',
     subjects: [/^xread .*\+/i],
   },
   {

@@ -202,8 +202,7 @@ export const longStreams: Arbitrary<RandomCommand> = fc.oneof(
   command('xpending', longStream, group, '-', '+', '100', maybe(consumer)),
   // Here the entries that ACKED trims behind a kept one count for `max-deleted-entry-id`.
   only(['redis', 'valkey9'], command('xinfo', 'stream', longStream)),
-  // Valkey finds nothing when the last entry was deleted.
-  only(['redis8'], command('xread', 'streams', longStream, '+')),
+  command('xread', 'streams', longStream, '+'),
   {
     weight: 6,
     arbitrary: only(
