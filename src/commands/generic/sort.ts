@@ -151,7 +151,7 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
     for (let i = 0; i < count; i++) {
       if (i === 0) source.seek(first);
       else source.next();
-      collected.add(source.bytes, source.start, source.end, i);
+      collected.add(source.bytes, source.start, source.end, i, type === TypeCode.Set);
     }
   }
   if (isReversed) collected.sort(-1);

@@ -39,6 +39,8 @@ const CODE_LIMIT = 2 ** 54;
 const HALF_STEP = MAX_STEP / 2;
 const HALF_STEP_VALUES = 1 << HALF_STEP;
 const HALF_CODE_VALUES = 1 << MAX_STEP;
+/** The share of the finest stripe. It is a power of two, so multiplying by it equals Redis's division. */
+const FINEST_SHARE = 1 / HALF_CODE_VALUES;
 
 export function isOnGrid({ longitude, latitude }: Position): boolean {
   return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
@@ -63,7 +65,7 @@ function edgeOf(stripe: number, max: number, step: number): number {
 }
 
 function middleOf(stripe: number, max: number): number {
-  const middle = (edgeOf(stripe, max, MAX_STEP) + edgeOf(stripe + 1, max, MAX_STEP)) / 2;
+  const middle = (-max + stripe * FINEST_SHARE * (2 * max) + (-max + (stripe + 1) * FINEST_SHARE * (2 * max))) / 2;
   return middle > max ? max : middle;
 }
 
@@ -72,15 +74,14 @@ export function scoreOf(position: Position): number {
   return codeOf(cellOf(position, MAX_STEP));
 }
 
-/** The position of a score: the middle of its cell. */
-export function positionOf(score: number): Position {
+/** The position of a score: the middle of its cell. @param into an object to reuse */
+export function positionOf(score: number, into = { longitude: NaN, latitude: NaN }): Position {
   if (!(score > -1 && score < CODE_LIMIT)) return positionOfForeignScore(score);
   const high = (score / HALF_CODE_VALUES) | 0;
   const low = (score - high * HALF_CODE_VALUES) | 0;
-  return {
-    longitude: middleOf((evenBits(high >> 1) << HALF_STEP) | evenBits(low >> 1), MAX_LONGITUDE),
-    latitude: middleOf((evenBits(high) << HALF_STEP) | evenBits(low), MAX_LATITUDE),
-  };
+  into.longitude = middleOf((evenBits(high >> 1) << HALF_STEP) | evenBits(low >> 1), MAX_LONGITUDE);
+  into.latitude = middleOf((evenBits(high) << HALF_STEP) | evenBits(low), MAX_LATITUDE);
+  return into;
 }
 
 export function boundsOf({ longitudeStripe, latitudeStripe, step }: Cell): Bounds {

@@ -20,6 +20,9 @@ const MERCATOR_MAX = 20037726.37;
 /** The directions of a cell's neighbors, in search order. */
 const EAST = [0, 0, 0, 1, -1, 1, -1, 1, -1] as const;
 const NORTH = [0, 1, -1, 0, 0, 1, 1, -1, -1] as const;
+const EVERYWHERE: Bounds = { west: -Infinity, east: Infinity, south: -Infinity, north: Infinity };
+
+const candidate = { longitude: NaN, latitude: NaN };
 
 /**
  * Adds the members in an area to a list, with their distances as scores. Returns their own scores by item.
@@ -27,6 +30,7 @@ const NORTH = [0, 1, -1, 0, 0, 1, 1, -1, -1] as const;
  */
 export function search(set: SortedSet, area: Area, limit: number, found: ScoredList): number[] {
   const { bounds } = area;
+  const { west, east, south, north } = outerBoundsOf(bounds);
   const cell = centerCellOf(area);
   const own = boundsOf(cell);
   const side = 1 << (MAX_STEP - cell.step);
@@ -42,15 +46,31 @@ export function search(set: SortedSet, area: Area, limit: number, found: ScoredL
     const endScore = (code + 1) * side * side;
     let rank = set.countBefore(searched.atScore(code * side * side, false));
     for (const { size } = set; rank < size && found.size < limit; rank++) {
-      set.seekRank(rank);
-      if (set.score >= endScore) break;
-      const distance = area.distanceOf(positionOf(set.score));
+      const score = set.scoreAt(rank);
+      if (score >= endScore) break;
+      const position = positionOf(score, candidate);
+      const { longitude, latitude } = position;
+      if (longitude < west || longitude > east || latitude < south || latitude > north) continue;
+      const distance = area.distanceOf(position);
       if (distance < 0) continue;
+      set.seekRank(rank);
       found.add(set.bytes, set.start, set.end, distance);
-      scores.push(set.score);
+      scores.push(score);
     }
   }
   return scores;
+}
+
+/**
+ * Bounds outside of which no distance needs to be computed. The bounds of an area are an estimate, which is off by less than
+ * the margin if the area is small and does not cross the 180th meridian.
+ */
+function outerBoundsOf({ west, east, south, north }: Bounds): Bounds {
+  const width = east - west;
+  const height = north - south;
+  if (!(width >= 0 && width < 20 && height < 20 && west > -179 && east < 179)) return EVERYWHERE;
+  const margin = (width + height) / 100 + 1e-9;
+  return { west: west - margin, east: east + margin, south: south - margin, north: north + margin };
 }
 
 /** The cell of the center, at the finest step at which it covers the area together with its neighbors. */

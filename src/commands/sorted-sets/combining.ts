@@ -35,10 +35,12 @@ class Operand {
   end = 0;
   score = 1;
   readonly size: number;
+  readonly isSet: boolean;
   private rank = 0;
 
   constructor(private readonly set: SortedSet | MemberSet) {
     this.size = set.rewind().size;
+    this.isSet = !(set instanceof SortedSet);
   }
 
   next(): boolean {
@@ -49,7 +51,7 @@ class Operand {
       this.score = set.score;
     } else set.next();
     this.rank++;
-    this.bytes = set.bytes;
+    if (this.bytes !== set.bytes) this.bytes = set.bytes;
     this.start = set.start;
     this.end = set.end;
     return true;
@@ -80,7 +82,7 @@ export function unite({ operands, aggregate, hashSeed }: Combination, result: Sc
   for (const operand of bySize(operands)) {
     while (operand.next()) {
       const score = orZero(operand.weighted(aggregate));
-      const item = result.findOrAdd(operand.bytes, operand.start, operand.end, score, hashSeed);
+      const item = result.findOrAdd(operand, score, hashSeed);
       if (item !== -1) result.scores[item] = combine(aggregate, result.scores[item], score);
     }
   }
@@ -96,7 +98,7 @@ export function intersect({ operands, aggregate, limit }: Combination, result: S
     for (; i < operands.length && operands[i].find(smallest); i++)
       score = combine(aggregate, score, operands[i].weighted(aggregate));
     if (i < operands.length) continue;
-    result?.add(smallest.bytes, smallest.start, smallest.end, score);
+    result?.add(smallest.bytes, smallest.start, smallest.end, score, smallest.isSet);
     if (++count === limit) break;
   }
   return count;
@@ -114,9 +116,9 @@ export function subtract({ operands, hashSeed }: Combination, result: ScoredList
       auxiliary.clear(),
     );
   while (first.next()) {
-    let isKept = !usesUnion || auxiliary.findOrAdd(first.bytes, first.start, first.end, 0, hashSeed) === -1;
+    let isKept = !usesUnion || auxiliary.findOrAdd(first, 0, hashSeed) === -1;
     for (let i = 1; !usesUnion && isKept && i < operands.length; i++) isKept = !operands[i].find(first);
-    if (isKept) result.add(first.bytes, first.start, first.end, first.score);
+    if (isKept) result.add(first.bytes, first.start, first.end, first.score, first.isSet);
   }
   auxiliary.clear();
 }

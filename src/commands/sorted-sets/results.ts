@@ -2,10 +2,7 @@
 import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../../server/clients/client.js';
-import { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
-
-/** Members in an order: a sorted set after `rewind`, or a sorted ScoredList. */
-export type Ranked = Readonly<Pick<SortedSet, 'size' | 'bytes' | 'start' | 'end' | 'score' | 'seekRank'>>;
+import { SortedSet, type Ranked } from '../../value-types/sorted-set/sorted-set.js';
 
 /** Members alone, members and scores in turn, or an array for each member with its score. */
 export type Layout = 'members' | 'flat' | 'pairs';
@@ -35,7 +32,7 @@ export function writeMember(reply: ReplySink, source: Ranked, rank: number, layo
   if (layout !== 'members') reply.double(source.score);
 }
 
-/** A new sorted set of so many members from a rank on. They must be distinct, and in the order of a sorted set. */
+/** A new sorted set; see {@link SortedSet.fill}. */
 export function collect(
   { server }: Client,
   source: Ranked,
@@ -44,10 +41,6 @@ export function collect(
   longestBytes = 0,
 ): Value {
   const set = new SortedSet(new DetachedValue(TypeCode.SortedSet, server.keyspace.limits));
-  set.expect(count, longestBytes);
-  for (let i = rank; i < rank + count; i++) {
-    source.seekRank(i);
-    set.insert(source.bytes, source.start, source.end, source.score, true);
-  }
+  set.fill(source, rank, count, longestBytes);
   return set.value;
 }

@@ -1,8 +1,7 @@
 /**
  * Members with scores that a command collects and then sorts: the result of a union, of a search on the map or of SORT. It
- * takes no memory on V8's heap for each member. Long members are not copied, so their values must not change meanwhile.
+ * has no object for a member. Most members are not copied, so their values must not change meanwhile.
  */
-import { HashIndex } from '../../keyspace/store/hash-index.js';
 import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
 import { allocateBytes, compareRanges, copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { LONGEST_INTEGER } from '../../resp/number-bytes.js';
@@ -10,8 +9,18 @@ import { LONGEST_INTEGER } from '../../resp/number-bytes.js';
 /** Room for so many items is kept for the next command. */
 const KEPT_ITEMS = 2048;
 const CHUNK_BYTES = 32 * 1024;
+/** After so many changes of the buffer, short members are copied, because the list of buffers is on V8's heap. */
+const MOST_SOURCES = 1024;
+const FEWEST_SLOTS = 128;
 /** The merge sort begins with runs of this length, which it sorts by insertion. */
 const RUN_LENGTH = 8;
+
+interface Member {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+  readonly isSet: boolean;
+}
 
 export class ScoredList {
   size = 0;
@@ -30,28 +39,31 @@ export class ScoredList {
   /** The items by rank, and room for merging. */
   private order = new Int32Array(KEPT_ITEMS);
   private merged = new Int32Array(KEPT_ITEMS);
-  /** Short members are copied, because the digits of an integer in a set lie only in its handle. */
+  /** The copies of short members. */
   private chunk = allocateBytes(CHUNK_BYTES);
   private chunkUsed = 0;
-  private index: HashIndex | null = null;
+  /** An open-addressing table of a hash and an item plus one. It is reused, which a HashIndex cannot be. */
+  private slots = new Int32Array(4 * KEPT_ITEMS);
+  private slotCount = 0;
   private direction: 1 | -1 = 1;
   private comparesMembers = true;
 
   /** Empties the list, and lets go of all large buffers. */
   clear(): this {
     if (this.scores.length > KEPT_ITEMS) this.resize(KEPT_ITEMS, 0);
-    this.size = this.longestBytes = this.chunkUsed = 0;
+    this.size = this.slotCount = this.longestBytes = this.chunkUsed = 0;
     if (this.sources.length > 0) this.sources = [];
     this.bytes = NO_BYTES;
-    this.index = null;
+    if (this.slots.length > 4 * KEPT_ITEMS) this.slots = new Int32Array(4 * KEPT_ITEMS);
     return this;
   }
 
-  add(bytes: Buffer, start: number, end: number, score: number): void {
+  /** @param mayBeDigits the member is of a set, whose handle may show an integer in a buffer that it reuses */
+  add(bytes: Buffer, start: number, end: number, score: number, mayBeDigits = false): void {
     const item = this.size++;
     const length = end - start;
     if (item === this.scores.length) this.resize(2 * item, item);
-    if (length <= LONGEST_INTEGER) {
+    if (length <= LONGEST_INTEGER && (mayBeDigits || this.sources.length > MOST_SOURCES)) {
       if (this.chunkUsed + length > CHUNK_BYTES) {
         this.chunk = allocateBytes(CHUNK_BYTES);
         this.chunkUsed = 0;
@@ -72,19 +84,20 @@ export class ScoredList {
   }
 
   /** Returns the item of a member that this method has added before. Otherwise it adds the member and returns -1. */
-  findOrAdd(bytes: Buffer, start: number, end: number, score: number, seed: HashSeed): number {
-    const { ranges } = this;
-    const index = (this.index ??= new HashIndex());
+  findOrAdd({ bytes, start, end, isSet }: Member, score: number, seed: HashSeed): number {
+    if (2 * this.size >= this.slotCount) this.growSlots();
+    const { ranges, slots } = this;
+    const mask = this.slotCount - 1;
     const hash = hashBytes(bytes, start, end, seed);
-    for (let slot = index.find(hash, -1); slot !== -1; slot = index.find(hash, slot + 1)) {
-      const item = index.referenceAt(hash, slot) - 1;
-      const from = ranges[3 * item + 1];
-      const isSameLength = ranges[3 * item + 2] - from === end - start;
-      if (isSameLength && equalBytes(this.sources[ranges[3 * item]], from, bytes, start, end - start))
-        return item;
+    let slot = hash & mask;
+    for (; slots[2 * slot + 1] !== 0; slot = (slot + 1) & mask) {
+      const item = slots[2 * slot + 1] - 1;
+      if (slots[2 * slot] !== hash || ranges[3 * item + 2] - ranges[3 * item + 1] !== end - start) continue;
+      if (equalBytes(this.sources[ranges[3 * item]], ranges[3 * item + 1], bytes, start, end - start)) return item;
     }
-    this.add(bytes, start, end, score);
-    index.insert(hash, this.size);
+    this.add(bytes, start, end, score, isSet);
+    slots[2 * slot] = hash;
+    slots[2 * slot + 1] = this.size;
     return -1;
   }
 
@@ -108,6 +121,21 @@ export class ScoredList {
     this.start = ranges[3 * item + 1];
     this.end = ranges[3 * item + 2];
     this.score = this.scores[item];
+  }
+
+  private growSlots(): void {
+    const old = this.slotCount === 0 ? null : this.slots.slice(0, 2 * this.slotCount);
+    const count = (this.slotCount = Math.max(FEWEST_SLOTS, (this.slotCount < KEPT_ITEMS ? 4 : 2) * this.slotCount));
+    if (2 * count > this.slots.length) this.slots = new Int32Array(2 * count);
+    else this.slots.fill(0, 0, 2 * count);
+    const { slots } = this;
+    for (let i = 0; old !== null && i < old.length; i += 2) {
+      if (old[i + 1] === 0) continue;
+      let slot = old[i] & (count - 1);
+      while (slots[2 * slot + 1] !== 0) slot = (slot + 1) & (count - 1);
+      slots[2 * slot] = old[i];
+      slots[2 * slot + 1] = old[i + 1];
+    }
   }
 
   private sortRun(from: number, to: number): void {

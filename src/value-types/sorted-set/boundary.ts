@@ -5,9 +5,9 @@ class Boundary {
   /** NaN if only members are compared. All scores of the set must then be equal. */
   score = NaN;
   /** Whether members that compare equal are before the boundary. */
-  private followsEqual = false;
+  followsEqual = false;
   /** Null if only scores are compared. */
-  private bytes: Buffer | null = null;
+  bytes: Buffer | null = null;
   private start = 0;
   private end = 0;
 

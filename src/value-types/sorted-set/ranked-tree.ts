@@ -23,6 +23,8 @@ const SLOTS = 128;
 /** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
 const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
+/** A split at an end of the set gives the new end so many slots. With one, adding and popping in turn would split each time. */
+const END_SLOTS = 8;
 /** A slot has a score and an address. */
 const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
@@ -88,7 +90,8 @@ class Node {
 
   /** The child that has a rank; the last child for the rank after all members. */
   childAt(rank: number): number {
-    let low = 0;
+    if (rank < this.ends[0]) return 0;
+    let low = rank >= this.rankOf(this.count - 1) ? this.count - 1 : 0;
     for (let high = this.count - 1; low < high;) {
       const middle = (low + high) >> 1;
       if (this.ends[middle] <= rank) low = middle + 1;
@@ -97,11 +100,11 @@ class Node {
     return low;
   }
 
-  /** Follows a child that has gained or lost members. */
-  update(child: number, addedMembers: number): void {
+  /** Follows a child that has gained or lost the member at a rank of this node. */
+  update(child: number, rank: number, addedMembers: number): void {
     const { ends, count } = this;
     for (let i = child; i < count; i++) ends[i] += addedMembers;
-    this.copyFirstOf(child);
+    if (rank === this.rankOf(child)) this.copyFirstOf(child);
   }
 
   copyFirstOf(child: number): void {
@@ -154,8 +157,8 @@ export class RankedTree {
   insert(rank: number, score: number, address: number): void {
     const root = this.writableRoot();
     const { size } = root;
-    // An insertion at either end of the set is often followed by others beyond it, so the split leaves a full leaf behind.
-    const splitSlot = rank === size ? SLOTS - 1 : rank === 0 ? 1 : SLOTS / 2;
+    // An insertion at either end of the set is often followed by others beyond it, so the split leaves a leaf almost full.
+    const splitSlot = rank === size ? SLOTS - END_SLOTS : rank === 0 ? END_SLOTS : SLOTS / 2;
     const right = this.insertBelow(root, rank, score, address, splitSlot);
     if (right === null) return;
     this.root = this.newNode(false);
@@ -226,6 +229,7 @@ export class RankedTree {
   }
 
   private isBefore(address: number, boundary: Boundary): boolean {
+    if (boundary.bytes === null) return boundary.followsEqual;
     const { entries } = this;
     return boundary.follows(entries.bytesOf(address), entries.keyStart(address), entries.valueStart(address));
   }
@@ -251,7 +255,7 @@ export class RankedTree {
       address,
       splitSlot,
     );
-    node.update(child, 1);
+    node.update(child, rank, 1);
     if (right === null) return null;
     node.addChild(child + 1, right, node.ends[child]);
     node.ends[child] -= right.size;
@@ -271,7 +275,7 @@ export class RankedTree {
     const index = node.childAt(rank);
     const child = this.writableChild(node, index);
     this.removeBelow(child, rank - node.rankOf(index));
-    node.update(index, -1);
+    node.update(index, rank, -1);
     if (child.count === 0) this.removeChild(node, index, index);
     else if (child.count <= SPARSE && !this.join(node, index)) this.join(node, index - 1);
   }

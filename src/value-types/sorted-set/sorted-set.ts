@@ -20,6 +20,9 @@ export const IS_SKIP_LIST = 1;
 const MOST_PACKED_MEMBERS = 128;
 const MOST_PACKED_BYTES = 32 * 1024;
 
+/** Members in an order, such as a sorted set after `rewind`. */
+export type Ranked = Readonly<Pick<SortedSet, 'bytes' | 'start' | 'end' | 'score' | 'seekRank'>>;
+
 export class SortedSet {
   /** The current member. {@link find} gives only its score. */
   bytes = NO_BYTES;
@@ -35,7 +38,8 @@ export class SortedSet {
   constructor(readonly value: Value) {}
 
   get size(): number {
-    return this.value.size;
+    const { large } = this;
+    return large === null ? this.value.count : large.size;
   }
 
   find(member: Buffer, start: number, end: number): boolean {
@@ -87,6 +91,13 @@ export class SortedSet {
     this.score = scoreAt(bytes, this.end);
   }
 
+  /** The score at a rank, without reading the member. */
+  scoreAt(rank: number): number {
+    if (this.large !== null) return this.large.order.scoreAt(rank);
+    const { bytes } = this.value;
+    return scoreAt(bytes, elementEnd(bytes, this.positionOf(rank)));
+  }
+
   /** As {@link seekRank}, for scans: the positions of a large set do not depend on the scores. */
   seek(position: number): void {
     const { large } = this;
@@ -99,11 +110,9 @@ export class SortedSet {
   /** Chooses Redis's encoding for so many members, of which the longest has so many bytes. */
   expect(count: number, longestBytes: number): void {
     const { value } = this;
+    if (value.variant === IS_SKIP_LIST) return;
     const { zsetMaxListpackEntries, zsetMaxListpackValue } = value.limits;
-    if (
-      value.variant !== IS_SKIP_LIST &&
-      (count > zsetMaxListpackEntries || longestBytes > zsetMaxListpackValue)
-    )
+    if (count > zsetMaxListpackEntries || longestBytes > zsetMaxListpackValue)
       value.setVariant(IS_SKIP_LIST);
   }
 
@@ -113,7 +122,7 @@ export class SortedSet {
    */
   insert(member: Buffer, start: number, end: number, score: number, isLast = false): void {
     const { value } = this;
-    this.expect(value.size + 1, end - start);
+    this.expect(this.size + 1, end - start);
     const stored = this.stored(score);
     if (
       value.large === null &&
@@ -123,6 +132,16 @@ export class SortedSet {
     if (this.large !== null) return this.large.insert(member, start, end, stored, isLast);
     const at = isLast ? value.end : this.placeOf(member, start, end, score);
     this.insertPacked(at - value.start, member, start, end, stored);
+  }
+
+  /** Fills an empty set with so many members from a rank on. They must be distinct, and in the order of a sorted set. */
+  fill(source: Ranked, rank: number, count: number, longestBytes: number): void {
+    this.expect(count, longestBytes);
+    if (count > MOST_PACKED_MEMBERS) this.enlarge();
+    for (let i = rank; i < rank + count; i++) {
+      source.seekRank(i);
+      this.insert(source.bytes, source.start, source.end, source.score, true);
+    }
   }
 
   /** Changes the score of the member that {@link find} has found. The arguments name it again, outside of this set. */
