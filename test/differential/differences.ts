@@ -299,8 +299,8 @@ const CLUSTER: readonly Difference[] = [
     subjects: [/^CLUSTER INFO cluster_(slot_migration_|(voting_)?nodes_p?fail|stats_.*bytes_)/],
   },
   {
-    oracles: CURRENT_ORACLES,
-    reason: 'Their errors tell that they accept a pattern with the hash tag of the key.',
+    oracles: ['redis'],
+    reason: 'Later releases accept a pattern with the hash tag of the key, and their errors say so.',
     subjects: [/^in a cluster: SORT .* (BY|GET) /],
     onlyIn: / when keys formed by the pattern may be in different slots/g,
   },

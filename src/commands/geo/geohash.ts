@@ -65,7 +65,8 @@ function edgeOf(stripe: number, max: number, step: number): number {
 }
 
 function middleOf(stripe: number, max: number): number {
-  const middle = (-max + stripe * FINEST_SHARE * (2 * max) + (-max + (stripe + 1) * FINEST_SHARE * (2 * max))) / 2;
+  const middle =
+    (-max + stripe * FINEST_SHARE * (2 * max) + (-max + (stripe + 1) * FINEST_SHARE * (2 * max))) / 2;
   return middle > max ? max : middle;
 }
 

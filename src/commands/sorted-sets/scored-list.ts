@@ -93,7 +93,8 @@ export class ScoredList {
     for (; slots[2 * slot + 1] !== 0; slot = (slot + 1) & mask) {
       const item = slots[2 * slot + 1] - 1;
       if (slots[2 * slot] !== hash || ranges[3 * item + 2] - ranges[3 * item + 1] !== end - start) continue;
-      if (equalBytes(this.sources[ranges[3 * item]], ranges[3 * item + 1], bytes, start, end - start)) return item;
+      if (equalBytes(this.sources[ranges[3 * item]], ranges[3 * item + 1], bytes, start, end - start))
+        return item;
     }
     this.add(bytes, start, end, score, isSet);
     slots[2 * slot] = hash;
@@ -125,7 +126,10 @@ export class ScoredList {
 
   private growSlots(): void {
     const old = this.slotCount === 0 ? null : this.slots.slice(0, 2 * this.slotCount);
-    const count = (this.slotCount = Math.max(FEWEST_SLOTS, (this.slotCount < KEPT_ITEMS ? 4 : 2) * this.slotCount));
+    const count = (this.slotCount = Math.max(
+      FEWEST_SLOTS,
+      (this.slotCount < KEPT_ITEMS ? 4 : 2) * this.slotCount,
+    ));
     if (2 * count > this.slots.length) this.slots = new Int32Array(2 * count);
     else this.slots.fill(0, 0, 2 * count);
     const { slots } = this;

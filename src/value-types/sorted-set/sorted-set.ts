@@ -112,8 +112,7 @@ export class SortedSet {
     const { value } = this;
     if (value.variant === IS_SKIP_LIST) return;
     const { zsetMaxListpackEntries, zsetMaxListpackValue } = value.limits;
-    if (count > zsetMaxListpackEntries || longestBytes > zsetMaxListpackValue)
-      value.setVariant(IS_SKIP_LIST);
+    if (count > zsetMaxListpackEntries || longestBytes > zsetMaxListpackValue) value.setVariant(IS_SKIP_LIST);
   }
 
   /**

@@ -117,6 +117,9 @@ const DESCRIBED_DIFFERENTLY = [
   // Masters use it among themselves.
   'cluster|importslots',
   'debug',
+  // As in Valkey, the center is described as optional, because a polygon has none.
+  'geosearch',
+  'geosearchstore',
   'psync',
   'quit',
   'replconf',

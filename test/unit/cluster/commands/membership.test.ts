@@ -253,13 +253,20 @@ describe('other commands in a cluster', () => {
     expect(client.call('COPY', '{a}1', '{a}2', 'DB', 1)).toEqual(errorReply('ERR DB index is out of range'));
   });
 
-  it('cannot read keys by patterns', () => {
-    expect(client.call('SORT', 'a', 'BY', 'x*')).toEqual(
-      errorReply('ERR BY option of SORT denied in Cluster mode.'),
-    );
-    expect(client.call('SORT', 'a', 'GET', '#')).toEqual(
-      errorReply('ERR GET option of SORT denied in Cluster mode.'),
-    );
+  it('can read keys by patterns only in the slot of the sorted key', () => {
+    const denied = (option: string) =>
+      errorReply(
+        `ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`,
+      );
+    client.call('RPUSH', 'a', 'x', 'y');
+    client.call('MSET', '{a}x', 2, '{a}y', 1);
+    expect(client.call('SORT', 'a', 'BY', '{a}*', 'GET', '#', 'GET', '{a}*')).toEqual(['y', '1', 'x', '2']);
+    const stored = node.propagatedBy(() => client.call('SORT', 'a', 'BY', '{a}*', 'STORE', '{a}sorted'));
+    expect(stored).toEqual(['RPUSH {a}sorted y x']);
+    for (const pattern of ['x*', '{b}*', '*{a}', '{a*}', '{}{a}*']) {
+      expect(client.call('SORT', 'a', 'BY', pattern)).toEqual(denied('BY'));
+      expect(client.call('SORT', 'a', 'GET', pattern)).toEqual(denied('GET'));
+    }
   });
 
   it('show the cluster mode', () => {
