@@ -440,6 +440,26 @@ const DIRECTIVES: readonly Difference[] = [
   },
 ];
 
+const FILES: readonly Difference[] = [
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'Their checkers print whole paths, further counts, and lines of their log.',
+    subjects: [/^check-aof of /],
+    onlyIn:
+      /(?<=Checking RDB file )[^"]*\/|"(\[info\] \d+ (subexpires|functions)|[^"]*(slot migration log|Check RDB returned))[^"]*",/g,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Its checker takes its own snapshot for a file of commands.',
+    subjects: ['check-aof of its own log'],
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They embed a string together with its key, so the length of the key decides too.',
+    subjects: ['encoding of a loaded string'],
+  },
+];
+
 const DIFFERENCES = [
   DATA_COMMANDS,
   INFO_FIELDS,
@@ -448,6 +468,7 @@ const DIFFERENCES = [
   CLUSTER,
   SENTINEL,
   DIRECTIVES,
+  FILES,
 ].flat();
 
 function differencesOf(oracle: Oracle, subject: string): Difference[] {

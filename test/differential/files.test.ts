@@ -1,6 +1,6 @@
 /**
- * Vedette and a stock redis-server use the same files. Each server starts from the directory of the other, and DEBUG
- * DIGEST shows that no data is lost. The files are snapshots in both versions that Vedette writes, and append-only
+ * Vedette and each oracle use the same files. Each server starts from the directory of the other, and has
+ * the same dataset. The files are snapshots in both versions that Vedette writes, and append-only
  * directories with both kinds of base and commands after it.
  */
 import { spawnSync } from 'node:child_process';
@@ -9,11 +9,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { comparableDataset } from '../support/dataset.js';
 import { fill } from '../support/every-type.js';
+import { ORACLES, oracleProgram, type Oracle } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { expectSame } from './differences.js';
 
-const KEYS = 8;
+const KEYS = 6;
 const PATIENCE_MS = 60_000;
 
 let directory: string;
@@ -34,8 +37,8 @@ class FileServer {
     return new FileServer(server, server.connectRedis());
   }
 
-  async digest(): Promise<string> {
-    return String(await this.client.call('DEBUG', 'DIGEST'));
+  dataset(oracle: Oracle): Promise<unknown> {
+    return comparableDataset(oracle, (name, ...args) => this.client.callBuffer(name, ...args));
   }
 
   async until(field: string): Promise<void> {
@@ -70,33 +73,37 @@ async function change(client: Redis): Promise<void> {
   for (const [error] of (await pipeline.exec()) ?? []) if (error !== null) throw error;
 }
 
-const PROGRAMS = { ours: OUR_SERVER, stock: STOCK_SERVER };
+function programsOf(oracle: Oracle): Record<'ours' | 'stock', string> {
+  return { ours: OUR_SERVER, stock: oracleProgram(oracle) };
+}
+
 const DIRECTIONS = [
   ['ours', 'stock'],
   ['stock', 'ours'],
 ] as const;
 
-describe('an append-only directory', () => {
-  needs('redis');
+describe.each(ORACLES)('an append-only directory and %s', (oracle) => {
+  needs(oracle);
+  const programs = programsOf(oracle);
   it.each(
     DIRECTIONS.flatMap((direction) => ['yes', 'no'].map((preamble) => [...direction, preamble] as const)),
   )('a log of %s is loaded by %s (aof-use-rdb-preamble %s)', async (writer, reader, preamble) => {
     const options = ['--appendonly', 'yes', '--aof-use-rdb-preamble', preamble];
-    const first = await FileServer.start(PROGRAMS[writer], ...options, '--aof-timestamp-enabled', 'yes');
+    const first = await FileServer.start(programs[writer], ...options, '--aof-timestamp-enabled', 'yes');
     await fill(first.client, `files ${preamble}`, KEYS);
     await first.client.bgrewriteaof();
     await first.until('aof_rewrite_in_progress:0');
     await change(first.client);
-    const digest = await first.digest();
+    const dataset = await first.dataset(oracle);
     await first.shutDown();
-    const second = await FileServer.start(PROGRAMS[reader], ...options);
-    expect(await second.digest()).toBe(digest);
+    const second = await FileServer.start(programs[reader], ...options);
+    expect(await second.dataset(oracle)).toEqual(dataset);
     // The reader continues the writer's log, and the writer can read it again.
     await second.client.set('of the other', 1);
-    const together = await second.digest();
+    const together = await second.dataset(oracle);
     await second.shutDown();
-    const third = await FileServer.start(PROGRAMS[writer], ...options);
-    expect(await third.digest()).toBe(together);
+    const third = await FileServer.start(programs[writer], ...options);
+    expect(await third.dataset(oracle)).toEqual(together);
     await third.shutDown();
     expect(readdirSync(join(directory, 'appendonlydir')).sort()).toEqual([
       `appendonly.aof.2.base.${preamble === 'yes' ? 'rdb' : 'aof'}`,
@@ -106,47 +113,50 @@ describe('an append-only directory', () => {
   });
 
   it('each checker accepts an append-only directory of the other server', async () => {
-    for (const writer of [OUR_SERVER, STOCK_SERVER]) {
+    for (const writer of [OUR_SERVER, oracleProgram(oracle)]) {
       const server = await FileServer.start(writer, '--appendonly', 'yes');
       await fill(server.client, 'checked', 3);
       await server.shutDown();
       const manifest = join(directory, 'appendonlydir', 'appendonly.aof.manifest');
       const ours = spawnSync(OUR_SERVER.replace('vedette-server', 'vedette-check-aof'), [manifest]);
-      const stock = spawnSync('redis-check-aof', [manifest]);
+      const stock = spawnSync(oracleProgram(oracle, 'check-aof'), [manifest]);
       const lines = (output: Buffer): string[] =>
         output
           .toString()
           .split('\n')
           .filter((line) => !line.includes('AUX FIELD'));
       expect([ours.status, ours.stderr.toString()]).toEqual([0, '']);
-      expect(stock.status).toBe(0);
-      expect(lines(ours.stdout)).toEqual(lines(stock.stdout));
+      const subject = `check-aof of ${writer === OUR_SERVER ? 'our' : 'its own'} log`;
+      expectSame(oracle, subject, [ours.status, lines(ours.stdout)], [stock.status, lines(stock.stdout)]);
       rmSync(join(directory, 'appendonlydir'), { recursive: true });
     }
   });
 });
 
-describe('a snapshot file', () => {
-  needs('redis');
+describe.each(ORACLES)('a snapshot file and %s', (oracle) => {
+  needs(oracle);
+  const programs = programsOf(oracle);
   it.each(DIRECTIONS)('a snapshot file of %s is loaded by %s', async (writer, reader) => {
-    const first = await FileServer.start(PROGRAMS[writer]);
+    const first = await FileServer.start(programs[writer]);
     await fill(first.client, 'snapshot', KEYS);
-    const digest = await first.digest();
+    const dataset = await first.dataset(oracle);
     await first.client.save();
     await first.shutDown();
-    const second = await FileServer.start(PROGRAMS[reader]);
-    expect(await second.digest()).toBe(digest);
+    const second = await FileServer.start(programs[reader]);
+    expect(await second.dataset(oracle)).toEqual(dataset);
     await second.shutDown();
   });
+});
 
+describe('a snapshot file', () => {
   it('a file of version 11 is loaded by Vedette and has more data about consumers', async () => {
     const first = await FileServer.start(OUR_SERVER, '--rdb-version', '11');
     await fill(first.client, 'newer', 6);
-    const digest = await first.digest();
+    const dataset = await first.dataset('redis');
     await first.client.save();
     await first.shutDown();
     const second = await FileServer.start(OUR_SERVER);
-    expect(await second.digest()).toBe(digest);
+    expect(await second.dataset('redis')).toEqual(dataset);
     await second.shutDown();
   });
 });

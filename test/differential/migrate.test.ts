@@ -1,17 +1,18 @@
-/** Compares MIGRATE with that of Redis: its declaration, and its errors for bad arguments and unreachable targets. */
+/** Compares MIGRATE with that of each oracle: its declaration, and its errors for bad arguments and unreachable targets. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import type { RawClient } from '../support/running-server.js';
 import type { TestReply } from '../support/resp.js';
 
-describe('MIGRATE, compared with Redis', () => {
-  needs('redis');
+describe.each(ORACLES)('MIGRATE, compared with %s', (oracle) => {
+  needs(oracle);
   const servers: RunningServer[] = [];
   const clients: RawClient[] = [];
 
   beforeAll(async () => {
-    for (const program of [OUR_SERVER, STOCK_SERVER]) {
+    for (const program of [OUR_SERVER, oracleProgram(oracle)]) {
       const server = await RunningServer.start(program);
       servers.push(server);
       clients.push(await server.connect());

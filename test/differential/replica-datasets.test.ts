@@ -1,17 +1,20 @@
-/** A Redis replica of a Vedette master, and the reverse, have the master's dataset after random writes of every type. */
+/** An oracle as the replica of a Vedette master, and the reverse, have the master's dataset after random writes of every type. */
 import fc, { type Arbitrary } from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
+import { comparableDataset } from '../support/dataset.js';
+import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
-import { OUR_SERVER, RunningServer, STOCK_SERVER, type RawClient } from '../support/running-server.js';
+import { OUR_SERVER, RunningServer, type RawClient } from '../support/running-server.js';
 import { GROUPS } from './random/groups.js';
+import { sequencesFor } from './random/sequences.js';
 import type { RandomCommand } from './random/arguments.js';
 
 const SEQUENCES_PER_GROUP = 20;
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
 const LIMIT_MS = 20_000;
 
-describe('after random commands to the master', () => {
-  needs('redis');
+describe.each(ORACLES)('with %s, after random commands to the master', (oracle) => {
+  needs(oracle);
   const running: RunningServer[] = [];
 
   afterEach(async () => {
@@ -24,11 +27,11 @@ describe('after random commands to the master', () => {
     return { server, client: await server.connect() };
   }
 
-  const PROGRAMS = { Vedette: OUR_SERVER, Redis: STOCK_SERVER };
+  const PROGRAMS = { Vedette: OUR_SERVER, stock: oracleProgram(oracle) };
 
   for (const [masterProgram, replicaProgram] of [
-    ['Vedette', 'Redis'],
-    ['Redis', 'Vedette'],
+    ['Vedette', 'stock'],
+    ['stock', 'Vedette'],
   ] as const) {
     test(
       `a ${replicaProgram} replica has the dataset of its ${masterProgram} master`,
@@ -40,16 +43,17 @@ describe('after random commands to the master', () => {
         await until(async () => `${String(await replica.call('role'))}`.includes('connected'));
         const property = (command: Arbitrary<RandomCommand>): Promise<void> =>
           fc.assert(
-            fc.asyncProperty(
-              fc.array(command, { minLength: 1, maxLength: 120, size: 'max' }),
-              async (commands) => {
-                // Each sequence begins with an empty dataset and outside a transaction.
-                await master.pipeline([['reset'], ['flushall'], ...commands, ['reset']]);
-                await master.call('wait', '1', String(LIMIT_MS));
-                const wanted = await master.call('debug', 'digest');
-                expect(await replica.call('debug', 'digest')).toEqual(wanted);
-              },
-            ),
+            fc.asyncProperty(sequencesFor(oracle, command), async (commands) => {
+              // Each sequence begins with an empty dataset and outside a transaction.
+              await master.pipeline([['reset'], ['flushall'], ...commands, ['reset']]);
+              expect(await master.call('wait', '1', String(LIMIT_MS))).toBe(1);
+              const [wanted, found] = await Promise.all(
+                [master, replica].map((client) =>
+                  comparableDataset(oracle, (...request) => client.call(...request)),
+                ),
+              );
+              expect(found).toEqual(wanted);
+            }),
             { numRuns: SEQUENCES_PER_GROUP },
           );
         for (const command of Object.values(GROUPS)) await property(command);

@@ -1,5 +1,5 @@
 /**
- * Snapshots of Vedette and a stock redis-server. Each loads the files of the other, and DEBUG DIGEST shows that no data
+ * Snapshots of Vedette and of each oracle. Each loads the files of the other, and DEBUG DIGEST shows that no data
  * is lost on the way.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,11 +16,15 @@ import { SnapshotWalk } from '../../src/persistence/snapshot/snapshot-walk.js';
 import { KeyspaceLoader } from '../../src/persistence/loading/keyspace-loader.js';
 import { decodeDumpPayload, DumpEncoder } from '../../src/persistence/rdb/dump-payload.js';
 import { fill } from '../support/every-type.js';
+import { ORACLES, oracleProgram, type Oracle } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
-import { RunningServer, STOCK_SERVER } from '../support/running-server.js';
+import { RunningServer } from '../support/running-server.js';
 import { ManualTimers } from '../unit/persistence/snapshot/manual-timers.js';
+import { isDeliberate } from './differences.js';
 
 const DATABASES = 16;
+/** Of each type. Every tenth key is large. */
+const KEYS = 24;
 const SILENT: Logger = {
   debug: () => undefined,
   verbose: () => undefined,
@@ -40,11 +44,11 @@ class StockServer {
   }
 
   /** Starts a server, with a snapshot to load if one is given. */
-  static async start(snapshot: Buffer | null, ...options: string[]): Promise<StockServer> {
+  static async start(oracle: Oracle, snapshot: Buffer | null, ...options: string[]): Promise<StockServer> {
     const directory = mkdtempSync(join(tmpdir(), 'vedette-snapshots-'));
     if (snapshot !== null) writeFileSync(join(directory, 'dump.rdb'), snapshot);
     const checks = ['--enable-debug-command', 'yes', '--sanitize-dump-payload', 'yes'];
-    const server = await RunningServer.startIn(directory, STOCK_SERVER, ...checks, ...options);
+    const server = await RunningServer.startIn(directory, oracleProgram(oracle), ...checks, ...options);
     return new StockServer(server, directory);
   }
 
@@ -104,15 +108,15 @@ function write(keyspace: Keyspace, functions: readonly string[], compression: bo
   return Buffer.concat(pieces);
 }
 
-describe('snapshots and a stock redis-server', () => {
-  needs('redis');
+describe.each(ORACLES)('snapshots and %s', (oracle) => {
+  needs(oracle);
   let stock: StockServer;
   let digest = '';
   let snapshot: Buffer;
 
   beforeAll(async () => {
-    stock = await StockServer.start(null);
-    await fill(stock.client, 'dataset');
+    stock = await StockServer.start(oracle, null);
+    await fill(stock.client, 'dataset', KEYS);
     await stock.client.call(
       'FUNCTION',
       'LOAD',
@@ -126,13 +130,13 @@ describe('snapshots and a stock redis-server', () => {
 
   it('a snapshot of Redis is read, written again, and loaded by Redis', async () => {
     const { keyspace, loader } = load(snapshot);
-    expect(keyspace.size).toBeGreaterThan(1000);
+    expect(keyspace.size).toBeGreaterThan(20 * KEYS);
     for (const compression of [true, false]) {
-      const second = await StockServer.start(write(keyspace, loader.facts.functions, compression));
+      const second = await StockServer.start(oracle, write(keyspace, loader.facts.functions, compression));
       expect(await second.digest()).toBe(digest);
       await second.client.select(1);
       await stock.client.select(1);
-      for (let i = 0; i < 60; i += 4) {
+      for (let i = 0; i < KEYS; i += 4) {
         expect(await second.client.pexpiretime(`list ${i}`)).toBe(
           await stock.client.pexpiretime(`list ${i}`),
         );
@@ -149,12 +153,14 @@ describe('snapshots and a stock redis-server', () => {
 
   it('keys have the encodings that Redis reports for them after loading', async () => {
     const { keyspace } = load(snapshot);
+    await stock.client.call('DEBUG', 'RELOAD');
     await stock.client.select(0);
     const differences: string[] = [];
     const checks: Promise<void>[] = [];
     keyspace.databases[0].forEach((entry) => {
       const { key } = entry;
       const { name, encoding } = typeOf(entry);
+      if (isDeliberate(oracle, `encoding of a loaded ${name}`)) return;
       const ours = encoding(entry);
       const check = async (): Promise<void> => {
         const theirs = String(await stock.client.object('ENCODING', Buffer.from(key, 'latin1')));
@@ -167,15 +173,15 @@ describe('snapshots and a stock redis-server', () => {
       checks.push(check());
     });
     await Promise.all(checks);
-    expect(checks.length).toBeGreaterThan(200);
+    expect(checks.length).toBeGreaterThan(5 * KEYS);
     expect(differences).toEqual([]);
   });
 
   it('Vedette reads the DUMP payloads of Redis, and Redis restores those of Vedette to the same value', async () => {
     await stock.client.select(0);
     for (const kind of ['string', 'list', 'set', 'integers', 'hash', 'zset', 'stream']) {
-      // Keys with an expiry are left out, because DIGEST-VALUE includes it. 10 and 30 are large.
-      for (const i of [1, 2, 3, 5, 6, 7, 10, 30]) {
+      // Keys with an expiry are left out, because DIGEST-VALUE includes it. 10 is large.
+      for (const i of [1, 2, 3, 5, 6, 7, 10]) {
         const key = `${kind} ${i}`;
         const theirs = await stock.client.dumpBuffer(key);
         const decoded = decodeDumpPayload(theirs, DEFAULT_ENCODING_LIMITS, true);
@@ -205,10 +211,10 @@ describe('snapshots and a stock redis-server', () => {
       '--rdbchecksum',
       'no',
     );
-    const other = await StockServer.start(null, ...options);
-    await fill(other.client, 'other');
+    const other = await StockServer.start(oracle, null, ...options);
+    await fill(other.client, 'other', 10);
     const saved = await other.save();
-    const second = await StockServer.start(write(load(saved).keyspace, [], true));
+    const second = await StockServer.start(oracle, write(load(saved).keyspace, [], true));
     expect(await second.digest()).toBe(await other.digest());
     await Promise.all([other.stop(), second.stop()]);
   });

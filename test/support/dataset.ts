@@ -2,16 +2,23 @@
  * Describes a server's dataset in a form that is equal on all oracles. DEBUG DIGEST is not: Redis 7.0 and this server
  * digest a score with 17 digits, later servers with the fewest, and each server treats the expiry of fields in its own way.
  */
+import type { Oracle } from './oracles.js';
 import type { TestReply } from './resp.js';
 
 const SCRIPT = `#!lua flags=no-writes
 local function hash(key)
-  local fields = {}
-  for _, field in ipairs(redis.call('hkeys', key)) do
-    local expiry = redis.pcall('hpexpiretime', key, 'fields', 1, field)[1] or -1
-    fields[#fields + 1] = {field, redis.call('hget', key, field), expiry}
+  local items, fields = redis.call('hgetall', key), {}
+  for first = 1, #items, 2000 do
+    local names = {}
+    for i = first, math.min(first + 1999, #items), 2 do names[#names + 1] = items[i] end
+    local expiries = redis.pcall('hpexpiretime', key, 'fields', #names, unpack(names))
+    for i, name in ipairs(names) do fields[#fields + 1] = {name, items[first + 2 * i - 1], expiries[i] or -1} end
   end
   return fields
+end
+local function text(key)
+  local value = redis.call('get', key)
+  return #value > 1000 and redis.sha1hex(value) or value
 end
 local function zset(key)
   local items = redis.call('zrange', key, 0, -1, 'withscores')
@@ -19,7 +26,7 @@ local function zset(key)
   return items
 end
 local contents = {
-  string = function(key) return redis.call('get', key) end,
+  string = text,
   list = function(key) return redis.call('lrange', key, 0, -1) end,
   set = function(key) return redis.call('smembers', key) end,
   stream = function(key) return redis.call('xrange', key, '-', '+') end,
@@ -60,4 +67,18 @@ export function datasetOf(reply: unknown, times: 'exact' | 'presence' = 'exact')
     return JSON.stringify([database, name, type, expiry(expiresAtMs), shown]);
   });
   return lines.sort();
+}
+
+/**
+ * The dataset of a server that is compared with an oracle, or of the oracle itself. With Redis 7.0 it is the digest.
+ * @param call sends a request, and returns its reply with texts as Buffers or as byte strings
+ */
+export async function comparableDataset(
+  oracle: Oracle,
+  call: (name: string, ...args: string[]) => Promise<unknown>,
+): Promise<unknown> {
+  const asText = (reply: unknown): unknown =>
+    Array.isArray(reply) ? reply.map(asText) : Buffer.isBuffer(reply) ? reply.latin1Slice() : reply;
+  if (oracle === 'redis') return asText(await call('debug', 'digest'));
+  return datasetOf(asText(await call(...DATASET_REQUEST)));
 }
