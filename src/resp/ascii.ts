@@ -16,6 +16,9 @@ const NOT_ASCII = /[^\0-\x7f]/;
 /** Text from a file or from the embedding API may have such characters. */
 const WIDE_CHARACTER = /[^\0-\xff]/;
 
+/** V8 ends the process when an array grows to some times as many. */
+const MOST_WORDS = 2 ** 24;
+
 /** Strings longer than this are quoted in a buffer. */
 const LONGEST_JOINED = 1024;
 /** The length of `\xHH`. */
@@ -168,8 +171,8 @@ function hexDigit(code: number): number {
 
 /**
  * Splits a line into words as Redis does for inline commands and configuration files. Blanks separate words. Double
- * quotes allow the escapes \n \r \t \b \a \xHH, single quotes only \'. Returns null if quotes are unbalanced or a
- * closing quote is not followed by a blank.
+ * quotes allow the escapes \n \r \t \b \a \xHH, single quotes only \'. Returns null if quotes are unbalanced, if a
+ * closing quote is not followed by a blank, or if there are too many words.
  */
 export function splitWords(line: string): string[] | null {
   const words: string[] = [];
@@ -222,7 +225,7 @@ export function splitWords(line: string): string[] | null {
         i += 2;
       }
     }
-    words.push(word.finish());
+    if (words.push(word.finish()) > MOST_WORDS) return null;
   }
 }
 

@@ -1,4 +1,4 @@
-/** The compiler and `cjson` are recursive. They go as deep as the stack allows, and report its end as an error of the script. */
+/** The compiler, patterns and `cjson` are recursive. They go as deep as the stack allows, and report its end as an error of the script. */
 import { isError } from '../../platform/is-error.js';
 
 export function isStackOverflow(error: unknown): boolean {

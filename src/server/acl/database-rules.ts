@@ -14,6 +14,8 @@ export interface DatabaseScope {
 }
 
 const LIST_PREFIX = 'db=';
+/** Each number of a list takes many times the memory of its digits. */
+const MOST_LISTED = 1_000_000;
 
 const DATABASE_POSITIONS: ReadonlyMap<string, readonly number[]> = new Map([
   ['select', [1]],
@@ -42,8 +44,8 @@ export class DatabaseRules {
     if (isWord(rule, 'alldbs')) this.allowed = null;
     else if (isWord(rule, 'resetdbs')) this.allowed = [];
     else {
-      const words = rule.slice(LIST_PREFIX.length).split(',');
-      if (!words.every((word) => /^-?\d+$/.test(word))) return 'syntax';
+      const words = rule.slice(LIST_PREFIX.length).split(',', MOST_LISTED + 1);
+      if (words.length > MOST_LISTED || !words.every((word) => /^-?\d+$/.test(word))) return 'syntax';
       const indexes = words.map(Number);
       if (indexes.some((index) => index < 0 || index > INT_MAX)) return 'database-out-of-range';
       this.allowed = [...new Set(indexes)].sort((a, b) => a - b);

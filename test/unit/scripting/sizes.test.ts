@@ -104,6 +104,11 @@ describe('an argument that is far out', () => {
       'local t = {1, [0] = 0, [-5] = 5} table.insert(t, -1e15, 9) return t[2], t[1], t[0], t[-4], t[-5], t[-1e15]',
       '1 0 nil 5 nil 9',
     ],
+    [
+      'a pattern',
+      'return pcall(string.find, ("a"):rep(6000), ("a?"):rep(6000))',
+      'false pattern too complex',
+    ],
     ['tonumber', 'return tonumber(("1"):rep(1e6) .. "x"), tonumber("0x" .. ("f"):rep(1e6))', 'nil inf'],
     [
       'struct.unpack',

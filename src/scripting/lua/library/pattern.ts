@@ -1,14 +1,16 @@
 /** Matches Lua patterns: `%a`, `[set]`, `*+-?`, captures, `%b()`, `%f[set]`, `%1`. */
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
+import { isStackOverflow } from '../stack-overflow.js';
 import { substring } from '../strings.js';
 import type { LuaValue } from '../value.js';
 
 const MAX_CAPTURES = 32;
 const POSITION = -2;
 const UNCLOSED = -1;
-/** The limit of recursion. A deeper one could overflow the stack of JavaScript. */
+/** The limit of recursion. The stack of JavaScript may end before it. */
 const MAX_DEPTH = 5000;
+const TOO_COMPLEX = 'pattern too complex';
 
 interface Capture {
   start: number;
@@ -29,7 +31,11 @@ export class PatternMatch {
   at(position: number, patternStart: number): number {
     this.captures.length = 0;
     this.depth = 0;
-    return this.match(position, patternStart);
+    try {
+      return this.match(position, patternStart);
+    } catch (error) {
+      throw isStackOverflow(error) ? new LuaRuntimeError(TOO_COMPLEX) : error;
+    }
   }
 
   get captureCount(): number {
@@ -58,7 +64,7 @@ export class PatternMatch {
   }
 
   private match(from: number, patternFrom: number): number {
-    if (++this.depth > MAX_DEPTH) throw new LuaRuntimeError('pattern too complex');
+    if (++this.depth > MAX_DEPTH) throw new LuaRuntimeError(TOO_COMPLEX);
     try {
       return this.matchDefault(from, patternFrom);
     } finally {
