@@ -49,8 +49,8 @@ const DATA_COMMANDS: readonly Difference[] = [
     changesState: true,
   },
   {
-    oracles: ['redis'],
-    reason: 'It does not know the id `+` of XREAD.',
+    oracles: ['redis', 'valkey9'],
+    reason: 'Redis 7.0 lacks the id `+` of XREAD. Valkey finds no entry for it when none has the last id.',
     subjects: [/^xread .*\+/i],
   },
   {
@@ -299,8 +299,8 @@ const CLUSTER: readonly Difference[] = [
     subjects: [/^CLUSTER INFO cluster_(slot_migration_|(voting_)?nodes_p?fail|stats_.*bytes_)/],
   },
   {
-    oracles: CURRENT_ORACLES,
-    reason: 'Their errors tell that they accept a pattern with the hash tag of the key.',
+    oracles: ['redis'],
+    reason: 'Later releases accept a pattern with the hash tag of the key, and their errors say so.',
     subjects: [/^in a cluster: SORT .* (BY|GET) /],
     onlyIn: / when keys formed by the pattern may be in different slots/g,
   },
@@ -440,6 +440,26 @@ const DIRECTIVES: readonly Difference[] = [
   },
 ];
 
+const FILES: readonly Difference[] = [
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'Their checkers print whole paths, further counts, and lines of their log.',
+    subjects: [/^check-aof of /],
+    onlyIn:
+      /(?<=Checking RDB file )[^"]*\/|"(\[info\] \d+ (subexpires|functions)|[^"]*(slot migration log|Check RDB returned))[^"]*",/g,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Its checker takes its own snapshot for a file of commands.',
+    subjects: ['check-aof of its own log'],
+  },
+  {
+    oracles: CURRENT_ORACLES,
+    reason: 'They embed a string together with its key, so the length of the key decides too.',
+    subjects: ['encoding of a loaded string'],
+  },
+];
+
 const DIFFERENCES = [
   DATA_COMMANDS,
   INFO_FIELDS,
@@ -448,6 +468,7 @@ const DIFFERENCES = [
   CLUSTER,
   SENTINEL,
   DIRECTIVES,
+  FILES,
 ].flat();
 
 function differencesOf(oracle: Oracle, subject: string): Difference[] {
