@@ -5,7 +5,7 @@
 import type { Oracle } from './oracles.js';
 import type { TestReply } from './resp.js';
 
-const SCRIPT = `#!lua flags=no-writes
+const SCRIPT = `#!lua flags=no-writes,allow-cross-slot-keys
 local function hash(key)
   local items, fields = redis.call('hgetall', key), {}
   for first = 1, #items, 2000 do

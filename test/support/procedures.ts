@@ -27,6 +27,10 @@ export function send(member: Member, line: string): Promise<Reply> {
   return member.call(...line.split(' '));
 }
 
+export async function sendAll(member: Member, ...lines: string[]): Promise<void> {
+  for (const line of lines) await send(member, line);
+}
+
 export function waitFor(condition: () => Promise<boolean>): Promise<void> {
   return waitUntil(platform, LIMIT_MS, async () =>
     (await condition()) ? null : `not yet: ${String(condition)}`,

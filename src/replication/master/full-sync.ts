@@ -88,14 +88,8 @@ export class FullSync {
     if (this.snapshot !== null || this.context.source.isBusy) return;
     const waiting = this.planWaiting();
     if (waiting.size === 0) return;
-    const [
-      [
-        {
-          options: { filter },
-        },
-        plan,
-      ],
-    ] = waiting;
+    const [[first, plan]] = waiting;
+    const { filter } = first.options;
     const group = [...waiting]
       .filter(
         ([{ options }, other]) =>
