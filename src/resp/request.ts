@@ -25,6 +25,12 @@ const MOST_KEPT_ARGUMENTS = 1024;
 /** One for each bit of a positive small integer. */
 export const MOST_HASHED_ARGUMENTS = 30;
 
+/** The kept copies of short commands share small pages, because a new buffer costs more than a command. */
+const PAGE_BYTES = 2048;
+const LONGEST_PAGED_BYTES = 256;
+let page = NO_BYTES;
+let pageUsedBytes = PAGE_BYTES;
+
 export class Request {
   buffer = NO_BYTES;
   /** The number of arguments, including the name of the command. */
@@ -94,9 +100,16 @@ export class Request {
     if (this.isKept) return this;
     const kept = new Request();
     const sizeBytes = this.end - this.start;
-    const buffer = allocateBytes(sizeBytes);
-    copyBytes(this.buffer, this.start, buffer, 0, sizeBytes);
-    kept.locate(buffer, 0, sizeBytes);
+    const isShort = sizeBytes <= LONGEST_PAGED_BYTES;
+    if (isShort && pageUsedBytes + sizeBytes > PAGE_BYTES) {
+      page = allocateBytes(PAGE_BYTES);
+      pageUsedBytes = 0;
+    }
+    const buffer = isShort ? page : allocateBytes(sizeBytes);
+    const start = isShort ? pageUsedBytes : 0;
+    if (isShort) pageUsedBytes += sizeBytes;
+    copyBytes(this.buffer, this.start, buffer, start, sizeBytes);
+    kept.locate(buffer, start, start + sizeBytes);
     kept.isKept = true;
     return kept;
   }

@@ -9,7 +9,7 @@
 import type { Database } from '../../keyspace/database.js';
 import type { Entry } from '../../keyspace/entry.js';
 import { Deque } from '../../keyspace/store/deque.js';
-import type { TypeCode } from '../../keyspace/value.js';
+import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
@@ -213,18 +213,19 @@ export class Blocking {
     const { database, key } = queue;
     const { keyHolds, dispatcher } = this.server;
     queue.isReady = false;
-    let entry = liveEntry(database, key);
+    const entry = database.named(key);
+    let type = liveType(entry);
     for (let waiter = queue.first; waiter !== null; waiter = waiter.next) {
       // The first clients may have taken all elements. The others then cost nothing.
-      if (entry === undefined && queue.deletionWaiterCount === 0) return;
+      if (type === TypeCode.None && queue.deletionWaiterCount === 0) return;
       const state = waiter.client.blocked;
       if (state === null || state.command === null) continue;
-      if (entry?.type !== state.type) {
+      if (type !== state.type) {
         if (!waiter.wakesOnDelete) continue;
       } else if (state.keepsWaiting?.(entry) === true) continue;
       if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
       dispatcher.executeAgain(waiter.client, state);
-      entry = liveEntry(database, key);
+      type = liveType(entry.locateText(database.table, key));
     }
   }
 
@@ -237,8 +238,7 @@ export class Blocking {
   }
 }
 
-/** A key that has not expired. The key is not deleted, and the access is not counted. */
-function liveEntry(database: Database, key: string): Entry | undefined {
-  const entry = database.get(key);
-  return entry === undefined || entry.isExpired ? undefined : entry;
+/** An expired key counts as missing. It is not deleted, and the access is not counted. */
+function liveType(entry: Entry): TypeCode {
+  return entry.isExpired ? TypeCode.None : entry.type;
 }
