@@ -83,11 +83,12 @@ function pickCount({ reply }: Client, request: Request, doubled: boolean): numbe
 
 /** `count` different positions below `size`, in ascending order; `count` is at most `size`. */
 export function distinctPositions(random: Randomness, size: number, count: number): number[] {
+  if (count <= SHORT_LIST && count < size) return fewPositions(random, size, count);
   const positions: number[] = [];
   if (count * DRAWN_SHARE <= size) {
     while (positions.length < count) {
       for (let i = positions.length; i < count; i++) positions.push(random.integer(size));
-      sortAscending(positions);
+      positions.sort((a, b) => a - b);
       let distinct = 1;
       for (let i = 1; i < count; i++)
         if (positions[i] !== positions[i - 1]) positions[distinct++] = positions[i];
@@ -103,12 +104,15 @@ export function distinctPositions(random: Randomness, size: number, count: numbe
   return positions;
 }
 
-function sortAscending(numbers: number[]): void {
-  if (numbers.length > SHORT_LIST) return void numbers.sort((a, b) => a - b);
-  for (let i = 1; i < numbers.length; i++) {
-    const moved = numbers[i];
-    let to = i;
-    for (; to > 0 && numbers[to - 1] > moved; to--) numbers[to] = numbers[to - 1];
-    numbers[to] = moved;
+/** Draws each position among those that are still free, and inserts it in order. */
+function fewPositions(random: Randomness, size: number, count: number): number[] {
+  const positions = new Array<number>(count);
+  for (let drawn = 0; drawn < count; drawn++) {
+    const rank = random.integer(size - drawn);
+    let to = drawn;
+    // `positions[i] - i` free positions lie below `positions[i]`.
+    for (; to > 0 && positions[to - 1] - (to - 1) > rank; to--) positions[to] = positions[to - 1];
+    positions[to] = rank + to;
   }
+  return positions;
 }

@@ -102,18 +102,21 @@ export function scanCollection<Handle extends Scannable>(
   if (options === null) return;
   const end = large === null || cursor === 0 || cursor > size ? size : cursor;
   const start = large === null ? 0 : Math.max(0, end - options.count);
-  const found: number[] = [];
-  const takesAll = options.pattern === null && handle.hasExpired !== true;
-  handle.rewind();
-  for (let position = start; position < end; position++) {
-    if (!takesAll) handle.seek(position);
-    if (takesAll || matches(handle, options)) found.push(position);
+  let found: number[] | null = null;
+  if (options.pattern !== null || handle.hasExpired === true) {
+    found = [];
+    handle.rewind();
+    for (let position = start; position < end; position++) {
+      handle.seek(position);
+      if (matches(handle, options)) found.push(position);
+    }
   }
+  const count = found?.length ?? end - start;
   const withValues = own !== null && options.withValues;
-  writeScanHead(client, start, withValues ? 2 * found.length : found.length);
+  writeScanHead(client, start, withValues ? 2 * count : count);
   handle.rewind();
-  for (const position of found) {
-    handle.seek(position);
+  for (let i = 0; i < count; i++) {
+    handle.seek(found === null ? start + i : found[i]);
     write(client, handle, withValues);
   }
 }

@@ -95,8 +95,11 @@ function subtract(sets: MemberSet[]): number[] {
 function select(sets: readonly MemberSet[], isInOthers: boolean, limit: number): number[] {
   const first = sets[0];
   const positions: number[] = [];
-  for (let position = 0, { size } = first; position < size && positions.length < limit; position++) {
-    let i = 1;
+  const { size } = first;
+  const inSecond = sets.length > 1 && limit >= size ? first.markCommon(sets[1]) : null;
+  for (let position = 0; position < size && positions.length < limit; position++) {
+    if (inSecond !== null && (inSecond[position] === 1) !== isInOthers) continue;
+    let i = inSecond === null ? 1 : 2;
     while (i < sets.length && sets[i].hasMemberOf(first, position) === isInOthers) i++;
     if (i === sets.length) positions.push(position);
   }

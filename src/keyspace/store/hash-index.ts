@@ -187,6 +187,14 @@ export class HashIndex {
     }
   }
 
+  /** Visits the references whose hashes another index has too. It reads both indexes nearly in the order of their memory. */
+  forEachAlsoIn(other: HashIndex, visit: (hash: number, reference: number) => void): void {
+    for (const { cells, slotMask } of this.segments) {
+      for (let i = 0; i <= 2 * slotMask; i += 2)
+        if (cells[i + 1] !== 0 && other.find(cells[i], -1) !== -1) visit(cells[i], cells[i + 1]);
+    }
+  }
+
   /** The reference in a slot that {@link find} returned for this hash. */
   referenceAt(hash: number, slot: number): number {
     return this.directory[hash >>> this.directoryShift].cells[2 * slot + 1];

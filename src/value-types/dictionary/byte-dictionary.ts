@@ -58,6 +58,23 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return this.findHashed(hashBytes(bytes, start, start + length, this.hashSeed), bytes, start, length);
   }
 
+  /** For each position: 1 if another dictionary with the same seed has the key too. It needs no hashing. */
+  markCommon(other: ByteDictionary): Uint8Array {
+    const { entries } = this;
+    const marks = new Uint8Array(this.size);
+    this.index.forEachAlsoIn(other.index, (hash, reference) => {
+      const address = reference - 1;
+      const found = other.findHashed(
+        hash,
+        entries.bytesOf(address),
+        entries.keyStart(address),
+        entries.keyLength(address),
+      );
+      if (found !== NO_ENTRY) marks[entries.positionOf(address)] = 1;
+    });
+    return marks;
+  }
+
   hashOfBytes(bytes: Buffer, start: number, end: number): number {
     return hashBytes(bytes, start, end, this.hashSeed);
   }

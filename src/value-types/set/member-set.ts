@@ -84,6 +84,11 @@ export class MemberSet {
     return this.has(other.bytes, other.start, other.end);
   }
 
+  /** For each position: 1 if another set has the member too. Null unless both are large, where this is the faster way. */
+  markCommon({ dictionary }: MemberSet): Uint8Array | null {
+    return dictionary === null ? null : (this.dictionary?.markCommon(dictionary) ?? null);
+  }
+
   /** Chooses the encoding of an empty set as Redis does, from the number of members that will be added. */
   expect(count: number, areIntegers: boolean): void {
     const { setMaxIntsetEntries, setMaxListpackEntries } = this.value.limits;

@@ -36,6 +36,16 @@ describe('a push', () => {
     expect(pusher.call('exists', 'list')).toBe(0);
   });
 
+  test('a push serves the remaining clients in order after others have left the queue', () => {
+    const clients = ['a', 'b', 'c', 'd', 'e'].map(() => waiting('blpop', 'list', 'list', 0));
+    for (const index of [2, 0, 4]) clients[index].close();
+    const last = waiting('blpop', 'list', 0);
+    pusher.call('rpush', 'list', '1', '2', '3', '4');
+    const elements = [clients[1], clients[3], last].map((client) => client.replies());
+    expect(elements).toEqual([[['list', '1']], [['list', '2']], [['list', '3']]]);
+    expect(pusher.call('info', 'clients')).toContain('total_blocking_keys:0\r');
+  });
+
   test('a push is an execution unit of its own, and so is each served client', () => {
     waiting('blpop', 'list', 0);
     waiting('brpop', 'list', 0);
