@@ -5,8 +5,10 @@
 import { digestOfEntry } from '../../commands/debug/digest.js';
 import type { Database } from '../../keyspace/database.js';
 import type { Entry } from '../../keyspace/entry.js';
+import { NEVER } from '../../keyspace/store/time-queue.js';
 import { TypeCode } from '../../keyspace/value.js';
 import { Digest } from '../../value-types/digest.js';
+import { Hash } from '../../value-types/hash/hash.js';
 import { typeOf } from '../../value-types/index.js';
 import { MIN_ID } from '../../value-types/stream/stream-id.js';
 import { Stream } from '../../value-types/stream/stream.js';
@@ -15,12 +17,12 @@ import { NodeHashing } from '../../platform/node/hashing.js';
 import type { Hashing } from '../../platform/platform.js';
 
 export function digestOfDataset(databases: readonly Database[]): string {
-  return digestOf(databases, () => true);
+  return digestOf(databases, false);
 }
 
-/** Covers only the keys that do not expire. */
+/** Covers only the keys and fields that do not expire. */
 export function digestOfLasting(databases: readonly Database[]): string {
-  return digestOf(databases, ({ expiresAtMs }) => expiresAtMs === null);
+  return digestOf(databases, true);
 }
 
 /** Describes the first key in which two datasets differ. */
@@ -43,22 +45,42 @@ function textsOf(databases: readonly Database[]): Map<string, string> {
   return texts;
 }
 
-function digestOf(databases: readonly Database[], counts: (entry: Entry) => boolean): string {
+function digestOf(databases: readonly Database[], onlyLasting: boolean): string {
   const hash = new FastHashing();
   const digest = new Digest(hash);
   for (const database of databases) {
     database.forEach((entry) => {
-      if (counts(entry)) digest.fold(`${database.index} ${entry.key} ${textOf(entry, hash)}`);
+      if (onlyLasting && !lasts(entry)) return;
+      digest.fold(`${database.index} ${entry.key} ${textOf(entry, hash, onlyLasting)}`);
     });
   }
   return digest.toHex();
 }
 
-function textOf(entry: Entry, hash: Hashing): string {
-  const { expiresAtMs } = entry;
+function lasts(entry: Entry): boolean {
+  if (entry.expiresAtMs !== null) return false;
+  if (entry.type !== TypeCode.Hash) return true;
+  for (const fields = new Hash(entry); fields.next();) if (fields.expiresAtMs === NEVER) return true;
+  return false;
+}
+
+function textOf(entry: Entry, hash: Hashing, onlyLasting = false): string {
+  const content = contentOf(entry, hash, onlyLasting);
+  return `${typeOf(entry).name} ${content} ${entry.expiresAtMs ?? 'lasting'} ${textOfGroups(entry)}`;
+}
+
+function contentOf(entry: Entry, hash: Hashing, onlyLasting: boolean): string {
   // Most values are short strings, and their bytes are cheaper than their digest.
-  const content = entry.type === TypeCode.String ? stringOf(entry) : digestOfEntry(entry, hash);
-  return `${typeOf(entry).name} ${content} ${expiresAtMs ?? 'lasting'} ${textOfGroups(entry)}`;
+  if (entry.type === TypeCode.String) return stringOf(entry);
+  if (entry.type !== TypeCode.Hash) return digestOfEntry(entry, hash);
+  const digest = new Digest(hash);
+  for (const fields = new Hash(entry); fields.next();) {
+    const { bytes, expiresAtMs } = fields;
+    if (onlyLasting && expiresAtMs !== NEVER) continue;
+    const field = bytes.latin1Slice(fields.fieldStart, fields.fieldEnd);
+    digest.fold(`${field} ${expiresAtMs} ${bytes.latin1Slice(fields.valueStart, fields.valueEnd)}`);
+  }
+  return digest.toHex();
 }
 
 /**

@@ -15,6 +15,7 @@ const KEYS_OF_A_TYPE = 3;
 /** Enough elements that a snapshot writes the value in pieces. */
 const MANY = 400;
 const LONGEST = 3000;
+const LIFETIMES_MS = [1, 50, 500, 3000];
 
 type Command = readonly string[];
 
@@ -68,7 +69,7 @@ const SETS: readonly Draw[] = [
 ];
 
 const HASHES: readonly Draw[] = [
-  one((random, key) => ['HSET', key('hash'), number(random, 40), text(random)]),
+  (random, key) => setField(key('hash'), between(random, 0, 40), text(random)),
   one((random, key) => ['HINCRBY', key('hash'), 'count', number(random, 9)]),
   one((random, key) => ['HDEL', key('hash'), number(random, 40)]),
   one((random, key) => [
@@ -77,6 +78,22 @@ const HASHES: readonly Draw[] = [
     ...Array.from({ length: MANY }, () => [number(random, LONGEST), text(random)]).flat(),
   ]),
 ];
+
+/** The field's number decides about its expiry, and about that of the counter. */
+function setField(hash: string, field: number, value: string): readonly Command[] {
+  const lifetimeMs = String(LIFETIMES_MS[(field >> 3) % LIFETIMES_MS.length]);
+  const set = ['HSET', hash, String(field), value];
+  switch (field % 8) {
+    case 1:
+      return [['HSETEX', hash, 'PX', lifetimeMs, 'FIELDS', '1', String(field), value]];
+    case 2:
+      return [set, ['HPEXPIRE', hash, lifetimeMs, 'LT', 'FIELDS', '2', String(field), 'count']];
+    case 3:
+      return [set, ['HGETEX', hash, 'PERSIST', 'FIELDS', '2', String(field - 1), 'count']];
+    default:
+      return [set];
+  }
+}
 
 const SORTED_SETS: readonly Draw[] = [
   one((random, key) => ['ZADD', key('zset'), number(random, 100), number(random, 60)]),
@@ -143,5 +160,5 @@ function number(random: Randomness, most: number): string {
 }
 
 function lifetime(random: Randomness): string {
-  return String(oneOf(random, [1, 50, 500, 3000]));
+  return String(oneOf(random, LIFETIMES_MS));
 }
