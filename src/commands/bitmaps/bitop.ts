@@ -1,7 +1,7 @@
 /** BITOP. The result takes in one source after the other, and zeros follow the end of each string. */
 import { DELETED, keyEvent } from '../../keyspace/key-events.js';
 import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
@@ -41,6 +41,13 @@ const CLASSIC = ['and', 'or', 'xor', 'not'] as const;
 const OPERATIONS = [...CLASSIC, 'diff', 'diff1', 'andor', 'one'] as const;
 type Operation = (typeof OPERATIONS)[number];
 
+/** From this length on, words of 64 bits save more time than their views cost. */
+const FEWEST_LONG_BYTES = 256;
+/** A source may begin at any byte, so its pieces are copied to where they can be read as such words. */
+const piece = allocateBytes(16 * 1024);
+const pieceWords = new BigInt64Array(piece.buffer, piece.byteOffset, piece.length / 8);
+const terms = new BigInt64Array(3);
+
 function bitop(client: Client, request: Request): void {
   const { reply, database } = client;
   let index = 0;
@@ -72,7 +79,7 @@ function bitop(client: Client, request: Request): void {
 }
 
 /** Returns false after an error. */
-function compute(client: Client, request: Request, operation: Operation, result: Value): boolean {
+function compute(client: Client, request: Request, operation: Operation, result: DetachedValue): boolean {
   const { keyspace } = client.database;
   // For ONE the bits that are set in several sources; otherwise those that are set in a source after the first.
   let others: DetachedValue | null = null;
@@ -113,7 +120,7 @@ function joined(first: DetachedValue | null, second: DetachedValue): DetachedVal
   return first;
 }
 
-function combine(target: Value, source: Value, gate: Gate): void {
+function combine(target: DetachedValue, source: Value, gate: Gate): void {
   const { length, start: sourceStart } = source;
   padTo(target, length);
   const { bytes, start } = target;
@@ -122,7 +129,7 @@ function combine(target: Value, source: Value, gate: Gate): void {
   const first = (gate << 31) >> 31;
   const second = (gate << 30) >> 31;
   const both = (gate << 29) >> 31;
-  let i = 0;
+  let i = length < FEWEST_LONG_BYTES ? 0 : combineLong(target, source, first, second, both);
   for (; i + 4 <= length; i += 4) {
     const a = to.getInt32(start + i, true);
     const b = from.getInt32(sourceStart + i, true);
@@ -133,4 +140,39 @@ function combine(target: Value, source: Value, gate: Gate): void {
     bytes[start + i] = (a & first) ^ (from.getUint8(sourceStart + i) & (second ^ (a & both)));
   }
   if (first === 0 && length < target.length) bytes.fill(0, start + length, target.end);
+}
+
+/**
+ * V8 compiles the bitwise operators on the elements of a BigInt64Array to single instructions. That does not hold for shifts,
+ * so counting and HyperLogLogs cannot use them.
+ * @param target its bytes are a block, which begins at a multiple of eight
+ * @returns the number of bytes that are done
+ */
+function combineLong(
+  { bytes }: DetachedValue,
+  source: Value,
+  first: number,
+  second: number,
+  both: number,
+): number {
+  const words = new BigInt64Array(bytes.buffer, bytes.byteOffset, Math.floor(source.length / 8));
+  terms[0] = first === 0 ? 0n : -1n;
+  terms[1] = second === 0 ? 0n : -1n;
+  terms[2] = both === 0 ? 0n : -1n;
+  for (let done = 0; done < words.length; done += pieceWords.length) {
+    const count = Math.min(words.length - done, pieceWords.length);
+    copyBytes(source.bytes, source.start + done * 8, piece, 0, count * 8);
+    combinePiece(words, done, count);
+  }
+  return words.length * 8;
+}
+
+function combinePiece(words: BigInt64Array, start: number, count: number): void {
+  const first = terms[0];
+  const second = terms[1];
+  const both = terms[2];
+  for (let i = 0; i < count; i++) {
+    const a = words[start + i];
+    words[start + i] = (a & first) ^ (pieceWords[i] & (second ^ (a & both)));
+  }
 }

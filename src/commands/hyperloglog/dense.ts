@@ -12,7 +12,6 @@ const HIGH_BITS = 0x82_08_20;
 
 /** How often each pair of values occurs in neighbouring registers. Counting pairs halves the writes to memory. */
 const pairCounts = new Int32Array(64 * 64);
-const histogram = new Int32Array(64);
 
 export function registerAt(bytes: Buffer, start: number, index: number): number {
   const at = start + ((index * 6) >> 3);
@@ -20,15 +19,15 @@ export function registerAt(bytes: Buffer, start: number, index: number): number 
   return ((shift > 2 ? bytes[at] | (bytes[at + 1] << 8) : bytes[at]) >> shift) & 63;
 }
 
-/** Returns false if the register has this value or a greater one. */
-export function raiseDense(bytes: Buffer, start: number, index: number, value: number): boolean {
+/** Gives a register a value unless it has a greater one. Returns the value that it had. */
+export function raiseDense(bytes: Buffer, start: number, index: number, value: number): number {
   const old = registerAt(bytes, start, index);
-  if (old >= value) return false;
+  if (old >= value) return old;
   const at = start + ((index * 6) >> 3);
   const change = (old ^ value) << ((index * 6) & 7);
   bytes[at] ^= change;
   if (change > 0xff) bytes[at + 1] ^= change >> 8;
-  return true;
+  return old;
 }
 
 /** The first index of the next group that has a register above zero, from the first index of a group on. */
@@ -76,20 +75,15 @@ function greaterOfFour(a: number, b: number): number {
   return (b ^ (different & ((aReaches << 1) - (aReaches >> 5)))) & 0xff_ff_ff;
 }
 
-/** The number of registers for each value, in an array that the next call overwrites. */
-export function histogramOf(bytes: Buffer, start: number): Int32Array {
+/** Counts the registers with each value. */
+export function countValues(bytes: Buffer, histogram: Int32Array): void {
   const view = viewOf(bytes);
   const counts = pairCounts;
-  let emptyGroups = 0;
   let seen = 0;
-  for (let at = start, end = start + DENSE_BYTES; at < end; at += GROUP_BYTES) {
+  for (let at = 0; at < DENSE_BYTES; at += GROUP_BYTES) {
     const first = view.getInt32(at, true);
     const middle = view.getInt32(at + 4, true);
     const last = view.getInt32(at + 8, true);
-    if ((first | middle | last) === 0) {
-      emptyGroups++;
-      continue;
-    }
     const second = (first >>> 24) | (middle << 8);
     const third = (middle >>> 16) | (last << 16);
     seen |= first | second | third | (last >>> 8);
@@ -102,7 +96,7 @@ export function histogramOf(bytes: Buffer, start: number): Int32Array {
     counts[(last >> 8) & 0xfff]++;
     counts[last >>> 20]++;
   }
-  histogram.fill(0)[0] = emptyGroups * GROUP_REGISTERS;
+  histogram.fill(0);
   const greatest = (seen | (seen >> 6) | (seen >> 12) | (seen >> 18)) & 63;
   for (let high = 0; high <= greatest; high++) {
     for (let low = 0; low <= greatest; low++) {
@@ -113,5 +107,4 @@ export function histogramOf(bytes: Buffer, start: number): Int32Array {
       histogram[low] += count;
     }
   }
-  return histogram;
 }

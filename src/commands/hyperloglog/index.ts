@@ -2,7 +2,7 @@
 import type { Entry } from '../../keyspace/entry.js';
 import { keyEvent } from '../../keyspace/key-events.js';
 import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
-import { allocateBytes, copyBytes, scratchBytesOf } from '../../resp/byte-ranges.js';
+import { allocateBytes, scratchBytesOf } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
@@ -10,14 +10,12 @@ import { padTo } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { asType, writeAs } from '../lookups.js';
-import { histogramOf, mergeDense, raiseDense, registerAt } from './dense.js';
-import { estimate } from './estimate.js';
+import { raiseDense, registerAt } from './dense.js';
 import { hashElement } from './hash.js';
 import {
   cacheCardinality,
   cachedCardinality,
   DENSE_BYTES,
-  Encoding,
   HEADER_BYTES,
   INDEX_BITS,
   isHyperLogLog,
@@ -25,9 +23,9 @@ import {
   isStale,
   markStale,
   REGISTERS,
-  setEncoding,
 } from './header.js';
-import { describeRuns, mergeSparse, Raise, raiseSparse, setEmpty, setSparse } from './sparse.js';
+import { describeRuns, Raise, raiseSparse, setEmpty, setSparse } from './sparse.js';
+import { Union } from './union.js';
 
 const PFADD = keyEvent('String', 'pfadd');
 const CORRUPTED = 'INVALIDOBJ Corrupted HLL object detected';
@@ -59,8 +57,8 @@ export const hyperLogLogCommands = [
   }),
 ];
 
-/** The dense registers of the values that the running command has read. */
-const union = allocateBytes(DENSE_BYTES);
+/** Of the values that the running command has read. */
+const union = new Union();
 
 /** Whether a key is missing or has a HyperLogLog. Otherwise the client gets an error. */
 function isUsable(client: Client, entry: Entry): boolean {
@@ -77,49 +75,31 @@ function prepare(client: Client, entry: Entry): void {
   padTo(entry, 0);
 }
 
-/** Adds a value to {@link union}. Returns false if it is corrupt. */
-function unite(value: Value, isFirst: boolean): boolean {
-  if (isSparse(value)) return mergeSparse(isFirst ? union.fill(0) : union, value);
-  if (isFirst) copyBytes(value.bytes, value.start + HEADER_BYTES, union, 0, DENSE_BYTES);
-  else mergeDense(union, 0, value.bytes, value.start + HEADER_BYTES);
-  return true;
-}
-
-/** Makes the union of all keys. Returns the dense encoding if one of them has it; null after an error. */
-function uniteKeys(client: Client, request: Request): Encoding | null {
+/** Makes the union of all keys. Returns false after an error. */
+function uniteKeys(client: Client, request: Request): boolean {
   const { database } = client;
-  let encoding = Encoding.Sparse;
-  let isFirst = true;
+  union.clear();
   for (let i = 1; i < request.count; i++) {
     database.keyspace.reuseEntries();
     const entry = database.at(request, i).forRead();
-    if (!isUsable(client, entry)) return null;
-    if (!entry.exists) continue;
-    if (!unite(entry, isFirst)) {
-      client.reply.error(CORRUPTED);
-      return null;
-    }
-    isFirst = false;
-    if (!isSparse(entry)) encoding = Encoding.Dense;
+    if (!isUsable(client, entry)) return false;
+    if (!entry.exists || union.add(entry)) continue;
+    client.reply.error(CORRUPTED);
+    return false;
   }
-  if (isFirst) union.fill(0);
-  return encoding;
-}
-
-function storeDenseUnion(value: Value): void {
-  const at = setEncoding(value, Encoding.Dense, DENSE_BYTES);
-  copyBytes(union, 0, value.bytes, at, DENSE_BYTES);
+  return true;
 }
 
 function add(value: Value, hash: number, mostSparseBytes: number): Raise {
   const index = hash & (REGISTERS - 1);
+  const wanted = hash >> INDEX_BITS;
   if (isSparse(value)) {
-    const result = raiseSparse(value, index, hash >> INDEX_BITS, mostSparseBytes);
+    const result = raiseSparse(value, index, wanted, mostSparseBytes);
     if (result !== Raise.NeedsDense) return result;
-    if (!unite(value, true)) return Raise.Corrupt;
-    storeDenseUnion(value);
+    if (!union.clear().add(value)) return Raise.Corrupt;
+    union.storeDense(value);
   }
-  return raiseDense(value.bytes, value.start + HEADER_BYTES, index, hash >> INDEX_BITS)
+  return raiseDense(value.bytes, value.start + HEADER_BYTES, index, wanted) < wanted
     ? Raise.Raised
     : Raise.Unchanged;
 }
@@ -145,17 +125,17 @@ function pfadd(client: Client, request: Request): void {
 
 function pfcount(client: Client, request: Request): void {
   if (request.count > 2) {
-    if (uniteKeys(client, request) !== null) writeCardinality(client, estimate(histogramOf(union, 0)));
+    if (uniteKeys(client, request)) writeCardinality(client, union.estimate());
     return;
   }
   const entry = client.database.at(request, 1).forRead();
   if (!isUsable(client, entry)) return;
   if (!entry.exists) return client.reply.integer(0);
   if (isStale(entry)) {
-    if (!unite(entry, true)) return client.reply.error(CORRUPTED);
+    if (!union.clear().add(entry)) return client.reply.error(CORRUPTED);
     // The cache is a part of the value, so the replicas receive this command.
     prepare(client, entry);
-    cacheCardinality(entry, estimate(histogramOf(union, 0)));
+    cacheCardinality(entry, union.estimate());
     entry.keyspace.dirty++;
     entry.touch();
   }
@@ -168,13 +148,12 @@ function writeCardinality({ reply }: Client, cardinality: number): void {
 }
 
 function pfmerge(client: Client, request: Request): void {
-  const encoding = uniteKeys(client, request);
-  if (encoding === null) return;
+  if (!uniteKeys(client, request)) return;
   const entry = client.database.at(request, 1);
   prepare(client, entry);
   // As in Redis, a value that does not grow stays sparse.
   const mostBytes = Math.max(client.server.config.values['hll-sparse-max-bytes'], entry.length);
-  if (encoding === Encoding.Dense || !setSparse(entry, union, mostBytes)) storeDenseUnion(entry);
+  if (union.hasDense || !setSparse(entry, union.registers, mostBytes)) union.storeDense(entry);
   markStale(entry);
   entry.changed(PFADD);
   client.reply.ok();
@@ -190,17 +169,17 @@ function pfdebug(client: Client, request: Request): void {
   if (request.isWord(1, 'encoding')) return reply.simple(wasSparse ? 'sparse' : 'dense');
   if (!['decode', 'getreg', 'todense'].some((word) => request.isWord(1, word)))
     return reply.error(`ERR Unknown PFDEBUG subcommand '${request.text(1)}'`);
-  if (!unite(entry, true)) return reply.error(CORRUPTED);
+  if (!union.clear().add(entry)) return reply.error(CORRUPTED);
   if (request.isWord(1, 'decode'))
     return wasSparse ? reply.bulk(describeRuns(entry)) : reply.error('ERR HLL encoding is not sparse');
   if (wasSparse) {
-    storeDenseUnion(entry);
+    union.storeDense(entry);
     entry.keyspace.dirty++;
     entry.touch();
   }
   if (request.isWord(1, 'todense')) return reply.integer(wasSparse ? 1 : 0);
   reply.arrayHeader(REGISTERS);
-  for (let i = 0; i < REGISTERS; i++) reply.integer(registerAt(union, 0, i));
+  for (let i = 0; i < REGISTERS; i++) reply.integer(registerAt(union.registers, 0, i));
 }
 
 /** Checks that both encodings keep the same registers, and that the estimate is within six standard errors. */
@@ -215,8 +194,10 @@ function pfselftest({ reply, server, database }: Client): void {
     add(value, hash, server.config.values['hll-sparse-max-bytes']);
     raiseDense(dense, 0, hash & (REGISTERS - 1), hash >> INDEX_BITS);
   }
-  const error = Math.abs(estimate(histogramOf(dense, 0)) / SELF_TEST_ELEMENTS - 1);
-  if (!unite(value, true) || !union.equals(dense)) reply.error('TESTFAILED dense/sparse disagree');
+  const agrees = union.clear().add(value) && union.registers.equals(dense);
+  const error = Math.abs(union.estimate() / SELF_TEST_ELEMENTS - 1);
+  value.free();
+  if (!agrees) reply.error('TESTFAILED dense/sparse disagree');
   else if (error > (6 * 1.04) / Math.sqrt(REGISTERS)) reply.error('TESTFAILED Too big error.');
   else reply.ok();
 }

@@ -97,15 +97,18 @@ function joinRuns(value: Value, from: number): void {
   }
 }
 
-/** Raises dense registers to those of a sparse value. Returns false if the value is corrupt. */
-export function mergeSparse(registers: Buffer, { bytes, start, end }: Value): boolean {
+/** Raises dense registers, with their histogram, to those of a sparse value. Returns false if the value is corrupt. */
+export function mergeSparse(registers: Buffer, histogram: Int32Array, { bytes, start, end }: Value): boolean {
   let index = 0;
   let at = start + HEADER_BYTES;
   for (; at < end; at += runBytes(bytes[at])) {
     const next = index + runLength(bytes, at);
     if (next > REGISTERS) return false;
-    if (bytes[at] >= VALUES)
-      for (; index < next; index++) raiseDense(registers, 0, index, runValue(bytes[at]));
+    for (const value = runValue(bytes[at]); value > 0 && index < next; index++) {
+      const old = raiseDense(registers, 0, index, value);
+      histogram[old]--;
+      histogram[Math.max(old, value)]++;
+    }
     index = next;
   }
   return index === REGISTERS && at === end;

@@ -80,7 +80,7 @@ export class Hash {
 
   /** Whether the current field has expired for the running command. */
   get isExpired(): boolean {
-    return this.hasTimes && this.expiresAtMs <= this.value.expiredUpToMs;
+    return this.hasExpired && this.expiresAtMs <= this.value.expiredUpToMs;
   }
 
   get hasExpired(): boolean {
