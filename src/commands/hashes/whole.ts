@@ -14,6 +14,8 @@ import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning
 /** HRANDFIELD leaves further expired fields to active expiry. */
 const MOST_EXPIRED_AT_ONCE = 1000;
 const CANDIDATES_PER_PICK = 16;
+/** A sample of a greater share takes longer than a pass over all times. */
+const LEAST_FIELDS_PER_DRAW = 128;
 
 const lists = commandsWith({
   group: 'hash',
@@ -48,10 +50,7 @@ function writeField({ reply }: Client, hash: Hash, withValue: boolean): void {
 
 /** The number of fields that have not expired. */
 function countLive(hash: Hash): number {
-  if (!hash.hasExpired) return hash.size;
-  let count = 0;
-  for (hash.rewind(); hash.next();) if (!hash.isExpired) count++;
-  return count;
+  return hash.hasExpired ? hash.livePositions().length : hash.size;
 }
 
 function hgetall(client: Client, request: Request): void {
@@ -96,14 +95,16 @@ function liveCandidates(client: Client, hash: Hash, picks: number): number[] | n
   if (hash.earliestMs > entry.expiredUpToMs) return null;
   const { random } = client.server.platform;
   const { size } = hash;
-  for (let drawn = CANDIDATES_PER_PICK * (picks + 1); ; drawn *= 4) {
+  const isLive = (position: number): boolean => {
+    hash.seek(position);
+    return !hash.isExpired;
+  };
+  for (let drawn = CANDIDATES_PER_PICK * (picks + 1); drawn * LEAST_FIELDS_PER_DRAW < size; drawn *= 4) {
     hash.rewind();
-    const live = distinctPositions(random, size, Math.min(drawn, size)).filter((position) => {
-      hash.seek(position);
-      return !hash.isExpired;
-    });
-    if (drawn >= size || live.length >= (CANDIDATES_PER_PICK / 2) * picks) return live;
+    const sample = distinctPositions(random, size, drawn).filter(isLive);
+    if (sample.length >= (CANDIDATES_PER_PICK / 2) * picks) return sample;
   }
+  return hash.livePositions();
 }
 
 function hscan(client: Client, request: Request): void {

@@ -2,7 +2,7 @@
  * Deletes expired keys and fields that no client reads. Each slice checks a limited number of each.
  *
  * The limit is a number of checks instead of a duration, because in the simulator the time is constant within a
- * step. A slice takes about a millisecond. If many keys have expired, the next slice follows soon.
+ * step. A slice takes a few milliseconds at most. If many keys have expired, the next slice follows soon.
  */
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';

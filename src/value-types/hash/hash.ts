@@ -132,6 +132,19 @@ export class Hash {
     this.next();
   }
 
+  /** The positions of the fields that have not expired. */
+  livePositions(): number[] {
+    const { times, size } = this;
+    const { expiredUpToMs } = this.value;
+    const positions: number[] = [];
+    this.rewind();
+    for (let position = 0; position < size; position++) {
+      if (times === null) this.next();
+      if ((times?.timeOf(position) ?? this.expiresAtMs) > expiredUpToMs) positions.push(position);
+    }
+    return positions;
+  }
+
   /** Goes to the field with the earliest expire time. The hash must have times. */
   seekEarliest(): void {
     this.rewind().seek(this.times?.earliestPosition ?? 0);
