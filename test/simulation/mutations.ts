@@ -417,7 +417,7 @@ export const mutations: readonly Mutation[] = [
         'append',
         (original) =>
           function (this: AppendLog, databaseIndex, bytes, start, end) {
-            if (!bytes.subarray(start, end).includes('\r\nHDEL\r\n'))
+            if (!bytes.subarray(start, end).includes('\r\nZADD\r\n'))
               original.call(this, databaseIndex, bytes, start, end);
           },
       ),

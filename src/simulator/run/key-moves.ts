@@ -3,7 +3,7 @@
  * taken them. The product has no event for that, so this module wraps methods of the server's parts.
  *
  * A deletion counts as a move if no other reason applies: this node is a loaded master, no command deletes the key, it
- * has not expired, and its slot was not lost to another owner.
+ * has not expired as a whole or field by field, and its slot was not lost to another owner.
  */
 import { digestOfEntry } from '../../commands/debug/digest.js';
 import { RESTORED } from '../../persistence/dump-commands.js';
@@ -53,7 +53,8 @@ export function observeKeyMoves(scene: Scene, member: SimulatedMember, { server 
 
   keyspace.hooks.beforeRemoval = (entry) => {
     const { key } = entry;
-    if (!isDeleting && decides() && !isOrdered(key) && !entry.isExpired && !isSlotLost(keySlot(key))) {
+    const hasExpired = entry.isExpired || entry.isEmptied;
+    if (!isDeleting && decides() && !isOrdered(key) && !hasExpired && !isSlotLost(keySlot(key))) {
       scene.emit('key-moved', member, key, digestOfEntry(entry, hash));
     }
   };
