@@ -15,6 +15,9 @@ const CHILDREN = 4;
 const OWN_BYTES = 1400;
 
 export class TimeQueue {
+  /** A copy of the first node's time, because nearly every command on a hash with times asks for it. */
+  earliestMs = NEVER;
+
   constructor(
     private readonly heap = new AddressList(),
     /** For each position its node plus one, or 0. */
@@ -28,10 +31,6 @@ export class TimeQueue {
 
   get sizeBytes(): number {
     return OWN_BYTES + this.heap.sizeBytes + this.nodes.sizeBytes;
-  }
-
-  get earliestMs(): number {
-    return this.heap.length === 0 ? NEVER : this.timeAt(0);
   }
 
   /** The queue must not be empty. */
@@ -58,6 +57,7 @@ export class TimeQueue {
     const lastMs = heap.pop() + heap.pop() * LOW_PART;
     const lastPosition = heap.pop();
     if (lastPosition !== position) this.settle(node, lastPosition, lastMs);
+    else if (node === 0) this.earliestMs = NEVER;
   }
 
   /** Follows the removal of an item, whose position the last item takes. */
@@ -78,7 +78,9 @@ export class TimeQueue {
 
   /** The present times, for reading. */
   freeze(): TimeQueue {
-    return new TimeQueue(this.heap.freeze(), this.nodes.freeze());
+    const frozen = new TimeQueue(this.heap.freeze(), this.nodes.freeze());
+    frozen.earliestMs = this.earliestMs;
+    return frozen;
   }
 
   relocate(): void {
@@ -105,6 +107,7 @@ export class TimeQueue {
     this.heap.set(node * NODE_WORDS + 1, high);
     this.heap.set(node * NODE_WORDS + 2, atMs - high * LOW_PART);
     this.nodes.set(position, node + 1);
+    if (node === 0) this.earliestMs = atMs;
   }
 
   /** Moves a free node up or down to where the time belongs, and puts the item there. */
