@@ -33,6 +33,7 @@ export const clusterDirectives = {
     min: 1,
     max: 1,
     rangeReason: 'a cluster of this server has only database 0',
+    isRecent: true,
     effect: 'none',
     immutable: true,
     hidden: true,

@@ -30,7 +30,7 @@ export const persistenceDirectives = {
   // Not in Redis: the format of files and of DUMP for data that the versions above cannot hold.
   'rdb-dialect': choice(['redis', 'valkey'], 'redis', { hidden: true }),
   // Of Valkey, which reads versions of Redis only when this is relaxed. This server always reads those that it knows.
-  'rdb-version-check': choice(['strict', 'relaxed'], 'strict', { effect: 'none' }),
+  'rdb-version-check': choice(['strict', 'relaxed'], 'strict', { effect: 'none', isRecent: true }),
   'rdb-del-sync-files': yesNo(false),
   'rdb-save-incremental-fsync': yesNo(true),
   'stop-writes-on-bgsave-error': yesNo(true),
