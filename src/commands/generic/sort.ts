@@ -141,7 +141,7 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   if (type === TypeCode.SortedSet) {
     const set = handleOf(entry, SORTED_SET).rewind();
     for (let i = 0; i < count; i++) {
-      set.seekRank(first + i);
+      set.seek(first + i);
       collected.add(set.bytes, set.start, set.end, i);
     }
   } else {
@@ -176,7 +176,7 @@ function order(client: Client, { by, alpha, direction }: SortOptions): boolean {
   }
   auxiliary.sort(direction);
   for (let rank = 0; rank < auxiliary.size; rank++) {
-    auxiliary.seekRank(rank);
+    auxiliary.seek(rank);
     scores[auxiliary.item] = rank;
   }
   collected.sort(auxiliary.size > 0 ? 1 : direction);
@@ -193,7 +193,7 @@ function weightOf({ bytes, start, end }: ByteRange): number {
 
 /** Sets {@link current} to the element at a rank, or to its value by a pattern. Returns false, with no bytes, if there is none. */
 function show(client: Client, rank: number, pattern: SortPattern | null): boolean {
-  collected.seekRank(rank);
+  collected.seek(rank);
   current.set(collected.bytes, collected.start, collected.end);
   if (pattern === null || pattern.lookUp(client.database, current)) return true;
   current.set(NO_BYTES, 0, 0);

@@ -145,7 +145,7 @@ function writeFound(reply: ReplySink, query: SearchQuery, hashes: readonly numbe
   const extras = Number(withDistance) + Number(withHash) + Number(withPosition);
   reply.arrayHeader(collected.size);
   for (let rank = 0; rank < collected.size; rank++) {
-    collected.seekRank(rank);
+    collected.seek(rank);
     if (extras > 0) reply.arrayHeader(1 + extras);
     reply.bulkBuffer(collected.bytes, collected.start, collected.end);
     if (withDistance) writeDistance(reply, collected.score / query.unitMeters);
@@ -156,7 +156,7 @@ function writeFound(reply: ReplySink, query: SearchQuery, hashes: readonly numbe
 
 function resultOf(client: Client, query: SearchQuery, hashes: readonly number[]): Value {
   for (let rank = 0; rank < collected.size; rank++) {
-    collected.seekRank(rank);
+    collected.seek(rank);
     const { item, score } = collected;
     collected.scores[item] = query.storesDistance ? score / query.unitMeters : hashes[item];
   }

@@ -53,7 +53,7 @@ export function search(set: SortedSet, area: Area, limit: number, found: ScoredL
       if (longitude < west || longitude > east || latitude < south || latitude > north) continue;
       const distance = area.distanceOf(position);
       if (distance < 0) continue;
-      set.seekRank(rank);
+      set.seek(rank);
       found.add(set.bytes, set.start, set.end, distance);
       scores.push(score);
     }

@@ -47,7 +47,7 @@ class Operand {
     const { set } = this;
     if (this.rank === this.size) return false;
     if (set instanceof SortedSet) {
-      set.seekRank(this.rank);
+      set.seek(this.rank);
       this.score = set.score;
     } else set.next();
     this.rank++;

@@ -4,14 +4,14 @@ import { ByteRange } from '../../resp/byte-range.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
-import type { SortedSet } from '../../value-types/sorted-set/sorted-set.js';
+import { IS_SKIP_LIST, type SortedSet } from '../../value-types/sorted-set/sorted-set.js';
 import { SORTED_SET } from '../../value-types/sorted-set/type.js';
 import { doubleAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
 import { readAs, sizeOf, writeAs } from '../lookups.js';
 import { pickRandom } from '../random-picks.js';
-import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
+import { cursorAt, isMatch, scanCollection, type Scannable, type ScanOptions } from '../scanning.js';
 import { addMembers, addOptionAt, GT, INCR, LT, NX, XX } from './adding.js';
 
 const ZREM = keyEvent('SortedSet', 'zrem');
@@ -159,18 +159,38 @@ function writePicked({ reply }: Client, set: SortedSet, withScore: boolean): voi
   if (withScore) reply.double(set.score);
 }
 
+/** Ranks change with the scores, so a scan goes by the dictionary. A listpack is returned whole and in order, as in Redis. */
+class ScannedSet implements Scannable {
+  readonly value: Scannable['value'];
+
+  constructor(readonly set: SortedSet) {
+    const { variant, large } = set.value;
+    this.value = { size: set.size, large: variant === IS_SKIP_LIST ? large : null };
+  }
+
+  rewind(): void {
+    this.set.rewind();
+  }
+
+  seek(position: number): void {
+    if (this.value.large === null) this.set.seek(position);
+    else this.set.seekEntry(position);
+  }
+}
+
 function zscan(client: Client, request: Request): void {
   const cursor = cursorAt(client, request, 2);
   const set = Number.isNaN(cursor) ? null : readAs(client, request, 1, SORTED_SET);
-  if (set !== null) scanCollection(client, request, cursor, set, 'noscores', matchesMember, writeScanned);
+  if (set !== null)
+    scanCollection(client, request, cursor, new ScannedSet(set), 'noscores', matchesMember, writeScanned);
 }
 
-function matchesMember(set: SortedSet, options: ScanOptions): boolean {
+function matchesMember({ set }: ScannedSet, options: ScanOptions): boolean {
   return isMatch(options, set.bytes, set.start, set.end);
 }
 
 /** The score is a string in RESP3 too. */
-function writeScanned({ reply }: Client, set: SortedSet, withScore: boolean): void {
+function writeScanned({ reply }: Client, { set }: ScannedSet, withScore: boolean): void {
   reply.bulkBuffer(set.bytes, set.start, set.end);
   if (withScore) reply.bulkBuffer(scannedScore.setDouble(set.score).bytes, 0, scannedScore.end);
 }

@@ -63,7 +63,7 @@ export class RangeQuery {
     return isValid;
   }
 
-  /** Sets {@link rank} and {@link count}, and prepares the set for `seekRank`. */
+  /** Sets {@link rank} and {@link count}, and prepares the set for `seek`. */
   locate(set: SortedSet, request: Request): this {
     const { size } = set.rewind();
     const { low, high, offset, limit } = this;

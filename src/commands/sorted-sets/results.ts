@@ -26,7 +26,7 @@ export function writeRange(
 }
 
 export function writeMember(reply: ReplySink, source: Ranked, rank: number, layout: Layout): void {
-  source.seekRank(rank);
+  source.seek(rank);
   if (layout === 'pairs') reply.arrayHeader(2);
   reply.bulkBuffer(source.bytes, source.start, source.end);
   if (layout !== 'members') reply.double(source.score);

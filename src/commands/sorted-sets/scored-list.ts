@@ -115,7 +115,7 @@ export class ScoredList {
   }
 
   /** Goes to the member at a rank. Until the list is sorted, that is the item with this number. */
-  seekRank(rank: number): void {
+  seek(rank: number): void {
     const { ranges } = this;
     const item = (this.item = this.order[rank]);
     this.bytes = this.sources[ranges[3 * item]];

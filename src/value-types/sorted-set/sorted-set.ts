@@ -21,7 +21,7 @@ const MOST_PACKED_MEMBERS = 128;
 const MOST_PACKED_BYTES = 32 * 1024;
 
 /** Members in an order, such as a sorted set after `rewind`. */
-export type Ranked = Readonly<Pick<SortedSet, 'bytes' | 'start' | 'end' | 'score' | 'seekRank'>>;
+export type Ranked = Readonly<Pick<SortedSet, 'bytes' | 'start' | 'end' | 'score' | 'seek'>>;
 
 export class SortedSet {
   /** The current member. {@link find} gives only its score. */
@@ -69,14 +69,14 @@ export class SortedSet {
     return this.large === null ? this.searchPacked(boundary) : this.large.order.countBefore(boundary);
   }
 
-  /** Prepares calls of {@link seek} and {@link seekRank}. */
+  /** Prepares calls of {@link seek} and {@link scoreAt}. */
   rewind(): this {
     this.knownRanks = 0;
     return this;
   }
 
   /** Goes to the member at a rank below `size`. Neighbouring ranks take constant time. */
-  seekRank(rank: number): void {
+  seek(rank: number): void {
     const { large } = this;
     if (large !== null) {
       this.showEntry(large, large.order.addressAt(rank));
@@ -98,10 +98,9 @@ export class SortedSet {
     return scoreAt(bytes, elementEnd(bytes, this.positionOf(rank)));
   }
 
-  /** As {@link seekRank}, for scans: the positions of a large set do not depend on the scores. */
-  seek(position: number): void {
-    const { large } = this;
-    if (large === null) return this.seekRank(position);
+  /** Goes to a member of the large form by its position in the dictionary, which does not depend on the scores. */
+  seekEntry(position: number): void {
+    const large = this.large as ScoredMembers;
     const address = large.dictionary.at(position);
     this.showEntry(large, address);
     this.score = large.scoreOf(address);
@@ -138,7 +137,7 @@ export class SortedSet {
     this.expect(count, longestBytes);
     if (count > MOST_PACKED_MEMBERS) this.enlarge();
     for (let i = rank; i < rank + count; i++) {
-      source.seekRank(i);
+      source.seek(i);
       this.insert(source.bytes, source.start, source.end, source.score, true);
     }
   }
@@ -232,7 +231,7 @@ export class SortedSet {
     const large = new ScoredMembers(this.value.limits.hashSeed);
     this.rewind();
     for (let rank = 0; rank < this.size; rank++) {
-      this.seekRank(rank);
+      this.seek(rank);
       large.insert(this.bytes, this.start, this.end, this.score, true);
     }
     this.value.setLarge(large);

@@ -49,7 +49,7 @@ export const SORTED_SET: ValueType<SortedSet> = {
 
 /** Goes to the member at a rank, and returns it. */
 function textAt(set: SortedSet, rank: number): string {
-  set.seekRank(rank);
+  set.seek(rank);
   return set.bytes.latin1Slice(set.start, set.end);
 }
 
@@ -59,7 +59,7 @@ function* encode(value: Value, output: RdbOutput): Steps {
   if (value.variant !== IS_SKIP_LIST) {
     const { listpack } = output;
     for (let rank = 0; rank < size; rank++) {
-      set.seekRank(rank);
+      set.seek(rank);
       listpack.appendRange(set.bytes, set.start, set.end);
       listpack.appendScore(set.score);
     }
@@ -68,7 +68,7 @@ function* encode(value: Value, output: RdbOutput): Steps {
   output.lengthOf(size);
   // Redis writes the greatest score first, because its skip list loads fastest in that order.
   for (let rank = size - 1; rank >= 0; rank--) {
-    set.seekRank(rank);
+    set.seek(rank);
     output.range(set.bytes, set.start, set.end);
     output.double(set.score);
     if (output.length >= STEP_BYTES) yield;

@@ -78,3 +78,24 @@ test.each([
   const found = client.call('GEOSEARCH', 'g', 'BYPOLYGON', 6, ...vertices) as string[];
   expect(found.sort()).toEqual(inside.sort());
 });
+
+test('a listpack beyond the usual limit is scanned whole, and picked whole, in its order', () => {
+  const client = new TestServer({ 'zset-max-listpack-entries': '1000' }).connect();
+  client.call('ZADD', 'z', ...numbers(300).flatMap((n) => [-n, n]));
+  const members = numbers(300).reverse().map(String);
+  expect(client.call('ZSCAN', 'z', 0, 'NOSCORES')).toEqual(['0', members]);
+  expect(client.call('ZRANDMEMBER', 'z', 300)).toEqual(members);
+});
+
+test('a scan of a skip list returns every member while the scores change', () => {
+  const client = new TestServer().connect();
+  client.call('ZADD', 'z', ...numbers(300).flatMap((n) => [n, n]));
+  const seen = new Set<string>();
+  let cursor = '0';
+  do {
+    const [next, members] = client.call('ZSCAN', 'z', cursor, 'NOSCORES') as [string, string[]];
+    for (const member of members) client.call('ZADD', 'z', -seen.add(member).size, member);
+    cursor = next;
+  } while (cursor !== '0');
+  expect(seen.size).toBe(300);
+});

@@ -29,7 +29,7 @@ function current({ bytes, start, end, score }: SortedSet): Scored {
 /** The content as one text, because vitest compares long arrays slowly. */
 function contentOf(value: Value): string {
   const set = new SortedSet(value);
-  return Array.from({ length: set.size }, (_, rank) => (set.seekRank(rank), current(set))).join(' ');
+  return Array.from({ length: set.size }, (_, rank) => (set.seek(rank), current(set))).join(' ');
 }
 
 function sorted(model: ReadonlyMap<string, number>): Scored[] {
@@ -113,7 +113,10 @@ describe('A sorted set', () => {
           expect(set.countBefore(searched.atScore(bound, true))).toBe(
             scores.filter((s) => s <= bound).length,
           );
-          const scanned = Array.from({ length: set.rewind().size }, (_, at) => (set.seek(at), current(set)));
+          const scanned = Array.from(
+            { length: set.rewind().size },
+            (_, at) => (set.value.large === null ? set.seek(at) : set.seekEntry(at), current(set)),
+          );
           expect(sorted(new Map(scanned)).join(' ')).toBe(sorted(model).join(' '));
           // Another set takes the blocks that this one gives back.
           (set.value as DetachedValue).free();
