@@ -84,12 +84,11 @@ function lrange(client: Client, request: Request): void {
   const list = Number.isNaN(stop) ? null : readAs(client, request, 1, LIST);
   if (list === null) return;
   const first = Math.max(0, fromHead(start, list.size));
-  let left = countUpTo(first, stop, list.size);
-  reply.arrayHeader(left);
-  if (left === 0) return;
+  const count = countUpTo(first, stop, list.size);
+  reply.arrayHeader(count);
+  if (count === 0) return;
   list.seek(first);
-  do reply.bulkBuffer(list.bytes, list.start, list.end);
-  while (--left > 0 && list.next());
+  list.writeTo(reply, count);
 }
 
 function lpos(client: Client, request: Request): void {

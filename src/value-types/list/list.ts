@@ -6,7 +6,9 @@
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { LISTPACK_OVERHEAD_BYTES } from '../../rdb/listpack-size.js';
-import { allocateBytes, copyBytes, equalBytes, NO_BYTES } from '../../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from '../../resp/byte-ranges.js';
+import { writeHeader } from '../../resp/number-bytes.js';
+import type { OutputBuffer } from '../../resp/output-buffer.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import { LargeList } from './large-list.js';
 import {
@@ -34,7 +36,16 @@ const MOST_LONG_ELEMENTS = 32;
 const MOST_LONG_BYTES = 8000;
 const REPACKED_BYTES = 1024;
 
+const FEWEST_ENCODED_AT_ONCE = 16;
+const LONGEST_SHORT_ELEMENT = 99;
+const ENCODED_BYTES = 8 * 1024;
+const DOLLAR = 36;
+/** A line end as a little-endian word. */
+const CRLF = 0x0a0d;
+
 const repacked = allocateBytes(REPACKED_BYTES);
+/** It has room for one more short element with its header. */
+const encoded = allocateBytes(ENCODED_BYTES + 2 * LONGEST_SHORT_ELEMENT);
 
 /** The most bytes in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitBytes(setting: number): number {
@@ -103,6 +114,15 @@ export class List {
     return true;
   }
 
+  /** Writes the current element and the next ones, `count` in all. Short ones are encoded many at a time. */
+  writeTo(reply: OutputBuffer, count: number): void {
+    for (let left = count; ; this.next()) {
+      if (left >= FEWEST_ENCODED_AT_ONCE) left -= this.writeShortElements(reply, left - 1);
+      reply.bulkBuffer(this.bytes, this.start, this.end);
+      if (--left === 0) return;
+    }
+  }
+
   /** Whether the current element has these bytes. */
   equals(other: Buffer, start: number, end: number): boolean {
     return (
@@ -165,6 +185,31 @@ export class List {
     this.at = at;
     this.start = elementStart(this.bytes, at);
     this.end = elementEnd(this.bytes, at);
+  }
+
+  /** Writes and passes up to `limit` short elements of the current run, but never its last one. Returns their number. */
+  private writeShortElements(reply: OutputBuffer, limit: number): number {
+    const source = viewOf(this.bytes);
+    const target = viewOf(encoded);
+    let { at } = this;
+    let used = 0;
+    let count = 0;
+    for (; count < limit && used < ENCODED_BYTES; count++) {
+      const length = source.getUint8(at);
+      const next = at + length + 2;
+      if (length > LONGEST_SHORT_ELEMENT || next === this.runEnd) break;
+      used = writeHeader(encoded, used, DOLLAR, length);
+      // The last word may reach into the next element, which has at least two bytes.
+      for (let i = 0; i < length; i += 4) target.setInt32(used + i, source.getInt32(at + 1 + i, true), true);
+      target.setUint16(used + length, CRLF, true);
+      used += length + 2;
+      at = next;
+    }
+    if (count === 0) return 0;
+    reply.encodedBulks(encoded, 0, used);
+    this.index += count;
+    this.show(at);
+    return count;
   }
 
   private put(index: number, replaces: boolean, source: Buffer, start: number, end: number): void {
