@@ -6,7 +6,10 @@ import { safeKeyOf } from '../../resp/bytes-map.js';
 import type { Heap } from './heap.js';
 import type { LuaValue } from './value.js';
 
-const TABLE_BYTES = 120;
+/** An empty table, with its place in the lists of a measurement. */
+const TABLE_BYTES = 180;
+/** V8 gives an array 16 spare places when it first grows. */
+const SPARE_BYTES = 144;
 const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
 /** V8 ends the process when an array grows to about twice as many. */
@@ -177,12 +180,19 @@ export class LuaTable {
 
   /** The estimated memory of the table without its keys and values. */
   get ownBytes(): number {
-    return TABLE_BYTES + this.array.length * ARRAY_ELEMENT_BYTES + this.keys.length * HASH_ENTRY_BYTES;
+    const { array, keys } = this;
+    const grownArrays = (array.length > 0 ? 1 : 0) + (keys.length > 1 ? 2 : 0);
+    return (
+      TABLE_BYTES +
+      grownArrays * SPARE_BYTES +
+      array.length * ARRAY_ELEMENT_BYTES +
+      keys.length * HASH_ENTRY_BYTES
+    );
   }
 
   private accountElements(count: number): void {
     if (this.array.length + count > MOST_ELEMENTS) throw new RangeError('table overflow');
-    this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES;
+    this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES + (this.array.length === 0 ? SPARE_BYTES : 0);
   }
 
   private slotOf(key: LuaValue): number | undefined {
@@ -201,7 +211,7 @@ export class LuaTable {
       return;
     }
     if (value === undefined) return;
-    this.heap.allocatedBytes += HASH_ENTRY_BYTES;
+    this.heap.allocatedBytes += HASH_ENTRY_BYTES + (this.keys.length === 1 ? 2 * SPARE_BYTES : 0);
     if (this.keys === NOTHING) {
       this.keys = [key];
       this.values = [value];
