@@ -4,6 +4,7 @@
  * A block that nobody gives back is left to the garbage collector, which is late but never an error. Whoever keeps another
  * view of a block must therefore keep the block too.
  */
+import { isAllocationFailure } from '../../platform/is-error.js';
 import { allocateBytes } from '../../resp/byte-ranges.js';
 import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
 import type { Regions } from './regions.js';
@@ -35,6 +36,9 @@ export const blockCounts = {
   garbageBytes: 0,
 };
 
+/** The system has refused a block. A collection that asked for it may have stopped between two steps of a change. */
+export class BlockRefused extends RangeError {}
+
 /** Cuts all further blocks from regions. */
 export function useRegions(source: Regions | null): void {
   dropKeptBlocks();
@@ -43,12 +47,22 @@ export function useRegions(source: Regions | null): void {
 
 /** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */
 export function allocateBlock(leastBytes: number): Buffer {
-  if (leastBytes > LARGEST_CLASS_BYTES) return allocateBytes(leastBytes);
+  if (leastBytes > LARGEST_CLASS_BYTES) return newBlock(leastBytes, null);
   const sizeBytes = roundedSize(leastBytes);
   const block = sizeBytes > LARGEST_KEPT_BYTES ? undefined : kept[classOf(sizeBytes)].pop();
-  if (block === undefined) return regions?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+  if (block === undefined) return newBlock(sizeBytes, regions);
   keptBytes -= sizeBytes;
   return block;
+}
+
+function newBlock(sizeBytes: number, source: Regions | null): Buffer {
+  try {
+    return source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+  } catch (cause) {
+    throw isAllocationFailure(cause)
+      ? new BlockRefused(`allocation failed for ${sizeBytes} bytes`, { cause })
+      : cause;
+  }
 }
 
 /** Gives a block back. Nobody may use it afterwards. An empty buffer is ignored. */

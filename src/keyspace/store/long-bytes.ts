@@ -31,13 +31,15 @@ export class LongBytes extends LargeValue {
     return this.block.length + BLOCK_OVERHEAD_BYTES;
   }
 
-  /** Makes the block writable and gives it another length. The first `keptBytes` stay. */
+  /** Makes the block writable and gives it another length. The first `keptBytes` stay. Nothing changes if the allocation fails. */
   resize(length: number, keptBytes: number): void {
     const old = this.block;
     const roomBytes = old.length;
-    this.length = length;
     const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length * 1.25) + 512;
-    if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) return;
+    if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) {
+      this.length = length;
+      return;
+    }
     const grownBytes =
       length < SMALL_BYTES ? 2 * length + 256 : keptBytes + Math.floor(keptBytes * SPARE_SHARE);
     const block = allocateBlock(
@@ -46,6 +48,7 @@ export class LongBytes extends LargeValue {
     copyBytes(old, 0, block, 0, keptBytes);
     this.free();
     this.block = block;
+    this.length = length;
   }
 
   copy(): LongBytes {

@@ -1,6 +1,6 @@
 /** The exceptions of command handlers. */
 import { SizeLimitError } from '../../keyspace/store/size-limit.js';
-import { isError } from '../../platform/is-error.js';
+import { isAllocationFailure, isError } from '../../platform/is-error.js';
 import { ReplyTooLarge } from '../../resp/output-buffer.js';
 
 /** The handler of a command in a script has thrown. This is no error of Lua, so the script cannot catch it and go on. */
@@ -10,13 +10,21 @@ export class CommandFailure extends Error {
   }
 }
 
+/** A value may be damaged. Nobody catches this, so the process ends before the value is served, saved or propagated. */
+export class DamagedValue extends Error {}
+
+export function isFatal(error: unknown): boolean {
+  return error instanceof DamagedValue || (error instanceof CommandFailure && isFatal(error.cause));
+}
+
 /** The error reply for an exception that a lack of memory has caused. Null for any other exception, which is a bug. */
 export function memoryErrorOf(error: unknown): string | null {
   if (error instanceof CommandFailure) return memoryErrorOf(error.cause);
   if (error instanceof ReplyTooLarge) return "OOM the reply does not fit in the server's memory";
   if (error instanceof SizeLimitError) return `OOM ${error.message}`;
-  const isAllocation = isError(error) && /allocation failed|^Failed to allocate/.test(error.message);
-  return isAllocation ? 'OOM the system has refused memory, so the command was not completed' : null;
+  return isAllocationFailure(error)
+    ? 'OOM the system has refused memory, so the command was not completed'
+    : null;
 }
 
 export function storyOf(error: unknown): string {

@@ -11,7 +11,7 @@ import type { Client } from '../clients/client.js';
 import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
-import { memoryErrorOf, storyOf } from './command-failure.js';
+import { isFatal, memoryErrorOf, storyOf } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { settleInterruptedWrite } from './interrupted-write.js';
@@ -239,7 +239,7 @@ export class Dispatcher {
         if (command.isWrite || command.mayReplicate) propagation.addRequest(client.database.index, request);
       }
     } catch (error) {
-      if (!client.isTrusted) settleInterruptedWrite(client, command, request);
+      if (!client.isTrusted) settleInterruptedWrite(client, command, request, error);
       this.handleException(client, command, error, pendingBytes);
     } finally {
       reply.limit = limit;
@@ -256,7 +256,7 @@ export class Dispatcher {
    * @param replyStart the pending bytes of the client's output before the reply
    */
   handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
-    if (client.isTrusted || client.isScript) throw error;
+    if (client.isTrusted || client.isScript || isFatal(error)) throw error;
     const { log } = this.server;
     const text = memoryErrorOf(error);
     if (text !== null && client.blocked?.kind !== 'keys') {

@@ -3,10 +3,12 @@
  * had come, so its keys are propagated as they are. If that is not possible, everybody gets a new copy of the dataset.
  */
 import type { Entry } from '../../keyspace/entry.js';
+import { BlockRefused } from '../../keyspace/store/blocks.js';
+import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import { commandsOfKey } from '../../value-types/index.js';
 import type { Client } from '../clients/client.js';
-import { storyOf } from './command-failure.js';
+import { DamagedValue, storyOf } from './command-failure.js';
 import type { Command } from './command.js';
 
 /** More would hold up other clients, and need much memory when it is short. */
@@ -14,13 +16,23 @@ const MOST_PROPAGATED_BYTES = 16 * 1024 * 1024;
 /** These commands may write to a database that their keys do not tell. */
 const WITH_OTHER_DATABASE: ReadonlySet<string> = new Set(['move', 'copy']);
 
-export function settleInterruptedWrite(client: Client, command: Command, request: Request): void {
+/** @throws DamagedValue if a collection may be in the middle of a change. Strings change only after they have their memory. */
+export function settleInterruptedWrite(
+  client: Client,
+  command: Command,
+  request: Request,
+  cause: unknown,
+): void {
   const { keyspace, propagation, log, divergenceListeners } = client.server;
   propagation.dropIncomplete();
   // The commands inside a script have been settled one by one.
   if (!command.isWrite && (!command.mayReplicate || command.spec.group === 'scripting')) return;
   const keys = writtenKeys(command, request);
   if (keys.length === 0 && !command.isWrite) return;
+  const isCollection = ({ exists, type }: Entry): boolean => exists && type !== TypeCode.String;
+  if (cause instanceof BlockRefused && keys.some((key) => isCollection(client.database.named(key)))) {
+    throw new DamagedValue(`Out of memory in '${command.fullName}': ${cause.message}`, { cause });
+  }
   keyspace.dirty++;
   const { length } = propagation;
   try {

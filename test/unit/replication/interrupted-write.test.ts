@@ -1,5 +1,5 @@
 /** A write that throws half-way leaves the same data on the master, on its replica and in the log. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { SizeLimitError } from '../../../src/keyspace/store/size-limit.js';
 import { VirtualWorld } from '../../../src/platform/virtual/index.js';
 import { requestOf } from '../../../src/resp/command-writer.js';
@@ -7,7 +7,7 @@ import { keyRange, type CommandSpec } from '../../../src/server/dispatch/command
 import type { Server } from '../../../src/server/server.js';
 import { LoggedServer } from '../../support/logged-server.js';
 import { startPair, type ReplicatedServer } from '../../support/replication-world.js';
-import { errorReply } from '../../support/resp.js';
+import { encodeRequest, errorReply } from '../../support/resp.js';
 
 const NO_MEMORY = errorReply('OOM the system has refused memory, so the command was not completed');
 
@@ -121,5 +121,56 @@ describe('everybody gets a new copy of the dataset', () => {
     world.advance(2000);
     server.process.kill();
     expect(LoggedServer.started(world).call('GET', 'k')).toBe('v');
+  });
+});
+
+describe('when the system refuses a block', () => {
+  const LONG = 'x'.repeat(140_000);
+
+  /** Sends a command while the nth large allocation fails. Returns false if there was no such allocation. */
+  function sendFailing(master: ReplicatedServer, words: string[], failing: number): boolean {
+    const connection = master.connect();
+    const bytes = encodeRequest(words);
+    const allocate = Buffer.allocUnsafeSlow.bind(Buffer);
+    let calls = 0;
+    const spy = vi.spyOn(Buffer, 'allocUnsafeSlow').mockImplementation((size) => {
+      if (size < LONG.length || calls++ !== failing) return allocate(size);
+      throw new RangeError('Array buffer allocation failed');
+    });
+    try {
+      connection.handler.onData(bytes);
+    } finally {
+      spy.mockRestore();
+    }
+    return calls > failing;
+  }
+
+  test.each([
+    ['APPEND', ['APPEND', 'k', LONG]],
+    ['SETRANGE', ['SETRANGE', 'k', '900000', 'x']],
+    ['MSET', ['MSET', 'l', LONG, 'k', LONG + LONG]],
+  ])('%s leaves whole strings, and the same ones on the replica', (_name, words) => {
+    const { master, expectSameData } = pairWithHalf([]);
+    let failing = 0;
+    for (; ; failing++) {
+      master.call('FLUSHALL');
+      master.call('SET', 'k', LONG);
+      if (!sendFailing(master, words, failing)) break;
+      expect(String(master.call('GET', 'k'))).toHaveLength(Number(master.call('STRLEN', 'k')));
+      expectSameData(1);
+    }
+    expect(failing).toBeGreaterThan(0);
+  });
+
+  test.each([
+    ['a client', ['LSET', 'k', '0', LONG]],
+    ['a script', ['EVAL', "pcall(redis.pcall, 'lset', 'k', 0, ('x'):rep(1e5):rep(2))", '0']],
+  ])('a collection that %s changes ends the process, and nothing is propagated', (_name, words) => {
+    const { master } = pairWithHalf([]);
+    master.call('RPUSH', 'k', 'a');
+    const { offset } = master;
+    // The first large allocation of a script is that of the command's bytes.
+    expect(() => sendFailing(master, words, words[0] === 'EVAL' ? 1 : 0)).toThrow("Out of memory in 'lset'");
+    expect(master.offset).toBe(offset);
   });
 });
