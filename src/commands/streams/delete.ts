@@ -133,8 +133,10 @@ function deleteListed(client: Client, request: Request, hasGroup: boolean): void
       if (mode === 'delref')
         for (const other of stream.groups.inOrder()) acknowledge(client, entry, other, id);
       const isDeleted = stream.remove(id);
-      if (isDeleted) propagateDeletion(client, entry, id);
-      if (isDeleted) deleted++;
+      if (isDeleted) {
+        propagateDeletion(client, entry, id);
+        deleted++;
+      }
       reply.integer(isDeleted || hasGroup ? Outcome.Deleted : Outcome.Missing);
     }
   }

@@ -24,7 +24,9 @@ export function claimableAtMs({ cursor }: Stream, { pending }: Group, minIdleMs:
 
 /** Whether `>` finds entries. */
 export function hasEntriesFor(stream: Stream, group: Group, nowMs: number, minIdleMs: number): boolean {
-  if (stream.cursor.last() && stream.cursor.id.compare(group.lastDeliveredId) > 0) return true;
+  const { lastDeliveredId } = group;
+  const mayHaveNew = stream.lastId.compare(lastDeliveredId) > 0;
+  if (mayHaveNew && stream.cursor.last() && stream.cursor.id.compare(lastDeliveredId) > 0) return true;
   return minIdleMs !== NONE && claimableAtMs(stream, group, minIdleMs) <= nowMs;
 }
 
@@ -57,12 +59,15 @@ export function writeNew(
     writeCounter(reply, deliveryCount);
     deliver(client, entry, group, consumer, cursor.id, deliveryCount + 1);
   }
-  if (idle.length > 0) cursor.seek(start);
+  if (idle.length > 0 && count > 0) cursor.seek(start);
   for (let i = 0; i < count; i++) {
     if (i > 0) cursor.next();
     writeEntry(reply, cursor, claims ? 4 : 2);
-    if (claims) reply.integer(0);
-    if (claims) reply.integer(0);
+    if (claims) {
+      // The idle time and the earlier deliveries.
+      reply.integer(0);
+      reply.integer(0);
+    }
     lastDeliveredId.set(cursor.id);
     if (!options.noAck) deliver(client, entry, group, consumer, cursor.id, 1);
   }

@@ -85,19 +85,22 @@ export class Producers {
 
   /** Remembers a message. A replica may still know the message, because it forgets by its own clock. */
   record(name: string, message: ByteRange, id: StreamId): void {
-    while (this.find(this.byName.get(name), message) !== null)
-      this.forgetOldest(this.byName.get(name) as Producer);
     const producer =
       this.byName.get(name) ?? this.register(name, new DetachedValue(TypeCode.Stream, this.limits), 0);
     const { queue } = producer;
     const oldBytes = this.bytesWith(producer);
-    const at = queue.splice(queue.length, 0, packedElementBytes(message.length) + ID_BYTES, 1);
-    id.write(queue.bytes, writeElement(queue.bytes, at, message.bytes, message.start, message.end));
     const index = (this.index ??= new ByteDictionary(this.limits.hashSeed));
     const key = keyOf(producer, message.bytes, message.start, message.end);
     const address = index.place(key.bytes, 0, key.end, ID_BYTES);
     key.clear();
+    if (!index.isNew) {
+      this.totals.partBytes += this.bytesWith(producer) - oldBytes;
+      while (this.find(producer, message) !== null) this.forgetOldest(producer);
+      return this.record(name, message, id);
+    }
     id.write(index.entries.bytesOf(address), index.entries.valueStart(address));
+    const at = queue.splice(queue.length, 0, packedElementBytes(message.length) + ID_BYTES, 1);
+    id.write(queue.bytes, writeElement(queue.bytes, at, message.bytes, message.start, message.end));
     this.totals.partBytes += this.bytesWith(producer) - oldBytes;
     this.idCount++;
     while (queue.count > this.maxSize) this.forgetOldest(producer);

@@ -46,10 +46,11 @@ export class Group {
   /** Removes a consumer and its pending entries. */
   removeConsumer(consumer: Consumer): void {
     const { pending } = this;
-    while (pending.seek(MIN_ID, consumer)) pending.remove(pending.current.id);
+    while (consumer.pendingCount > 0 && pending.seek(MIN_ID, consumer)) pending.remove(pending.current.id);
     this.consumers.remove(consumer);
     this.byNumber[consumer.number] = null;
-    this.freeNumbers.push(consumer.number);
+    if (consumer.number === this.byNumber.length - 1) this.byNumber.pop();
+    else this.freeNumbers.push(consumer.number);
     this.totals.partBytes -= NAMED_ITEM_BYTES + consumer.name.length;
   }
 
