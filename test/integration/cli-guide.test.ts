@@ -57,7 +57,7 @@ const OUTPUTS: Readonly<Record<string, RegExp>> = {
   'vedette-cli -n 1 --no-raw LRANGE nothing 0 -1': /^\(empty array\)\n$/,
   'vedette-cli -t 5 PING': /^PONG\n$/,
   'vedette-cli -- ECHO --env-file': /^--env-file\n$/,
-  'vedette-cli help set': /SET.*key value \[NX\|XX\]/,
+  'vedette-cli help set': /SET.*key value \[NX\|XX\|/,
   "vedette-cli --scan --pattern 'count*'": /^counter\n$/,
   'vedette-cli --bigkeys': /Sampled 3 keys in the keyspace!/,
   'vedette-cli --hotkeys': /keyname: "counter"/,

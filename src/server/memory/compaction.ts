@@ -23,6 +23,8 @@ const PAUSE_MS = 1;
 /** Regions may have so many bytes in holes, and this share of their used bytes more. */
 const ALLOWED_HOLE_BYTES = 8 * MIB;
 const ALLOWED_HOLE_SHARE = 1 / 8;
+/** A full cache may have more, because it soon fills its holes, and moving blocks would raise its peak. */
+const FULL_CACHE_FACTOR = 3;
 /** Holes that last so many checks are not about to be filled again. */
 const PATIENT_CHECKS = 10;
 /** The share of the data that may lie in the old place and in the new one at the same time. */
@@ -73,11 +75,11 @@ export class Compaction {
   /** The periodic work. */
   check(): void {
     const { regions } = this;
-    const hasHoles =
-      regions !== null && regions.touchedBytes - regions.usedBytes > this.allowedBytes(regions);
-    // A full cache soon fills its holes, and moving blocks would raise its peak.
     const { evictedKeys } = this.server.statistics;
-    this.checksWithHoles = hasHoles && evictedKeys === this.evictedKeys ? this.checksWithHoles + 1 : 0;
+    const factor = evictedKeys === this.evictedKeys ? 1 : FULL_CACHE_FACTOR;
+    const hasHoles =
+      regions !== null && regions.touchedBytes - regions.usedBytes > factor * this.allowedBytes(regions);
+    this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
     this.evictedKeys = evictedKeys;
     this.mayDrain = true;
     this.work();
