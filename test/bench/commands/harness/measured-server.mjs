@@ -22,6 +22,7 @@ export class MeasuredServer {
   #connections = [];
   #clients = [];
   #observers = [];
+  #threadCpuNs = new Map();
 
   constructor(program, setup) {
     this.program = program;
@@ -79,12 +80,17 @@ export class MeasuredServer {
     return () => this.administrator.call('CONFIG', 'SET', name, oldValue);
   }
 
-  /** The CPU time of all threads. */
+  /** The CPU time of all threads. One that has ended counts with the time that was last seen. */
   cpuNs() {
     const tasks = `/proc/${this.pid}/task`;
-    return readdirSync(tasks)
-      .map((task) => parseInt(readFileSync(`${tasks}/${task}/schedstat`, 'latin1')))
-      .reduce((sum, ns) => sum + ns);
+    for (const task of readdirSync(tasks)) {
+      try {
+        this.#threadCpuNs.set(task, parseInt(readFileSync(`${tasks}/${task}/schedstat`, 'latin1')));
+      } catch (error) {
+        if (error.code !== 'ENOENT' && error.code !== 'ESRCH') throw error;
+      }
+    }
+    return [...this.#threadCpuNs.values()].reduce((sum, ns) => sum + ns);
   }
 
   residentBytes() {
