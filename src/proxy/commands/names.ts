@@ -26,15 +26,15 @@ const NAMES: readonly (readonly [Kind, string])[] = [
   [
     Kind.Write,
     `set setnx setex psetex mset msetnx msetex append setrange getset getdel getex incr incrby incrbyfloat decr decrby
-     setbit bitop bitfield delex delifeq
+     setbit bitop bitfield delex delifeq increx
      del unlink expire pexpire expireat pexpireat persist rename renamenx copy move restore restore-asking sort
-     flushdb flushall swapdb
+     flushdb flushall swapdb trimslots
      hset hsetnx hmset hdel hincrby hincrbyfloat hexpire hpexpire hexpireat hpexpireat hpersist hgetdel hgetex hsetex
      lpush lpushx rpush rpushx lpop rpop lmpop linsert lset lrem ltrim lmove rpoplpush
      sadd srem spop smove sdiffstore sinterstore sunionstore
      zadd zincrby zrem zremrangebylex zremrangebyrank zremrangebyscore zpopmin zpopmax zmpop zdiffstore zinterstore
      zunionstore zrangestore
-     xadd xdel xtrim xsetid xack xclaim xautoclaim xgroup xdelex xackdel pfadd pfmerge
+     xadd xdel xtrim xsetid xack xclaim xautoclaim xgroup xdelex xackdel xnack xcfgset xidmprecord pfadd pfmerge
      geoadd georadius georadiusbymember geosearchstore
      function|load function|delete function|flush function|restore`,
   ],
