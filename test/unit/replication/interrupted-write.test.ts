@@ -8,6 +8,7 @@ import type { Server } from '../../../src/server/server.js';
 import { LoggedServer } from '../../support/logged-server.js';
 import { startPair, type ReplicatedServer } from '../../support/replication-world.js';
 import { encodeRequest, errorReply } from '../../support/resp.js';
+import { Group } from '../../support/simulated-group.js';
 
 const NO_MEMORY = errorReply('OOM the system has refused memory, so the command was not completed');
 
@@ -111,6 +112,20 @@ describe('everybody gets a new copy of the dataset', () => {
     const { master, expectSameData } = pairWithHalf(['SETRANGE k 17000000 x']);
     expect(master.call('HALF', 'k')).toEqual(NO_MEMORY);
     expectSameData(2);
+  });
+
+  test('a durable group goes on, and survives the death of its master', () => {
+    const group = new Group(['a', 'b', 'c']);
+    registerHalf(group.service('a').server, ['SET k v']);
+    group.call('a', 'SET', 'acknowledged', 1);
+    expect(String(group.call('a', 'HALF'))).toContain(NO_MEMORY.text);
+    group.untilWrites('a');
+    group.untilSafe('a');
+    group.kill('a');
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('c', 'b');
+    group.untilWrites('b');
+    expect(group.call('b', 'MGET', 'acknowledged', 'k', 'written')).toEqual(['1', 'v', 'yes']);
   });
 
   test('the log is rewritten', () => {

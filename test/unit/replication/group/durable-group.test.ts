@@ -35,6 +35,21 @@ describe('A durable group', () => {
     expect(group.call('b', 'GET', 'key')).toBe('value');
   });
 
+  it('keeps the expire times of fields over a failover, and the new master deletes the fields', () => {
+    const group = new Group(['a', 'b', 'c']);
+    group.call('a', 'HSETEX', 'hash', 'PX', 3000, 'FIELDS', 1, 'short', 1);
+    group.call('a', 'HSETEX', 'hash', 'EX', 1000, 'FIELDS', 1, 'long', 2);
+    const times = group.call('a', 'HPEXPIRETIME', 'hash', 'FIELDS', 2, 'short', 'long');
+    group.kill('a');
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('c', 'b');
+    group.untilWrites('b');
+    expect(group.call('b', 'HPEXPIRETIME', 'hash', 'FIELDS', 2, 'short', 'long')).toEqual(times);
+    group.advance(4000);
+    expect([group.call('b', 'HLEN', 'hash'), group.call('c', 'HLEN', 'hash')]).toEqual([1, 1]);
+    expect(group.call('b', 'HGETALL', 'hash')).toEqual(['long', '2']);
+  });
+
   it('gets no new master while an acknowledged write could be on the members that do not answer', () => {
     const group = new Group(['a', 'b', 'c']);
     group.kill('a');
