@@ -13,20 +13,24 @@ const MIN_BACKLOG_BYTES = 16 * 1024;
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** The backlog is trimmed by whole blocks, so a block is only a small part of it. */
 const BLOCKS_PER_BACKLOG = 16;
+const MOST_SPARE_BLOCKS = 32;
 
 class Block {
-  readonly bytes: Buffer;
+  /** The length of the buffer. Reading it from a Buffer takes longer. */
+  readonly capacity: number;
   used = 0;
   next: Block | null = null;
   /** The number of cursors whose next byte is, or will be, in this block. */
   readers = 0;
+  /** False if the socket of a closed cursor may still have a piece of it. */
+  isReusable = true;
 
   constructor(
     /** Offset of the first byte. */
     readonly start: number,
-    capacity: number,
+    readonly bytes: Buffer,
   ) {
-    this.bytes = allocateBytes(capacity);
+    this.capacity = bytes.length;
   }
 
   /** Offset of the byte after the last one. */
@@ -41,6 +45,8 @@ export class Backlog {
   private limitBytes: number;
   private blockBytes: number;
   private capacityBytes: number;
+  /** The buffers of dropped blocks. As garbage they would make V8 collect its whole heap every few megabytes. */
+  private spare: Buffer[] = [];
 
   /**
    * @param sizeBytes how many bytes to keep
@@ -49,7 +55,7 @@ export class Backlog {
   constructor(sizeBytes: number, offset: Offset) {
     this.limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
     this.blockBytes = blockSizeFor(this.limitBytes);
-    this.head = new Block(offset + 1, this.blockBytes);
+    this.head = new Block(offset + 1, allocateBytes(this.blockBytes));
     this.tail = this.head;
     this.capacityBytes = this.blockBytes;
   }
@@ -83,6 +89,7 @@ export class Backlog {
   resize(sizeBytes: number): void {
     this.limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
     this.blockBytes = blockSizeFor(this.limitBytes);
+    this.spare = [];
     this.trim();
   }
 
@@ -90,9 +97,9 @@ export class Backlog {
   append(bytes: Buffer, start = 0, end = bytes.length): void {
     let taken = start;
     while (taken < end) {
-      if (this.tail.used === this.tail.bytes.length) this.addBlock(end - taken);
+      if (this.tail.used === this.tail.capacity) this.addBlock(end - taken);
       const { tail } = this;
-      const copied = Math.min(end - taken, tail.bytes.length - tail.used);
+      const copied = Math.min(end - taken, tail.capacity - tail.used);
       copyBytes(bytes, taken, tail.bytes, tail.used, copied);
       tail.used += copied;
       taken += copied;
@@ -114,16 +121,19 @@ export class Backlog {
     for (;;) {
       const { head } = this;
       if (head.next === null || head.readers > 0 || this.length - head.used < this.limitBytes) return;
-      this.capacityBytes -= head.bytes.length;
+      this.capacityBytes -= head.capacity;
       this.head = head.next;
+      if (head.isReusable && head.capacity === this.blockBytes && this.spare.length < MOST_SPARE_BLOCKS)
+        this.spare.push(head.bytes);
     }
   }
 
   private addBlock(bytesToCome: number): void {
     // A very large command gets larger blocks, because hundreds of small writes to a socket would be slow.
     const capacity = Math.max(this.blockBytes, Math.min(bytesToCome, this.limitBytes / BLOCKS_PER_BACKLOG));
-    const block = new Block(this.tail.end, Math.ceil(capacity));
-    this.capacityBytes += block.bytes.length;
+    const spare = capacity === this.blockBytes ? this.spare.pop() : undefined;
+    const block = new Block(this.tail.end, spare ?? allocateBytes(Math.ceil(capacity)));
+    this.capacityBytes += block.capacity;
     this.tail.next = block;
     this.tail = block;
     this.trim();
@@ -158,7 +168,7 @@ export class BacklogCursor {
 
   /**
    * Reads up to `maxBytes` bytes, at most to the end of a block; null when no bytes are left. The returned buffer is a view
-   * of bytes that do not change any more.
+   * of bytes that do not change before this cursor reads again.
    */
   read(maxBytes: number): Buffer | null {
     if (this.position === this.block.used) {
@@ -179,6 +189,7 @@ export class BacklogCursor {
   close(): void {
     if (this.closed) return;
     this.closed = true;
+    this.block.isReusable = false;
     this.block.readers--;
     this.backlog.trim();
   }

@@ -11,10 +11,12 @@ import { positionMark } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 /** A larger buffer is released after use. */
-const LARGEST_KEPT_BYTES = 1024 * 1024;
+const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class CommandBuffer {
   private bytes = allocateBytes(INITIAL_BYTES);
+  /** The length of the buffer. Reading it from a Buffer takes longer. */
+  private capacity = INITIAL_BYTES;
   private used = 0;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
@@ -72,7 +74,7 @@ export class CommandBuffer {
 
   clear(): void {
     this.used = 0;
-    if (this.bytes.length > LARGEST_KEPT_BYTES) this.bytes = allocateBytes(INITIAL_BYTES);
+    if (this.capacity > LARGEST_KEPT_BYTES) this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
   }
 
   private addLine(line: string): void {
@@ -94,11 +96,12 @@ export class CommandBuffer {
 
   private reserve(count: number): void {
     const needed = this.used + count;
-    if (needed <= this.bytes.length) return;
-    const doubled = Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES);
+    if (needed <= this.capacity) return;
+    const doubled = Math.min(this.capacity * 2, LONGEST_BUFFER_BYTES);
     const larger = allocateBytes(Math.max(needed, doubled));
     this.bytes.copy(larger, 0, 0, this.used);
     this.bytes = larger;
+    this.capacity = larger.length;
   }
 }
 

@@ -24,6 +24,24 @@ describe('Backlog', () => {
     expect(readAll(backlog.open(toOffset(101)))).toHaveLength(0);
   });
 
+  it('uses its blocks again, but not one of which a closed reader may still have a piece', () => {
+    const backlog = new Backlog(SIZE, toOffset(0));
+    const [closed, reading] = [backlog.open(toOffset(1)), backlog.open(toOffset(1))];
+    backlog.append(streamBytes(1, 100));
+    const piece = closed.read(100);
+    closed.close();
+    readAll(reading);
+    const buffers = new Set();
+    for (let offset = 101; offset < 10 * SIZE; offset += 500) {
+      backlog.append(streamBytes(offset, 500));
+      const first = reading.read(500)!;
+      buffers.add(first.buffer);
+      expect(Buffer.concat([first, readAll(reading)])).toEqual(streamBytes(offset, 500));
+    }
+    expect(piece).toEqual(streamBytes(1, 100));
+    expect(buffers.size).toBeLessThan(24);
+  });
+
   it('has a size of at least 16 KiB', () => {
     expect(new Backlog(1, toOffset(0)).sizeBytes).toBe(SIZE);
   });
