@@ -1,4 +1,4 @@
-/** Bitmaps and HyperLogLogs that are longer than those of the random commands, so that the loops over words run. */
+/** Bitmaps, HyperLogLogs and texts that are longer than those of the random commands, so that the loops over words run. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { needs } from '../support/programs.js';
@@ -49,6 +49,12 @@ describe('commands on long strings get the replies of Redis 8', () => {
       ),
       15,
     );
+  });
+
+  test('for LCS', () => {
+    const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\xff'), maxLength: 500, size: 'max' });
+    const option = fc.constantFrom('len', 'idx');
+    return check(fc.oneof(command('set', key, text), command('lcs', key, key, maybe(option))), 10);
   });
 
   test('for HyperLogLogs in both encodings', () => {

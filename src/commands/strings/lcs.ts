@@ -1,6 +1,6 @@
 /**
- * LCS: the longest common subsequence of two strings, by dynamic programming over the lengths of their
- * prefixes.
+ * LCS: the longest common subsequence of two strings, by dynamic programming over their prefixes. Neighbours in a row of the table
+ * differ by at most 1, so a cell is one bit, and an addition computes 32 of them (Crochemore and others, 2001).
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
@@ -26,7 +26,10 @@ export const lcsCommand = commandsWith({
 );
 
 /** A new table costs more than the comparison of short strings. */
-const sharedTable = new Int32Array(16 * 1024);
+const sharedTable = new Int32Array(4096);
+const sharedCarries = new Uint8Array(sharedTable.length);
+/** For each byte: its positions among 32 bytes of the second string. */
+const positions = new Int32Array(256);
 
 interface LcsOptions {
   lengthOnly: boolean;
@@ -58,10 +61,9 @@ function lcs(client: Client, request: Request): void {
   const cells = (first.length + 1) * (second.length + 1);
   if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
     return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
-  const table = makeTable(first, second);
-  const length = table[cells - 1];
+  const matches = matchesFromEnd(makeTable(first, second), first, second);
+  const length = matches.reduce((sum, { aStart, aEnd }) => sum + aEnd - aStart + 1, 0);
   if (options.lengthOnly) return reply.integer(length);
-  const matches = matchesFromEnd(table, first, second);
   if (options.indexes) return writeMatches(client, matches, length, options);
   const a = textOf(first);
   let common = '';
@@ -89,29 +91,32 @@ function parseOptions(client: Client, request: Request): LcsOptions | null {
   return options;
 }
 
-/** The table of the length of the LCS of every prefix of `a` with every prefix of `b`, row by row. */
-function makeTable(a: Value, { bytes, start, length }: Value): Int32Array {
-  const width = length + 1;
-  const cells = (a.length + 1) * width;
-  const table = cells <= sharedTable.length ? sharedTable.fill(0, 0, width) : new Int32Array(cells);
-  for (let i = 0, cell = width; i < a.length; i++) {
-    const byte = a.bytes[a.start + i];
-    let left = (table[cell++] = 0);
-    let diagonal = 0;
-    for (let j = 0; j < length; j++, cell++) {
-      const above = table[cell - width];
-      // A cell is at most 1 more than its diagonal neighbour. The processor could not predict branches here.
-      left = diagonal + ((above - diagonal) | (left - diagonal) | (((byte ^ bytes[start + j]) - 1) >>> 31));
-      table[cell] = left;
-      diagonal = above;
+/**
+ * The bit for a prefix of `a` and a prefix of `b` is 0 if the last byte of the latter makes their LCS longer. For each 32 bytes
+ * of `b` there is a word for each byte of `a`.
+ */
+function makeTable({ bytes, start, length }: Value, b: Value): Int32Array {
+  const words = length * Math.ceil(b.length / 32);
+  if (words === 0) return sharedTable;
+  const isShort = words <= sharedTable.length;
+  const table = isShort ? sharedTable : new Int32Array(words);
+  const carries = isShort ? sharedCarries.fill(0, 0, length) : new Uint8Array(length);
+  for (let from = b.start, word = 0; from < b.end; from += 32) {
+    const to = Math.min(from + 32, b.end);
+    for (let at = from; at < to; at++) positions[b.bytes[at]] |= 1 << (at - from);
+    for (let i = 0, row = -1; i < length; i++) {
+      const matching = row & positions[bytes[start + i]];
+      const sum = (row + matching + carries[i]) | 0;
+      carries[i] = (matching | (row & ~sum)) >>> 31;
+      table[word++] = row = sum | (row ^ matching);
     }
+    for (let at = from; at < to; at++) positions[b.bytes[at]] = 0;
   }
   return table;
 }
 
 /** Traces the table back from its last cell. Returns the matches of one LCS, the last one first. */
 function matchesFromEnd(table: Int32Array, a: Value, b: Value): Match[] {
-  const width = b.length + 1;
   const matches: Match[] = [];
   let current: Match | null = null;
   let i = a.length;
@@ -129,7 +134,7 @@ function matchesFromEnd(table: Int32Array, a: Value, b: Value): Match[] {
       continue;
     }
     current = null;
-    if (table[(i - 1) * width + j] > table[i * width + j - 1]) i--;
+    if (((table[((j - 1) >>> 5) * a.length + i - 1] >>> (j - 1)) & 1) === 0) i--;
     else j--;
   }
   return matches;
