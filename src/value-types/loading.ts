@@ -26,6 +26,15 @@ export function counted(
   };
 }
 
+/** The head for {@link counted} of a collection that chooses its form by the count. */
+export function announcing(expect: (count: number) => void): (input: RdbInput) => number {
+  return (input) => {
+    const count = input.lengthOf();
+    expect(count);
+    return count;
+  };
+}
+
 export type CompactReader = (blob: Buffer, name: string) => CompactElements;
 
 /**
@@ -55,7 +64,7 @@ export function compact(
 
 /** A search in the packed value for each item would take quadratic time. */
 function hasDuplicate(elements: CompactElements, stride: number, seed: HashSeed): boolean {
-  const slots = 2 ** (33 - Math.clz32(elements.length / stride));
+  const slots = 2 << (32 - Math.clz32(elements.length / stride));
   // Pairs of a hash and an index plus one.
   const cells =
     2 * slots <= sharedCells.length ? sharedCells.fill(0, 0, 2 * slots) : new Int32Array(2 * slots);

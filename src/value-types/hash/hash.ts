@@ -190,6 +190,13 @@ export class Hash {
     return dictionary.isNew;
   }
 
+  /** Prepares an empty hash for so many fields. In the packed form each of them would be searched among all earlier ones. */
+  expect(count: number): void {
+    const { value } = this;
+    if (count > value.limits.hashMaxListpackEntries) value.setVariant(value.variant | IS_TABLE);
+    if ((value.variant & IS_TABLE) !== 0 && count > MOST_LONG_FIELDS) this.enlarge();
+  }
+
   /** Saves the search of {@link set} for the current field. Returns false, without a change, if that is not possible. */
   overwrite(source: Buffer, start: number, end: number): boolean {
     const { dictionary } = this;

@@ -8,7 +8,7 @@ import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { compact, counted, type CompactReader } from '../loading.js';
+import { announcing, compact, counted, type CompactReader } from '../loading.js';
 import { STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
 
@@ -78,9 +78,12 @@ function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
 
 function loadPairs(value: Value, readPair: (input: RdbInput, hash: Hash) => boolean): LoadStep {
   const hash = new Hash(value);
-  return counted((input) => {
-    if (!readPair(input, hash)) corrupt('Duplicate hash fields detected');
-  });
+  return counted(
+    (input) => {
+      if (!readPair(input, hash)) corrupt('Duplicate hash fields detected');
+    },
+    announcing((count) => hash.expect(count)),
+  );
 }
 
 function addPair(input: RdbInput, hash: Hash, atMs: number): boolean {

@@ -5,7 +5,7 @@ import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { compact, counted, type CompactReader } from '../loading.js';
+import { announcing, compact, counted, type CompactReader } from '../loading.js';
 import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { widthOf } from './intset.js';
 import { IS_INTSET, IS_LISTPACK, IS_TABLE, MemberSet } from './member-set.js';
@@ -74,9 +74,12 @@ function* encode(value: Value, output: RdbOutput): Steps {
 
 function loadMembers(value: Value): LoadStep {
   const set = new MemberSet(value);
-  return counted((input) => {
-    if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
-  });
+  return counted(
+    (input) => {
+      if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
+    },
+    announcing((count) => set.expect(count, true)),
+  );
 }
 
 function loadCompact(value: Value, read: CompactReader, name: string): LoadStep {

@@ -7,7 +7,7 @@ import type { RdbInput } from '../../rdb/input.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { formatDouble, formatSeventeenDigits, parseDouble } from '../../resp/numbers.js';
-import { compact, counted } from '../loading.js';
+import { announcing, compact, counted } from '../loading.js';
 import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { IS_SKIP_LIST, SortedSet } from './sorted-set.js';
 
@@ -87,11 +87,7 @@ function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadSt
       if (!add(set, input.range(loadedMember), readScore(input), false))
         corrupt('Duplicate zset fields detected');
     },
-    (input) => {
-      const count = input.lengthOf();
-      set.expect(count, 0);
-      return count;
-    },
+    announcing((count) => set.expect(count, 0)),
   );
 }
 
