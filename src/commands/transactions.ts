@@ -23,6 +23,7 @@ function discard(client: Client): void {
     client.reply.error('ERR DISCARD without MULTI');
     return;
   }
+  client.transaction.release();
   client.server.discardTransaction(client);
   client.reply.ok();
 }
@@ -42,6 +43,7 @@ function exec(client: Client): void {
     return;
   }
   if (isDirty) {
+    transaction.release();
     reply.nullArray();
     return;
   }

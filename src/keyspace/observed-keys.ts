@@ -2,30 +2,40 @@
  * The keys that somebody watches, waits for, tracks or holds, in any database. They are known by their hashes, so a command
  * learns without a string that nobody observes its key. Keys that do not exist can be observed too.
  */
+import { HashIndex } from './store/hash-index.js';
 import { hashKey, type HashSeed } from './store/key-hash.js';
 
 export class ObservedKeys {
-  /** The number of observations for each hash. */
-  private readonly counts = new Map<number, number>();
+  /** One reference for each observation. A Map would leave garbage among V8's old objects at every few changes. */
+  private readonly index = new HashIndex();
+  private count = 0;
 
   constructor(private readonly hashSeed: HashSeed) {}
 
   /** Each call needs its own call of {@link remove}. */
   add(key: string): void {
-    const hash = hashKey(key, this.hashSeed);
-    this.counts.set(hash, (this.counts.get(hash) ?? 0) + 1);
+    const mark = markOf(hashKey(key, this.hashSeed));
+    this.index.insert(mark, mark);
+    this.count++;
   }
 
   remove(key: string): void {
-    const hash = hashKey(key, this.hashSeed);
-    const count = this.counts.get(hash);
-    if (count === undefined) throw new Error('observed keys: the key is not observed');
-    if (count === 1) this.counts.delete(hash);
-    else this.counts.set(hash, count - 1);
+    const mark = markOf(hashKey(key, this.hashSeed));
+    this.index.remove(mark, mark);
+    this.count--;
   }
 
   /** False if no key with this hash is observed. */
   mayInclude(hash: number): boolean {
-    return this.counts.size > 0 && this.counts.has(hash);
+    return this.count > 0 && this.index.find(markOf(hash), -1) !== -1;
   }
+
+  relocate(): void {
+    this.index.relocate();
+  }
+}
+
+/** Serves as the hash and as the reference, which must not be 0. */
+function markOf(hash: number): number {
+  return hash | 1;
 }

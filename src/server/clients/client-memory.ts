@@ -24,7 +24,7 @@ export function memoryOfClient(client: Client): ClientMemory {
   // Complete arguments of an incomplete command.
   const partialBytes = Math.max(0, client.decoder.unreturnedBytes - queryBytes);
   const argumentBytes = ((client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0) + partialBytes;
-  const transactionBytes = (transaction?.queuedBytes ?? 0) + client.server.watching.memoryBytesOf(client);
+  const transactionBytes = (transaction?.queuedBytes ?? 0) + (client.watched?.memoryBytes ?? 0);
   const outputBytes = client.kind === 'replica' ? 0 : client.pendingOutputBytes;
   const ownBytes =
     CLIENT_BYTES +

@@ -20,6 +20,7 @@ import type { ClientSession } from './client-session.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
 import type { Transaction } from '../dispatch/transaction.js';
+import type { WatchedKey } from '../keys/watching.js';
 import type { Subscriptions } from './subscriptions.js';
 
 /** The kind of a client. Its output limits and the `type` filter of CLIENT LIST depend on it. */
@@ -65,6 +66,8 @@ export class Client implements ConnectionHandler {
   secretArguments: number[] | null = null;
 
   transaction: Transaction | null = null;
+  /** The key that the client has watched last; it leads to the others. */
+  watched: WatchedKey | null = null;
   /** Set while the client is a proxy's connection with a session. */
   session: ClientSession | null = null;
   subscriptions: Subscriptions | null = null;

@@ -16,7 +16,7 @@ export const SENTINEL_CHANNEL = '__sentinel__:hello';
 export function tellsOfData(client: Client, command: Command, request: Request): boolean {
   if (!command.tellsOfData) return false;
   if (command.name === 'exec') {
-    return client.transaction?.tellsOfData === true || client.server.watching.watchedKeyCount(client) > 0;
+    return client.transaction?.tellsOfData === true || client.watched !== null;
   }
   return !command.isPubSub || request.count < 2 || !request.is(1, SENTINEL_CHANNEL);
 }

@@ -51,7 +51,7 @@ export class Transaction {
     return this.writer.locate(this.request, this.starts[index]);
   }
 
-  /** Called once, after the execution. Another transaction gets the buffer. */
+  /** Called at most once, when the queue is not needed any more. Another transaction gets the buffer. */
   release(): void {
     this.request.clear();
     if (freeWriters.length < MOST_FREE_WRITERS) freeWriters.push(this.writer.clear());

@@ -4,18 +4,31 @@ import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { BytesMap } from '../../resp/bytes-map.js';
 import type { Client } from '../clients/client.js';
 
+/** The memory of a watched key without its name. */
+const WATCHED_KEY_BYTES = 64;
+
 /**
  * A key watched by one client. An expired key that is still stored counts as absent, so deleting or overwriting it
  * with nothing does not break WATCH.
  */
-class WatchedKey {
+export class WatchedKey {
+  /** The neighbours among the watchers of the key. */
+  previous: WatchedKey | null = null;
+  next: WatchedKey | null = null;
+  /** The key that the client has watched before. */
+  readonly earlier: WatchedKey | null;
+  /** The memory of this key and the earlier ones. */
+  readonly memoryBytes: number;
   private isTouched = false;
   private readonly wasAbsent: boolean;
 
   constructor(
+    readonly client: Client,
     readonly database: Database,
     readonly key: string,
   ) {
+    this.earlier = client.watched;
+    this.memoryBytes = WATCHED_KEY_BYTES + key.length + (this.earlier?.memoryBytes ?? 0);
     this.wasAbsent = this.isAbsent;
   }
 
@@ -33,58 +46,46 @@ class WatchedKey {
   }
 }
 
-/** The memory of a watched key without its name. */
-const WATCHED_KEY_BYTES = 64;
-
 export class Watching {
-  private readonly byClient = new Map<Client, { readonly keys: WatchedKey[]; memoryBytes: number }>();
-  private readonly byKey = new Map<Database, BytesMap<Map<Client, WatchedKey>>>();
+  /** The first watcher of each key. */
+  private readonly byKey = new Map<Database, BytesMap<WatchedKey>>();
 
   watch(client: Client, key: string): void {
     const { database } = client;
-    const keys = this.byKey.get(database) ?? new BytesMap();
-    this.byKey.set(database, keys);
-    const watchers = keys.get(key) ?? new Map<Client, WatchedKey>();
-    if (watchers.has(client)) return;
-    if (watchers.size === 0) {
-      keys.set(key, watchers);
-      database.keyspace.observed.add(key);
-    }
-    const watched = new WatchedKey(database, key);
-    watchers.set(client, watched);
-    const own = this.byClient.get(client) ?? { keys: [], memoryBytes: 0 };
-    this.byClient.set(client, own);
-    own.keys.push(watched);
-    own.memoryBytes += WATCHED_KEY_BYTES + key.length;
+    const keys = this.keysOf(database);
+    const first = keys.get(key) ?? null;
+    if (isWatching(client, first)) return;
+    const watched = (client.watched = new WatchedKey(client, database, key));
+    watched.next = first;
+    keys.set(key, watched);
+    if (first === null) database.keyspace.observed.add(key);
+    else first.previous = watched;
   }
 
   /** Whether a watched key of the client has changed. */
   isDirty(client: Client): boolean {
-    return this.byClient.get(client)?.keys.some((watched) => watched.hasChanged) ?? false;
-  }
-
-  watchedKeyCount(client: Client): number {
-    return this.byClient.get(client)?.keys.length ?? 0;
-  }
-
-  memoryBytesOf(client: Client): number {
-    return this.byClient.get(client)?.memoryBytes ?? 0;
+    for (let { watched } = client; watched !== null; watched = watched.earlier)
+      if (watched.hasChanged) return true;
+    return false;
   }
 
   unwatchAll(client: Client): void {
-    for (const { database, key } of this.byClient.get(client)?.keys ?? []) {
-      const keys = this.byKey.get(database);
-      const watchers = keys?.get(key);
-      watchers?.delete(client);
-      if (watchers?.size !== 0) continue;
-      keys?.delete(key);
-      database.keyspace.observed.remove(key);
+    for (let { watched } = client; watched !== null; watched = watched.earlier) {
+      const { database, key, previous, next } = watched;
+      if (next !== null) next.previous = previous;
+      if (previous !== null) previous.next = next;
+      else if (next !== null) this.keysOf(database).set(key, next);
+      else {
+        this.keysOf(database).delete(key);
+        database.keyspace.observed.remove(key);
+      }
     }
-    this.byClient.delete(client);
+    client.watched = null;
   }
 
   keyTouched(database: Database, key: string): void {
-    for (const watched of this.byKey.get(database)?.get(key)?.values() ?? []) watched.touch();
+    for (let watched = this.byKey.get(database)?.get(key) ?? null; watched !== null; watched = watched.next)
+      watched.touch();
   }
 
   /** After a flush, a swap or a load: all keys that exist in the old table or in the present one count as changed. */
@@ -93,4 +94,20 @@ export class Watching {
       if (database.named(key, before).exists || database.named(key).exists) this.keyTouched(database, key);
     }
   }
+
+  private keysOf(database: Database): BytesMap<WatchedKey> {
+    let keys = this.byKey.get(database);
+    if (keys === undefined) this.byKey.set(database, (keys = new BytesMap()));
+    return keys;
+  }
+}
+
+/** Whether a client is among the watchers of a key. Both lists would have it, so the search ends with the shorter one. */
+function isWatching(client: Client, first: WatchedKey | null): boolean {
+  for (let own = client.watched, other = first; own !== null && other !== null;) {
+    if (other.client === client || (own.key === other.key && own.database === other.database)) return true;
+    own = own.earlier;
+    other = other.next;
+  }
+  return false;
 }

@@ -127,6 +127,7 @@ export class Compaction {
     if (this.unmoved === null && !this.beginMoving(regions)) return false;
     const unmoved = (this.unmoved ??= keyspace.databases.map(({ table }) => table));
     blockCounts.movableBytes = this.hasRetired ? RETIRED_BYTES_PER_SLICE : DRAINED_BYTES_PER_SLICE;
+    keyspace.observed.relocate();
     while (unmoved.at(-1)?.relocate(VALUES_PER_SLICE) === true) unmoved.pop();
     if (unmoved.length > 0) return true;
     this.unmoved = null;
