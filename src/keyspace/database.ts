@@ -116,6 +116,7 @@ export class Database {
     const before = this.table;
     this.table = table;
     this.expiryCursor = 0;
+    if (table.size > 0) this.keyspace.noteUsed(this);
     this.keyspace.hooks.tableReplaced(this, before);
   }
 

@@ -229,6 +229,11 @@ export class Entry extends Value {
     this.take(source);
   }
 
+  /** A value that another key can take while this key keeps its own. Taking leaves the bytes of a record alone. */
+  copyToTake(): Value {
+    return this.outside === null ? this : this.copy();
+  }
+
   /** Stores a value of a snapshot. That is no change, so nobody is told of it. */
   load(source: Value, expiresAtMs: number | null, access: number): void {
     if (this.exists) this.remove();
@@ -426,6 +431,7 @@ export class Entry extends Value {
         ? table.records.create(this.keyBytes, this.keyStart, keyLength, marks, length)
         : table.records.create(bytesOfKey(keyText), 0, keyLength, marks, length);
     table.records.setWord(address, Word.Snapshot, keyspace.snapshotNumber);
+    if (table.size === 0) keyspace.noteUsed(this.database);
     table.add(this.hash, address);
     return address;
   }

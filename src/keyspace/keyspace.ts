@@ -108,6 +108,8 @@ export class Keyspace {
   private readonly entries: Entry[] = [];
   private usedEntries = 0;
   private readonly discarded: KeyTable[] = [];
+  /** The databases that have ever had keys. With `maxmemory` every command adds up their memory, and most others stay empty. */
+  private readonly usedDatabases: Database[] = [];
 
   constructor(
     databaseCount: number,
@@ -173,10 +175,17 @@ export class Keyspace {
   /** The estimated memory of the databases, including keys and values. */
   get memoryBytes(): number {
     let bytes = 0;
-    // With `maxmemory` every command asks, and most databases are empty.
-    for (const { table } of this.databases)
+    const { usedDatabases } = this;
+    for (let i = 0; i < usedDatabases.length; i++) {
+      const { table } = usedDatabases[i];
       if (table.size > 0) bytes += table.overheadBytes + table.contentBytes;
+    }
     return bytes;
+  }
+
+  /** Called when a database gets its first key, or a table with keys. */
+  noteUsed(database: Database): void {
+    if (!this.usedDatabases.includes(database)) this.usedDatabases.push(database);
   }
 
   /** Frees a table that no database has any more. A running snapshot, or many large values, delay that. */

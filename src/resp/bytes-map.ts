@@ -15,6 +15,8 @@ const ALIAS_MARK = '\u0100';
 const ENTRIES_PER_SEGMENT = 2 ** 22;
 
 const hashing = new NodeHashing();
+/** Many maps stay empty, and a Map costs more than a command. This one is never written. */
+const NO_SEGMENTS = [new Map<string, never>()];
 
 /** Whether V8's hash of the string is one that a peer can predict. */
 export function hasWeakHash(key: string): boolean {
@@ -34,18 +36,17 @@ export function safeKeyOf(key: string): string {
 /** Keys are byte strings. */
 export class BytesMap<V> implements Iterable<[string, V]> {
   /** The values by key or alias. New entries go into the last segment. */
-  private readonly segments = [new Map<string, V>()];
+  private segments: Map<string, V>[] = NO_SEGMENTS;
+  private count = 0;
   /** The keys by their aliases. */
   private originals: BytesMap<string> | null = null;
 
-  constructor(entries: Iterable<readonly [string, V]> = []) {
-    for (const [key, value] of entries) this.set(key, value);
+  constructor(entries?: Iterable<readonly [string, V]>) {
+    if (entries !== undefined) for (const [key, value] of entries) this.set(key, value);
   }
 
   get size(): number {
-    let size = 0;
-    for (const segment of this.segments) size += segment.size;
-    return size;
+    return this.count;
   }
 
   has(key: string): boolean {
@@ -60,12 +61,14 @@ export class BytesMap<V> implements Iterable<[string, V]> {
 
   set(key: string, value: V): this {
     const name = safeKeyOf(key);
+    if (this.segments === NO_SEGMENTS) this.segments = [new Map<string, V>()];
     let segment = this.segmentOf(name);
     if (segment.size >= ENTRIES_PER_SEGMENT && !segment.has(name)) {
       segment = new Map();
       this.segments.push(segment);
     }
-    segment.set(name, value);
+    const sizeBefore = segment.size;
+    this.count += segment.set(name, value).size - sizeBefore;
     if (name !== key) (this.originals ??= new BytesMap()).set(name, key);
     return this;
   }
@@ -73,11 +76,14 @@ export class BytesMap<V> implements Iterable<[string, V]> {
   delete(key: string): boolean {
     const name = safeKeyOf(key);
     if (name !== key) this.originals?.delete(name);
-    return this.segmentOf(name).delete(name);
+    const isDeleted = this.segmentOf(name).delete(name);
+    if (isDeleted) this.count--;
+    return isDeleted;
   }
 
   clear(): void {
     for (const segment of this.segments) segment.clear();
+    this.count = 0;
     this.originals = null;
   }
 
@@ -114,8 +120,8 @@ export class BytesMap<V> implements Iterable<[string, V]> {
 export class BytesSet implements Iterable<string> {
   private readonly members = new BytesMap<true>();
 
-  constructor(members: Iterable<string> = []) {
-    for (const member of members) this.add(member);
+  constructor(members?: Iterable<string>) {
+    if (members !== undefined) for (const member of members) this.add(member);
   }
 
   get size(): number {

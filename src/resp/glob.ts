@@ -32,12 +32,12 @@ export function rangeMatchesGlob(
   let starText = 0;
   let asterisks = 0;
   while (t < end) {
-    const step =
-      p < pattern.length && pattern.charCodeAt(p) !== 42 ? matchOne(pattern, p, bytes[t], ignoreCase) : -1;
+    const code = p < pattern.length ? pattern.charCodeAt(p) : -1;
+    const step = code === -1 || code === 42 ? -1 : matchOne(pattern, p, code, bytes[t], ignoreCase);
     if (step >= 0) {
       p = step;
       t++;
-    } else if (p < pattern.length && pattern.charCodeAt(p) === 42) {
+    } else if (code === 42) {
       if (pattern.charCodeAt(p - 1) !== 42 && ++asterisks > MAX_ASTERISKS) return false;
       if (p === pattern.length - 1) return true;
       starAt = p++;
@@ -53,9 +53,8 @@ export function rangeMatchesGlob(
   return p === pattern.length;
 }
 
-/** Matches one byte against the pattern element at `p`. Returns the position after the element, or -1. */
-function matchOne(pattern: string, p: number, byte: number, ignoreCase: boolean): number {
-  const code = pattern.charCodeAt(p);
+/** Matches one byte against the pattern element at `p`, which begins with `code`. Returns the position after the element, or -1. */
+function matchOne(pattern: string, p: number, code: number, byte: number, ignoreCase: boolean): number {
   if (code === 63) return p + 1;
   if (code === 91) return matchClass(pattern, p + 1, byte, ignoreCase);
   if (code === 92 && p + 1 < pattern.length) {

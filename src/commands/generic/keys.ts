@@ -165,7 +165,7 @@ function copy(client: Client, request: Request): void {
   const source = database.at(request, 1).forRead();
   const target = other.at(request, 2).forWrite();
   if (!source.exists || (target.exists && !replaces)) return reply.integer(0);
-  const value = source.copy();
+  const value = source.copyToTake();
   if (target.exists) target.remove();
   target.replace(value, source.expiresAtMs);
   target.changed(COPY_TO);

@@ -47,7 +47,7 @@ export class KeyTable implements Prefetchable {
   get overheadBytes(): number {
     let bytes =
       this.index.sizeBytes + this.expiring.sizeBytes + (this.slots === null ? 0 : this.slots.sizeBytes);
-    for (const keys of this.extended) bytes += keys?.sizeBytes ?? 0;
+    for (let type = 0; type < this.extended.length; type++) bytes += this.extended[type]?.sizeBytes ?? 0;
     return bytes;
   }
 

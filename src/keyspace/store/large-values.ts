@@ -20,14 +20,7 @@ export class LargeValues {
   private relocated = 0;
 
   get sizeBytes(): number {
-    const { openValues } = this;
-    for (let value = openValues.pop(); value !== undefined; value = openValues.pop()) {
-      if (value.openIn !== this) continue;
-      const { sizeBytes } = value;
-      this.countedBytes += sizeBytes - value.countedBytes;
-      value.countedBytes = sizeBytes;
-      value.openIn = null;
-    }
+    if (this.openValues.length > 0) this.countOpenValues();
     return this.countedBytes;
   }
 
@@ -80,5 +73,16 @@ export class LargeValues {
     if (value.openIn === this) return;
     value.openIn = this;
     this.openValues.push(value);
+  }
+
+  private countOpenValues(): void {
+    const { openValues } = this;
+    for (let value = openValues.pop(); value !== undefined; value = openValues.pop()) {
+      if (value.openIn !== this) continue;
+      const { sizeBytes } = value;
+      this.countedBytes += sizeBytes - value.countedBytes;
+      value.countedBytes = sizeBytes;
+      value.openIn = null;
+    }
   }
 }

@@ -1,6 +1,9 @@
 /** The machine's clocks. */
-import { performance } from 'node:perf_hooks';
+import * as hooks from 'node:perf_hooks';
 import type { Clock } from '../platform.js';
+
+/** The module's export is a getter, which would run at each reading. */
+const { performance } = hooks;
 
 export class NodeClock implements Clock {
   nowMs(): number {

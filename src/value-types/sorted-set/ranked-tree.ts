@@ -10,6 +10,7 @@
 import {
   allocateBlock,
   BLOCK_OVERHEAD_BYTES,
+  blockCounts,
   freeBlock,
   freeSharedBlock,
   relocateBlock,
@@ -193,9 +194,10 @@ export class RankedTree {
   }
 
   relocate(node = this.root): void {
-    node.block = relocateBlock(node.block);
-    node.view = viewOf(node.block);
-    for (const child of node.children) this.relocate(child);
+    const block = relocateBlock(node.block);
+    if (block !== node.block) node.view = viewOf((node.block = block));
+    for (let i = 0; i < node.children.length && blockCounts.movableBytes >= 0; i++)
+      this.relocate(node.children[i]);
   }
 
   free(node = this.root): void {
