@@ -30,27 +30,36 @@ export function rangeMatchesGlob(
   let t = start;
   let starAt = -1;
   let starText = 0;
+  /** The byte that must follow the last `*`; -1 if several can. */
+  let afterStar = -1;
   let asterisks = 0;
+  const { length } = pattern;
   while (t < end) {
-    const code = p < pattern.length ? pattern.charCodeAt(p) : -1;
+    const code = p < length ? pattern.charCodeAt(p) : -1;
     const step = code === -1 || code === 42 ? -1 : matchOne(pattern, p, code, bytes[t], ignoreCase);
     if (step >= 0) {
       p = step;
       t++;
-    } else if (code === 42) {
-      if (pattern.charCodeAt(p - 1) !== 42 && ++asterisks > MAX_ASTERISKS) return false;
-      if (p === pattern.length - 1) return true;
-      starAt = p++;
-      starText = t;
-    } else if (starAt >= 0) {
-      p = starAt + 1;
-      t = ++starText;
-    } else {
-      return false;
+      continue;
     }
+    if (code === 42) {
+      if ((p === 0 || starAt !== p - 1) && ++asterisks > MAX_ASTERISKS) return false;
+      if (p === length - 1) return true;
+      starAt = p;
+      starText = t;
+      afterStar = ignoreCase ? -1 : plainByte(pattern.charCodeAt(p + 1));
+    } else if (starAt >= 0) starText++;
+    else return false;
+    if (afterStar !== -1) while (starText < end && bytes[starText] !== afterStar) starText++;
+    p = starAt + 1;
+    t = starText;
   }
   while (p < pattern.length && pattern.charCodeAt(p) === 42) p++;
   return p === pattern.length;
+}
+
+function plainByte(code: number): number {
+  return code === 42 || code === 63 || code === 91 || code === 92 ? -1 : code;
 }
 
 /** Matches one byte against the pattern element at `p`, which begins with `code`. Returns the position after the element, or -1. */

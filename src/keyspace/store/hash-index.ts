@@ -235,7 +235,7 @@ export class HashIndex {
     let from = cursor;
     while (from < HASHES) {
       const segment = this.directory[from >>> this.directoryShift];
-      const segmentHashes = 2 ** (HASH_BITS - segment.depth);
+      const segmentHashes = HASHES / (1 << segment.depth);
       const firstHash = from - (from % segmentHashes);
       const slots = segment.slotMask + 1;
       for (let home = segment.home(from); home < slots; home++) {
