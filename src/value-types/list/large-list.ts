@@ -17,6 +17,9 @@ const OWN_BYTES = 256;
 const NODE_SHARE = 1 / 4;
 const SMALLEST_NODE_BYTES = 2 * 1024;
 const LARGEST_NODE_BYTES = 64 * 1024;
+/** Long elements share a node up to this size, because each node has several objects on the heap. */
+const LONG_NODE_BYTES = 16 * 1024;
+const FEWEST_NODE_ELEMENTS = 8;
 const MOST_JOINED_BYTES = 4 * 1024;
 /** These limit the walk to an index. A new node has room for about the first number. */
 const USUAL_NODE_ELEMENTS = 512;
@@ -143,6 +146,7 @@ export class LargeList extends LargeValue {
     const usualBytes = (USUAL_NODE_ELEMENTS * this.length) / (this.count + 1);
     const roomBytes = Math.max(
       SMALLEST_NODE_BYTES,
+      Math.min(FEWEST_NODE_ELEMENTS * sizeBytes, LONG_NODE_BYTES),
       Math.min(this.length * NODE_SHARE, usualBytes, LARGEST_NODE_BYTES),
     );
     return Math.max(1, Math.floor(roomBytes / sizeBytes)) * sizeBytes;
