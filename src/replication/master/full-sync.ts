@@ -24,6 +24,8 @@ import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js'
 const MARK_HEX_DIGITS = 40;
 /** The snapshot pauses while every replica has more than this left to receive. */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
+/** It also pauses while one has more than this left, because the master would otherwise hold the whole snapshot for it. */
+const MAX_LAGGING_BYTES = 16 * 1024 * 1024;
 
 /** The snapshot that is being taken for replicas. */
 type CurrentSnapshot =
@@ -131,7 +133,8 @@ export class FullSync {
     const { snapshot } = this;
     if (snapshot === null) return;
     if (snapshot.kind === 'sockets') {
-      if (!snapshot.senders.delete(session) || snapshot.senders.size > 0 || snapshot.complete) return;
+      if (!snapshot.senders.delete(session) || snapshot.complete) return;
+      if (snapshot.senders.size > 0) return this.applyBackpressure(snapshot);
       this.context.server.log.warning('Diskless rdb transfer, last replica dropped, killing fork child.');
     } else {
       // With save points configured, the file is completed as an ordinary save.
@@ -369,12 +372,16 @@ export class FullSync {
     onOnline();
   }
 
-  /** Pauses the snapshot while all replicas are slow, and resumes it when one of them has caught up. */
+  /** Pauses the snapshot while replicas are slow, and resumes it when they have caught up. */
   private applyBackpressure(snapshot: CurrentSnapshot & { kind: 'sockets' }): void {
     if (snapshot.job === null || snapshot.complete) return;
     let least = Infinity;
-    for (const sender of snapshot.senders.values()) least = Math.min(least, sender.queuedBytes);
-    const shouldPause = least > MAX_QUEUED_BYTES && snapshot.senders.size > 0;
+    let most = 0;
+    for (const { queuedBytes } of snapshot.senders.values()) {
+      least = Math.min(least, queuedBytes);
+      most = Math.max(most, queuedBytes);
+    }
+    const shouldPause = most > MAX_LAGGING_BYTES || (least > MAX_QUEUED_BYTES && snapshot.senders.size > 0);
     if (shouldPause === snapshot.paused) return;
     snapshot.paused = shouldPause;
     if (shouldPause) snapshot.job.pause();

@@ -55,6 +55,25 @@ describe('a replica', () => {
 });
 
 describe('a slow replica', () => {
+  it('holds up a snapshot that it shares until repl-timeout, instead of getting all of it queued', () => {
+    const world = new ReplicationWorld({ socketBufferBytes: 1024 * 1024 });
+    const master = world.start('master', {
+      'repl-diskless-sync-delay': '1',
+      'repl-timeout': '3',
+      rdbcompression: 'no',
+    });
+    for (let i = 0; i < 30; i++) master.call('SETRANGE', `k${i}`, 1_000_000, 'v');
+    const [slow, fast] = [world.start('slow'), world.start('fast')];
+    for (const replica of [slow, fast]) replica.call('REPLICAOF', master.host, 6379);
+    world.advance(500);
+    slow.process.pause();
+    world.advance(3000);
+    expect(master.logged('done reading from pipe')).toEqual([]);
+    world.advance(4000);
+    expect(master.logged('Disconnecting timedout replica (full sync)')).toHaveLength(1);
+    expect(fast.call('DBSIZE')).toBe(30);
+  });
+
   it('is disconnected at its output buffer limit, and synchronises again', () => {
     const world = new ReplicationWorld({ socketBufferBytes: 4096 });
     const master = world.start('master', {
