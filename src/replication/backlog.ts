@@ -13,7 +13,7 @@ const MIN_BACKLOG_BYTES = 16 * 1024;
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** The backlog is trimmed by whole blocks, so a block is only a small part of it. */
 const BLOCKS_PER_BACKLOG = 16;
-const MOST_SPARE_BLOCKS = 32;
+const MOST_SPARE_BLOCKS = 64;
 
 class Block {
   /** The length of the buffer. Reading it from a Buffer takes longer. */
@@ -97,7 +97,7 @@ export class Backlog {
   append(bytes: Buffer, start = 0, end = bytes.length): void {
     let taken = start;
     while (taken < end) {
-      if (this.tail.used === this.tail.capacity) this.addBlock(end - taken);
+      if (this.tail.used === this.tail.capacity) this.addBlock();
       const { tail } = this;
       const copied = Math.min(end - taken, tail.capacity - tail.used);
       copyBytes(bytes, taken, tail.bytes, tail.used, copied);
@@ -128,11 +128,8 @@ export class Backlog {
     }
   }
 
-  private addBlock(bytesToCome: number): void {
-    // A very large command gets larger blocks, because hundreds of small writes to a socket would be slow.
-    const capacity = Math.max(this.blockBytes, Math.min(bytesToCome, this.limitBytes / BLOCKS_PER_BACKLOG));
-    const spare = capacity === this.blockBytes ? this.spare.pop() : undefined;
-    const block = new Block(this.tail.end, spare ?? allocateBytes(Math.ceil(capacity)));
+  private addBlock(): void {
+    const block = new Block(this.tail.end, this.spare.pop() ?? allocateBytes(this.blockBytes));
     this.capacityBytes += block.capacity;
     this.tail.next = block;
     this.tail = block;

@@ -91,10 +91,10 @@ export class OutgoingStream implements PropagationSink {
   }
 
   /** Appends bytes of the master's stream unchanged. The caller has shown their commands to {@link barriers}. */
-  appendRaw(bytes: Buffer): void {
+  appendRaw(bytes: Buffer, start = 0, end = bytes.length): void {
     const backlog = this.currentBacklog;
     if (backlog === null) return;
-    backlog.append(bytes);
+    backlog.append(bytes, start, end);
     this.lastWrite = backlog.offset;
     this.onAppend();
   }

@@ -15,8 +15,6 @@ const DOLLAR = 36;
 const BEYOND_BYTES = /[^\0-\xff]/;
 const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
 const SMALLEST_BYTES = 256;
-/** A larger buffer is not kept for the next commands. */
-const LARGEST_KEPT_BYTES = 1024 * 1024;
 
 export class CommandWriter {
   buffer = NO_BYTES;
@@ -24,6 +22,9 @@ export class CommandWriter {
   length = 0;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = 0;
+
+  /** @param largestKeptBytes a larger buffer is not kept for the next commands */
+  constructor(private readonly largestKeptBytes = 1024 * 1024) {}
 
   /** Begins a command. The caller then writes exactly `count` arguments, the name first. */
   begin(count: number): this {
@@ -83,7 +84,7 @@ export class CommandWriter {
 
   clear(): this {
     this.length = 0;
-    if (this.capacity <= LARGEST_KEPT_BYTES) return this;
+    if (this.capacity <= this.largestKeptBytes) return this;
     this.buffer = NO_BYTES;
     this.capacity = 0;
     return this;

@@ -19,8 +19,8 @@ import type { ProtocolVersion, ReplySink } from './reply-sink.js';
 const CHUNK_BYTES = 16 * 1024;
 /** A client whose replies exceed the first chunk gets one of this size instead, because each write to a socket is costly. */
 const LARGE_CHUNK_BYTES = 80 * 1024;
-/** Longer strings get a buffer of their own instead of filling chunks. */
-const OWN_BUFFER_LENGTH = 256 * 1024;
+/** Longer strings get a buffer of their own, because the pool would not have enough chunks. */
+const OWN_BUFFER_LENGTH = 4 * 1024 * 1024;
 /** The header and the line end of a bulk string. */
 const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
 const POOL_LIMIT = 256;

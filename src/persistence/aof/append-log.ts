@@ -135,6 +135,7 @@ export class AppendLog implements PropagationSink {
     if (this.server.steadyNowMs - this.lastMarkMs >= MARK_INTERVAL_MS) this.mark();
     if (this.buffer.length > 0) this.flush();
     else if (!this.isSynced) this.syncIfDue();
+    this.buffer.shrink();
     this.report();
   }
 

@@ -10,14 +10,14 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { positionMark } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
-/** A larger buffer is released after use. */
-const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
+const LARGEST_KEPT_BYTES = 1024 * 1024;
 
 export class CommandBuffer {
   private bytes = allocateBytes(INITIAL_BYTES);
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = INITIAL_BYTES;
   private used = 0;
+  private wasNeeded = false;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
   /** The position of the last mark in the present file. */
@@ -73,8 +73,15 @@ export class CommandBuffer {
   }
 
   clear(): void {
+    if (this.used > this.capacity / 8) this.wasNeeded = true;
     this.used = 0;
-    if (this.capacity > LARGEST_KEPT_BYTES) this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
+  }
+
+  /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
+  shrink(): void {
+    if (!this.wasNeeded && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
+      this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
+    this.wasNeeded = false;
   }
 
   private addLine(line: string): void {

@@ -6,6 +6,7 @@
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
  * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-watch.ts).
  */
+import { allocateBlock, freeBlock } from '../../keyspace/store/blocks.js';
 import type { Connection } from '../../platform/platform.js';
 import { Decoded } from '../../resp/request-decoder.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
@@ -36,7 +37,7 @@ export class StreamApplier {
   private applied: Offset;
   private received: Offset;
   /** Received bytes that were not applied, because a command or a transaction is incomplete or waits. */
-  private unapplied: Buffer[] = [];
+  private readonly unapplied: { readonly block: Buffer; start: number; readonly end: number }[] = [];
   private closed = false;
   private waitsForSuspended = false;
   private readonly stopWaiting: () => void;
@@ -208,17 +209,17 @@ export class StreamApplier {
     let remaining = bytes;
     while (remaining > 0 && this.unapplied.length > 0) {
       const oldest = this.unapplied[0];
-      if (oldest.length <= remaining) {
-        this.stream.appendRaw(oldest);
-        this.unapplied.shift();
-        remaining -= oldest.length;
-      } else {
-        this.stream.appendRaw(oldest.subarray(0, remaining));
-        this.unapplied[0] = oldest.subarray(remaining);
-        remaining = 0;
-      }
+      const end = Math.min(oldest.end, oldest.start + remaining);
+      this.stream.appendRaw(oldest.block, oldest.start, end);
+      remaining -= end - oldest.start;
+      oldest.start = end;
+      if (end < oldest.end) break;
+      this.unapplied.shift();
+      freeBlock(oldest.block);
     }
-    if (remaining > 0) this.stream.appendRaw(chunk.subarray(0, remaining));
-    if (remaining < chunk.length) this.unapplied.push(Buffer.from(chunk.subarray(remaining)));
+    if (remaining > 0) this.stream.appendRaw(chunk, 0, remaining);
+    if (remaining === chunk.length) return;
+    const block = allocateBlock(chunk.length - remaining);
+    this.unapplied.push({ block, start: 0, end: chunk.copy(block, 0, remaining) });
   }
 }

@@ -36,13 +36,14 @@ export interface UnitOwner {
 const MULTI = withView(encodeCommands([['MULTI']]));
 const EXEC = withView(encodeCommands([['EXEC']]));
 const MOST_KEPT_COMMANDS = 4096;
+const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class Propagation {
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
   owner: UnitOwner | null = null;
   private sinks: PropagationSink[] = [];
-  private readonly writer = new CommandWriter();
+  private readonly writer = new CommandWriter(LARGEST_KEPT_BYTES);
   /** The commands of the unit. */
   private count = 0;
   private starts: number[] = [];
