@@ -32,6 +32,8 @@ let regions: Regions | null = null;
 export const blockCounts = {
   /** The bytes that {@link relocateBlock} may still copy. Below zero it has left a block where it was. */
   movableBytes: 0,
+  /** Counts the rounds in which all values are relocated. */
+  round: 0,
   /** The bytes of freed blocks that only the garbage collector can give back. */
   garbageBytes: 0,
 };

@@ -151,6 +151,7 @@ export class Compaction {
       touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
     if (!drains && this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
     dropKeptBlocks();
+    blockCounts.round++;
     if (drains) regions.beginDraining(unfittingBytes);
     this.hasRetired = !drains && regions.retire(this.allowedBytes(regions), usedBytes * MOVED_SHARE + MIB);
     this.checksWithHoles = drains ? 0 : PATIENT_CHECKS - 1;

@@ -31,6 +31,8 @@ const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
 /** The block, the node's object and its places in the parent. */
 const NODE_BYTES = SLOTS * SLOT_BYTES + BLOCK_OVERHEAD_BYTES + 160;
+/** A visit of a node takes about as long as copying so many bytes. */
+const VISIT_COST_BYTES = 1024;
 /** The generation of a frozen tree, which no node has. */
 const FROZEN = -1;
 
@@ -42,6 +44,8 @@ class Node {
   children: Node[] = [];
   /** For each child: the number of members below it and below the children before it. */
   ends: number[] = [];
+  /** The last round of compaction that has visited all nodes below this branch. */
+  relocatedInRound = -1;
 
   constructor(
     readonly isLeaf: boolean,
@@ -77,6 +81,7 @@ class Node {
     const count = source.count - from;
     copyBytes(source.block, from * SLOT_BYTES, this.block, this.count * SLOT_BYTES, count * SLOT_BYTES);
     if (!this.isLeaf) {
+      this.relocatedInRound = -1;
       const difference = this.size - source.rankOf(from);
       this.children = this.children.concat(source.children.slice(from));
       this.ends = this.ends.concat(source.ends.slice(from).map((end) => end + difference));
@@ -193,11 +198,16 @@ export class RankedTree {
     return new RankedTree(entries, this.root, FROZEN);
   }
 
+  /** A large tree takes many slices, so each one goes on after the branches that are done. */
   relocate(node = this.root): void {
+    if (node.relocatedInRound === blockCounts.round) return;
     const block = relocateBlock(node.block);
     if (block !== node.block) node.view = viewOf((node.block = block));
-    for (let i = 0; i < node.children.length && blockCounts.movableBytes >= 0; i++)
-      this.relocate(node.children[i]);
+    if (node.isLeaf) return;
+    for (let i = 0; i < node.count && blockCounts.movableBytes >= 0; i++) this.relocate(node.children[i]);
+    if (blockCounts.movableBytes < 0) return;
+    node.relocatedInRound = blockCounts.round;
+    blockCounts.movableBytes -= node.count * VISIT_COST_BYTES;
   }
 
   free(node = this.root): void {
