@@ -55,6 +55,8 @@ export type Effect = 'full' | 'none';
 export interface Traits {
   /** The second name, older or newer. Files, CONFIG GET and CONFIG SET accept both names. */
   readonly alias?: string;
+  /** CONFIG GET lists the alias only by its exact name, because tools for Redis 7.2 do not know that it is immutable. */
+  readonly hidesAlias?: boolean;
   /** Can only be set at start. */
   readonly immutable?: boolean;
   /** CONFIG GET lists it only by its exact name, not by a pattern. */

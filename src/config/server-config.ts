@@ -200,6 +200,7 @@ export class ServerConfig {
       }
       for (const [name, found] of BY_NAME) {
         if (found.directive.hidden === true || matches.has(name)) continue;
+        if (found.directive.hidesAlias === true && name !== found.name) continue;
         if (matchesGlob(pattern, name, true)) matches.set(name, this.format(found));
       }
     }

@@ -45,8 +45,8 @@ export const processDirectives = {
   'jemalloc-bg-thread': yesNo(true, { effect: 'none' }),
   'oom-score-adj': choice(['no', 'yes', 'absolute'], 'no', { synonyms: { relative: 'yes' } }),
   'oom-score-adj-values': oomScores([0, 200, 800]),
-  server_cpulist: optionalText({ ...noneAtStart, alias: 'server-cpulist' }),
-  bio_cpulist: optionalText({ ...noneAtStart, alias: 'bio-cpulist' }),
-  aof_rewrite_cpulist: optionalText({ ...noneAtStart, alias: 'aof-rewrite-cpulist' }),
-  bgsave_cpulist: optionalText({ ...noneAtStart, alias: 'bgsave-cpulist' }),
+  server_cpulist: optionalText({ ...noneAtStart, alias: 'server-cpulist', hidesAlias: true }),
+  bio_cpulist: optionalText({ ...noneAtStart, alias: 'bio-cpulist', hidesAlias: true }),
+  aof_rewrite_cpulist: optionalText({ ...noneAtStart, alias: 'aof-rewrite-cpulist', hidesAlias: true }),
+  bgsave_cpulist: optionalText({ ...noneAtStart, alias: 'bgsave-cpulist', hidesAlias: true }),
 } satisfies DirectiveTable;
