@@ -24,6 +24,8 @@ export class MasterGuard {
   private isFromMaster = false;
   private introduced: DatasetOrigin | null = null;
   private synchronisedProcess: string | null = null;
+  /** The process of the empty master that this server has replaced. In a cluster it can win its slots back with a new epoch. */
+  private replacedProcess: string | null = null;
 
   constructor(
     private readonly server: Server,
@@ -72,6 +74,7 @@ export class MasterGuard {
 
   /** This server is a master. */
   end(): void {
+    if (this.isRefusingMaster) this.replacedProcess = this.introduced?.process ?? null;
     this.begin(false);
     this.record.setOfOtherShard(false);
   }
@@ -80,6 +83,7 @@ export class MasterGuard {
   noteSynchronised(): void {
     this.isFromMaster = true;
     this.isRefusingMaster = false;
+    this.replacedProcess = null;
     this.synchronisedProcess = this.introduced?.process ?? null;
     this.record.noteCopied(this.introduced?.dataset ?? null);
   }
@@ -103,6 +107,7 @@ export class MasterGuard {
   private judge(reply: string | null): string | null {
     const master = reply === null ? null : parseOrigin(reply);
     this.introduced = master;
+    if (master !== null && master.process === this.replacedProcess) this.isFromMaster = true;
     const { id, refusedMaster } = this.record.facts;
     const held = {
       process: this.synchronisedProcess,
