@@ -57,16 +57,21 @@ export class ForeignKeys {
   /**
    * This node has become a master with the dataset of another process. It deletes the keys of imports that were not
    * completed, and of slots that its shard has given away.
+   * @param isOfOtherShard the dataset is an old copy of another shard, whose keys would come back if one of its slots moved here
    */
-  dropInherited(): void {
+  dropInherited(isOfOtherShard = false): void {
     const { server, context, slotIndex } = this.parts;
     const { view, log } = context;
     const left = new SlotSet();
-    for (const slot of view.givenAway) {
+    const isOthers = (slot: Slot): boolean => ![null, view.myself].includes(view.ownerOf(slot));
+    const copied = isOfOtherShard ? (slotIndex.occupiedSlots() as Slot[]).filter(isOthers) : [];
+    for (const slot of [...view.givenAway, ...copied]) {
       if (slotIndex.countIn(slot) > 0 && server.keyspace.hiddenSlots?.has(slot) !== true) left.add(slot);
     }
     for (const [owner, slots] of view.byOwner(left)) {
-      log.notice(`Deleting the keys of slots ${formatRanges(slots)}, which this shard has given away.`);
+      log.notice(
+        `Deleting the keys of slots ${formatRanges(slots)}, which this shard ${isOfOtherShard ? 'does not own' : 'has given away'}.`,
+      );
       this.mark('left', server.platform.random.hex(40), (owner ?? view.myself).id, slots);
     }
     for (const mark of this.marks.all) this.drop(mark);

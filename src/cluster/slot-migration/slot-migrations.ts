@@ -95,7 +95,7 @@ export class SlotMigrations {
     if (hasShardData) foreignKeys.keepUnexplained();
     openSlots.record();
     this.grant.inherit();
-    foreignKeys.dropInherited();
+    foreignKeys.dropInherited(!hasShardData);
   }
 
   /** Whether a slot is being moved away as part of a migration. */
