@@ -73,6 +73,19 @@ describe('no rule is broken by the seed that found a fault:', () => {
     expectNothingBroken(drawPlainPlan(kind, seed), `--kind ${kind} --seed ${seed} --plain`),
   );
 
+  it.each<[RunKind, string, string]>([
+    ['sentinel', '3100035', 'no replica was eligible after the master had come back as a replica'],
+    ['cluster', '3100100', "a replica that took over kept the keys of its former shard's slots"],
+    [
+      'cluster',
+      '3100177',
+      'an empty master won its slots back with a new epoch, and its successor copied it',
+    ],
+    ['cluster', '3100480', 'a node that imported a slot never learnt of its owner, so the slot stayed open'],
+  ])('%s %s, with an operator: %s', (kind, seed) =>
+    expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
+  );
+
   it.each([
     ['365', 'a master took slots with the epoch in which it had just granted others'],
     ['1472', "a former master's claims got the epoch of its successor"],

@@ -35,9 +35,10 @@ export function applyClaims(
   unclaimed.deleteAll(claimant.slots);
   unclaimed.addAll(claimant.slots.difference(claimed));
   const wanted = claimed.difference(claimant.slots);
-  // Only CLUSTER SETSLOT ends the import of a slot. But the source may be replaced meanwhile.
+  // Only CLUSTER SETSLOT ends the import of a slot. But the source may be replaced meanwhile, or be unknown.
   for (const slot of view.importingFrom.keys()) {
-    if (view.ownerOf(slot)?.shardId !== claimant.shardId) wanted.delete(slot);
+    const owner = view.ownerOf(slot);
+    if (owner !== null && owner.shardId !== claimant.shardId) wanted.delete(slot);
   }
   const displaced: KnownNode[] = [];
   let lost: Slot[] = [];
