@@ -10,7 +10,7 @@ import { Member } from '../../src/topologies/member.js';
 import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
 import { CURRENT_ORACLES, oracleEngine, oracleProgram } from '../support/oracles.js';
-import { STEP_LIMIT_MS, StepRunner, terminate } from '../support/page-steps.js';
+import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
 import { needs } from '../support/programs.js';
 import { contentsOf, expectContents, VariedWriter } from '../support/varied-writer.js';
 
@@ -88,8 +88,7 @@ test(
       await writer.busyDuring(() =>
         steps.run('sentinel hand-over', { SENTINEL: sentinels[0]!, MASTER: servers[oldIndex]! }),
       );
-      const port = Number(await servers[oldIndex]!.info('master_port', 'replication'));
-      masterIndex = servers.findIndex(({ address }) => address.port === port);
+      masterIndex = servers.indexOf(await successorOf(servers[oldIndex]!, servers, sentinels[0]!));
       for (const sentinel of sentinels)
         await steps.run('handed over', { SENTINEL: sentinel, SERVER: servers[masterIndex]!, REPLICAS: 2 });
       await writer.progress();

@@ -6,7 +6,7 @@ import { startClusterTopology } from '../../src/topologies/cluster/cluster-topol
 import type { Member } from '../../src/topologies/member.js';
 import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
-import { STEP_LIMIT_MS, StepRunner, terminate } from '../support/page-steps.js';
+import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const BLOCKS = codeBlocks('docs/upgrade.md');
@@ -69,8 +69,7 @@ test.each([false, true])('with Sentinel (durable: %s)', async (isDurable) => {
   }
   for (const replica of servers.slice(1)) await upgrade(replica, firstMaster);
   await steps.run('sentinel hand-over', { SENTINEL: sentinels[0]!, MASTER: firstMaster });
-  const port = Number(await firstMaster.info('master_port', 'replication'));
-  const master = servers.find(({ address }) => address.port === port)!;
+  const master = await successorOf(firstMaster, servers, sentinels[0]!);
   for (const sentinel of sentinels)
     await steps.run('handed over', { SENTINEL: sentinel, SERVER: master, REPLICAS: 2 });
   await upgrade(firstMaster, master);

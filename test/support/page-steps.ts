@@ -1,7 +1,7 @@
 /** Runs the named shell blocks of the pages about upgrading and moving. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { formatAddress } from '../../src/client/address.js';
 import type { Member } from '../../src/topologies/member.js';
 import { GuideProject, type CodeBlock } from './documentation.js';
@@ -48,4 +48,17 @@ export async function terminate(
   const ended = new Promise((resolve) => member.once('exit', resolve));
   await order();
   expect(await ended).toEqual({ code: 0, signal: null });
+}
+
+/** The new master after a hand-over. The former one is not asked, because the sentinel disconnects its clients about now. */
+export async function successorOf(
+  former: Member,
+  servers: readonly Member[],
+  sentinel: Member,
+): Promise<Member> {
+  const named = async (): Promise<Member | undefined> => {
+    const [, port] = (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
+    return servers.find((server) => server !== former && String(server.address.port) === port);
+  };
+  return vi.waitUntil(named, { timeout: STEP_LIMIT_MS });
 }
