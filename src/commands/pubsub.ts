@@ -35,11 +35,12 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
 
 /**
  * Clients of replicas get a message through the replication stream, whether or not this server has subscribers. In a cluster,
- * all nodes get it through the cluster bus.
+ * all nodes get it through the cluster bus. The log does not keep it.
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
-  const { pubsub, cluster, dispatcher } = client.server;
-  if (cluster === null) dispatcher.propagateAs(client, 3)?.text(request.text(0)).copy(request, 1, 3);
+  const { pubsub, cluster, propagation } = client.server;
+  if (cluster === null && client.propagates)
+    propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
   const channel = request.text(1);
   const message = request.text(2);

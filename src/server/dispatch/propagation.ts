@@ -2,8 +2,8 @@
  * The single point where writes leave the server, for the append-only log and for the replicas' stream.
  *
  * An execution unit is a command with all its effects, a whole EXEC, or a script. Its writes are collected as bytes and sent
- * when it ends. A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes. Only a
- * script can choose the destination of its writes (redis.set_repl); each sink then gets a unit of its own.
+ * when it ends. A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes, unless a
+ * command is for one destination only (a published message, redis.set_repl); each sink then gets a unit of its own.
  *
  * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
  */
@@ -48,8 +48,7 @@ export class Propagation {
   private count = 0;
   private starts: number[] = [];
   private databaseIndexes: number[] = [];
-  /** The destination of each command that does not go to all sinks, by the command's index in the unit. */
-  private narrowed: Map<number, Destination> | null = null;
+  private audiences: Audience[] = [];
 
   addSink(sink: PropagationSink): void {
     this.sinks = [...this.sinks, sink];
@@ -88,8 +87,8 @@ export class Propagation {
   }
 
   /** As {@link begin}, for a command that is propagated as it was sent. */
-  addRequest(databaseIndex: number, { buffer, start, end }: Request): void {
-    if (this.next(databaseIndex)) this.writer.raw(buffer, start, end);
+  addRequest(databaseIndex: number, { buffer, start, end }: Request, widest: Audience = 'all'): void {
+    if (this.next(databaseIndex, widest)) this.writer.raw(buffer, start, end);
   }
 
   /**
@@ -107,8 +106,9 @@ export class Propagation {
 
   /** Takes back the commands that were added since {@link length} had this value. */
   truncate(length: number): void {
-    if (length < this.count) this.writer.length = this.starts[length];
-    for (; this.count > length; this.count--) this.narrowed?.delete(this.count - 1);
+    if (length >= this.count) return;
+    this.writer.length = this.starts[length];
+    this.count = length;
   }
 
   /** Takes back the last command if an exception has kept its writer from completing it. */
@@ -123,16 +123,17 @@ export class Propagation {
     if (this.count > MOST_KEPT_COMMANDS) {
       this.starts = [];
       this.databaseIndexes = [];
+      this.audiences = [];
     }
     this.count = 0;
-    this.narrowed = null;
     this.writer.clear();
   }
 
-  private next(databaseIndex: number): boolean {
-    const { audience, count } = this;
+  private next(databaseIndex: number, widest: Audience = 'all'): boolean {
+    const { count } = this;
+    const audience = commonAudience(this.audience, widest);
     if (this.sinks.length === 0 || audience === 'nobody') return false;
-    if (audience !== 'all') (this.narrowed ??= new Map()).set(count, audience);
+    this.audiences[count] = audience;
     this.starts[count] = this.writer.length;
     this.databaseIndexes[count] = databaseIndex;
     this.count++;
@@ -140,16 +141,24 @@ export class Propagation {
   }
 
   private send(sink: PropagationSink, count: number, separate: boolean): void {
-    const { starts, narrowed } = this;
-    let sent = count;
-    if (narrowed !== null)
-      for (const destination of narrowed.values()) if (destination !== sink.destination) sent--;
+    const { starts, audiences } = this;
+    let sent = 0;
+    for (let i = 0; i < count && sent < 2; i++) if (includes(audiences[i], sink)) sent++;
     const isWrapped = sent > 1 && !separate;
     if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length);
     for (let i = 0; i < count; i++) {
-      if (narrowed !== null && (narrowed.get(i) ?? sink.destination) !== sink.destination) continue;
-      sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
+      if (includes(audiences[i], sink))
+        sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
     }
     if (isWrapped) sink.append(NO_DATABASE, EXEC, 0, EXEC.length);
   }
+}
+
+function commonAudience(first: Audience, second: Audience): Audience {
+  if (second === 'all' || second === first) return first;
+  return first === 'all' ? second : 'nobody';
+}
+
+function includes(audience: Audience, sink: PropagationSink): boolean {
+  return audience === 'all' || audience === sink.destination;
 }

@@ -211,6 +211,22 @@ describe('propagation by a server', () => {
     ]);
   });
 
+  test('the log keeps no published message', () => {
+    const logged: string[] = [];
+    server.server.propagation.addSink({
+      destination: 'log',
+      append: (_index, bytes, start, end) => logged.push(showCommand(bytes.subarray(start, end))),
+    });
+    const replicated = server.propagatedBy(() => {
+      client.call('multi');
+      client.call('publish', 'channel', 'message');
+      client.call('set', 'key', 'value');
+      client.call('exec');
+    });
+    expect(replicated).toEqual(['MULTI', 'publish channel message', 'set key value', 'EXEC']);
+    expect(logged).toEqual(['set key value']);
+  });
+
   test("the client records the stream's offset after its last write", () => {
     let offset = 0;
     server.server.propagation.addSink({
