@@ -88,7 +88,11 @@ function watch(client: Client, request: Request): void {
     client.reply.error('ERR WATCH inside MULTI is not allowed');
     return;
   }
-  for (let i = 1; i < request.count; i++) client.server.watching.watch(client, request.text(i));
+  const { keyspace, watching } = client.server;
+  for (let i = 1; i < request.count; i++) {
+    keyspace.reuseEntries();
+    watching.watch(client, client.database.at(request, i));
+  }
   client.reply.ok();
 }
 

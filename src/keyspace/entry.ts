@@ -471,7 +471,7 @@ export class Entry extends Value {
   }
 
   /** Everything that moves or removes the record needs the hash first. */
-  private get hash(): number {
+  get hash(): number {
     if (this.isKeyInRecord) this.keepKey();
     return this.keyHash;
   }

@@ -13,14 +13,14 @@ export class ObservedKeys {
   constructor(private readonly hashSeed: HashSeed) {}
 
   /** Each call needs its own call of {@link remove}. */
-  add(key: string): void {
-    const mark = markOf(hashKey(key, this.hashSeed));
+  add(key: string, hash = hashKey(key, this.hashSeed)): void {
+    const mark = markOf(hash);
     this.index.insert(mark, mark);
     this.count++;
   }
 
-  remove(key: string): void {
-    const mark = markOf(hashKey(key, this.hashSeed));
+  remove(key: string, hash = hashKey(key, this.hashSeed)): void {
+    const mark = markOf(hash);
     this.index.remove(mark, mark);
     this.count--;
   }

@@ -1,5 +1,6 @@
 /** WATCH: the watched keys of each client, and whether one of them has changed. */
 import type { Database } from '../../keyspace/database.js';
+import type { Entry } from '../../keyspace/entry.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
 import { BytesMap } from '../../resp/bytes-map.js';
 import type { Client } from '../clients/client.js';
@@ -12,6 +13,9 @@ const WATCHED_KEY_BYTES = 64;
  * with nothing does not break WATCH.
  */
 export class WatchedKey {
+  readonly database: Database;
+  readonly key: string;
+  readonly hash: number;
   /** The neighbours among the watchers of the key. */
   previous: WatchedKey | null = null;
   next: WatchedKey | null = null;
@@ -24,12 +28,14 @@ export class WatchedKey {
 
   constructor(
     readonly client: Client,
-    readonly database: Database,
-    readonly key: string,
+    entry: Entry,
   ) {
+    this.database = entry.database;
+    this.key = entry.key;
+    this.hash = entry.hash;
     this.earlier = client.watched;
-    this.memoryBytes = WATCHED_KEY_BYTES + key.length + (this.earlier?.memoryBytes ?? 0);
-    this.wasAbsent = this.isAbsent;
+    this.memoryBytes = WATCHED_KEY_BYTES + this.key.length + (this.earlier?.memoryBytes ?? 0);
+    this.wasAbsent = !entry.exists || entry.isExpired;
   }
 
   touch(): void {
@@ -50,15 +56,15 @@ export class Watching {
   /** The first watcher of each key. */
   private readonly byKey = new Map<Database, BytesMap<WatchedKey>>();
 
-  watch(client: Client, key: string): void {
-    const { database } = client;
+  watch(client: Client, entry: Entry): void {
+    const { database, key } = entry;
     const keys = this.keysOf(database);
     const first = keys.get(key) ?? null;
     if (isWatching(client, first)) return;
-    const watched = (client.watched = new WatchedKey(client, database, key));
+    const watched = (client.watched = new WatchedKey(client, entry));
     watched.next = first;
     keys.set(key, watched);
-    if (first === null) database.keyspace.observed.add(key);
+    if (first === null) database.keyspace.observed.add(key, watched.hash);
     else first.previous = watched;
   }
 
@@ -71,13 +77,13 @@ export class Watching {
 
   unwatchAll(client: Client): void {
     for (let { watched } = client; watched !== null; watched = watched.earlier) {
-      const { database, key, previous, next } = watched;
+      const { database, key, hash, previous, next } = watched;
       if (next !== null) next.previous = previous;
       if (previous !== null) previous.next = next;
       else if (next !== null) this.keysOf(database).set(key, next);
       else {
         this.keysOf(database).delete(key);
-        database.keyspace.observed.remove(key);
+        database.keyspace.observed.remove(key, hash);
       }
     }
     client.watched = null;
