@@ -3,7 +3,7 @@ import type { Entry } from '../../keyspace/entry.js';
 import { keyEvent } from '../../keyspace/key-events.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { StreamId } from '../../value-types/stream/stream-id.js';
+import { StreamId, WORD } from '../../value-types/stream/stream-id.js';
 import { LARGEST_NODE_BYTES, type Stream } from '../../value-types/stream/stream.js';
 import { STREAM } from '../../value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
@@ -130,7 +130,8 @@ function chooseId(client: Client, { lastId }: Stream, form: IdForm): boolean {
   if (lastId.isMax)
     return refuse(client, 'ERR The stream has exhausted the last possible ID, unable to add more items');
   if (form === 'next') {
-    if (id.setParts(client.server.keyspace.nowMs, 0).compare(lastId) <= 0) id.set(lastId).step(1);
+    const { nowMs } = client.server.keyspace;
+    if (id.setWords((nowMs / WORD) | 0, nowMs | 0, 0, 0).compare(lastId) <= 0) id.set(lastId).step(1);
     return true;
   }
   const follows = form === 'next-sequence' && id.hasMsOf(lastId);

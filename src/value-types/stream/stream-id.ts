@@ -21,6 +21,8 @@ const DASH = 45;
 const ZERO = 48;
 
 const text = allocateBytes(2 * LONGEST_INTEGER + 1);
+/** The time with which `text` begins, and the position after its dash. Neighbouring ids often have the same time. */
+const formatted = { msHigh: 0, msLow: 0, sequenceStart: 0 };
 
 export class StreamId {
   /** The words are stored as signed integers, which V8 does not box. */
@@ -119,13 +121,15 @@ export class StreamId {
 
   /** Sets a range to `ms-sequence`. The range is valid until another id is formatted. */
   format(into: ByteRange): ByteRange {
-    if ((this.msHigh | this.sequenceHigh) >>> SAFE_HIGH_BITS !== 0)
-      return into.set(text, 0, writeLatin1(text, 0, this.toString()));
-    const ms = this.msHigh * WORD + (this.msLow >>> 0);
-    const sequence = this.sequenceHigh * WORD + (this.sequenceLow >>> 0);
-    const dash = writeInteger(text, 0, ms, integerLength(ms));
-    text[dash] = DASH;
-    return into.set(text, 0, writeInteger(text, dash + 1, sequence, integerLength(sequence)));
+    const { msHigh, msLow, sequenceHigh, sequenceLow } = this;
+    if (formatted.sequenceStart === 0 || msHigh !== formatted.msHigh || msLow !== formatted.msLow) {
+      const dash = writeUnsigned(0, msHigh, msLow);
+      text[dash] = DASH;
+      formatted.msHigh = msHigh;
+      formatted.msLow = msLow;
+      formatted.sequenceStart = dash + 1;
+    }
+    return into.set(text, 0, writeUnsigned(formatted.sequenceStart, sequenceHigh, sequenceLow));
   }
 
   toString(): string {
@@ -145,6 +149,13 @@ export function compareWords(first: number, second: number): number {
 function joined(high: number, low: number): Uint64 {
   if (high >>> SAFE_HIGH_BITS === 0) return high * WORD + (low >>> 0);
   return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+}
+
+/** Writes the digits of two words into `text`, and returns the position after them. */
+function writeUnsigned(at: number, high: number, low: number): number {
+  if (high >>> SAFE_HIGH_BITS !== 0) return writeLatin1(text, at, String(joined(high, low)));
+  const value = high * WORD + (low >>> 0);
+  return writeInteger(text, at, value, integerLength(value));
 }
 
 function highOf(value: Uint64): number {
