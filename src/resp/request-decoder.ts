@@ -37,7 +37,7 @@ const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
 /** The most that one read adds. */
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
-const FIRST_RESERVE_BYTES = 1024 * 1024;
+const FIRST_RESERVE_BYTES = 2 * 1024 * 1024;
 const LONGEST_COMMAND_BYTES = LONGEST_BUFFER_BYTES - 16 * CHUNK_BYTES;
 
 /** The first two bytes of a TLS connection. No command begins with them. */
@@ -127,8 +127,7 @@ export class RequestDecoder {
     if (restBytes === 0) {
       this.replaceBuffer(NO_BYTES, 'caller', 0);
     } else if (this.owner !== 'decoder' || this.position > restBytes) {
-      const announcedBytes = Math.min(this.announcedBytes, FIRST_RESERVE_BYTES);
-      this.moveTo(this.memory.allocate(Math.max(restBytes, announcedBytes)), 'decoder');
+      this.moveTo(this.memory.allocate(Math.max(restBytes, this.reserveFor(restBytes))), 'decoder');
     }
   }
 
@@ -188,6 +187,18 @@ export class RequestDecoder {
     return this.remaining === 0 || this.bulkLength < 0 ? 0 : this.checkedBytes + this.bulkLength + 2;
   }
 
+  /**
+   * The next size on the way to the announced length. The steps double, and the last one fits the command and one more read.
+   * So equal commands take equal memory, however their bytes arrive.
+   */
+  private reserveFor(neededBytes: number): number {
+    const { announcedBytes } = this;
+    let sizeBytes = announcedBytes > JOIN_BYTES ? announcedBytes + CHUNK_BYTES : announcedBytes;
+    while (sizeBytes > FIRST_RESERVE_BYTES && sizeBytes >= 2 * neededBytes)
+      sizeBytes = Math.ceil(sizeBytes / 2);
+    return sizeBytes;
+  }
+
   /** The buffer grows by a factor, because a command can be large, and a client that has to wait can send much meanwhile. */
   private makeRoom(addedBytes: number): void {
     const neededBytes = this.end - this.position + addedBytes;
@@ -195,10 +206,9 @@ export class RequestDecoder {
       this.moveTo(freeJoinBuffers.pop() ?? allocateBytes(JOIN_BYTES), 'pool');
       return;
     }
-    const expectedBytes = Math.min(2 * neededBytes, this.announcedBytes + CHUNK_BYTES);
     // A command of many large arguments must not be copied for each of them.
     const grownBytes = 1.25 * (neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes);
-    const sizeBytes = Math.max(expectedBytes, Math.ceil(grownBytes));
+    const sizeBytes = Math.max(this.reserveFor(neededBytes), Math.ceil(grownBytes));
     this.moveTo(this.memory.allocate(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
   }
 

@@ -192,17 +192,19 @@ describe('large bulks', () => {
     expect(decoder.unreturnedBytes).toBe(35);
   });
 
-  test('the memory for a large argument depends on its length, and not on the sizes of the chunks', () => {
-    const length = 3_000_000;
-    const memories = [20_000, 65_536].map((step) => {
-      const decoder = new RequestDecoder();
-      const cuts = Array.from({ length: Math.floor(length / step) }, (_, i) => (i + 1) * step);
-      decode(`*1\r\n$${length}\r\n${'v'.repeat(length)}`, cuts, decoder);
-      expect(decoder.heldBytes).toBe(length);
-      return decoder.spareBytes;
-    });
-    expect(memories).toEqual([65_538, 65_538]);
-  });
+  test.each([200_000, 1_048_576, 3_000_000])(
+    'the memory for an argument of %i bytes does not depend on the sizes of the chunks',
+    (length) => {
+      const memories = [20_000, 65_536].map((step) => {
+        const decoder = new RequestDecoder();
+        const cuts = Array.from({ length: Math.floor(length / step) }, (_, i) => (i + 1) * step);
+        decode(`*1\r\n$${length}\r\n${'v'.repeat(length)}`, cuts, decoder);
+        expect(decoder.heldBytes).toBe(length);
+        return decoder.spareBytes;
+      });
+      expect(memories).toEqual([65_538, 65_538]);
+    },
+  );
 
   test('proto-max-bulk-len limits the length of a bulk string', () => {
     const decoder = new RequestDecoder();
