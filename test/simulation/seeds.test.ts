@@ -82,6 +82,8 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'an empty master won its slots back with a new epoch, and its successor copied it',
     ],
     ['cluster', '3100480', 'a node that imported a slot never learnt of its owner, so the slot stayed open'],
+    ['replication', '3200256', 'the simulator started a server before it had repaired the disk'],
+    ['replication', '3200324', 'the simulator took a group for settled while its master shut down'],
   ])('%s %s, with an operator: %s', (kind, seed) =>
     expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
   );

@@ -64,12 +64,11 @@ export class Injection {
   /** Ends all faults: the network is whole, all processes run, disks work. */
   healAll(): void {
     const { world } = this.scene;
+    // The end of a fault may start a process, which needs its disk.
+    for (const { name } of world.members) world.virtualWorld.host(name).disk.faults.clear();
     for (const undo of [...this.active]) undo();
     world.virtualWorld.network.heal();
-    for (const member of world.members) {
-      world.virtualWorld.host(member.name).disk.faults.clear();
-      if (member.isPaused) member.process.resume();
-    }
+    for (const member of world.members) if (member.isPaused) member.process.resume();
     this.startAll();
     this.scene.emit('noted', 'all faults have ended');
   }
@@ -87,7 +86,7 @@ export class Injection {
 
   /** The work of an operator that is not complete yet; null: there is none. */
   findProblem(): string | null {
-    return this.settings.findProblem();
+    return this.settings.findProblem() ?? this.shutdowns.findProblem();
   }
 
   /** Begins a fault that lasts until {@link healAll}. */

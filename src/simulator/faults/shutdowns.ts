@@ -10,8 +10,8 @@ const RESTART_MS = 50;
 const LONGEST_SHUTDOWN_MS = 11_000;
 
 export class Shutdowns {
-  /** Members whose fault has ended before their process did. */
-  private readonly overdue = new Set<SimulatedMember>();
+  /** Members whose fault has ended before their process did, with the time at which the shutdown has ended or failed. */
+  private readonly overdue = new Map<SimulatedMember, number>();
 
   constructor(
     private readonly scene: Scene,
@@ -24,6 +24,13 @@ export class Shutdowns {
     });
   }
 
+  /** A shutdown that may still be under way; null: there is none. */
+  findProblem(): string | null {
+    for (const [member, deadlineMs] of this.overdue)
+      if (this.scene.nowMs < deadlineMs) return `${member.name} is shutting down`;
+    return null;
+  }
+
   /** @param how `SIGTERM`, or a SHUTDOWN command with its options */
   begin(member: SimulatedMember, how: string): Undo {
     const { process } = member;
@@ -33,7 +40,7 @@ export class Shutdowns {
     if (how === 'SIGTERM') process.signal(how);
     else this.scene.world.send(member.name, how.split(' '), () => undefined);
     return () => {
-      if (process.isAlive) this.overdue.add(member);
+      if (process.isAlive) this.overdue.set(member, deadlineMs);
       else this.start(member);
     };
   }
