@@ -147,9 +147,10 @@ export class OpenSlots {
     }
   }
 
+  /** A snapshot without open slots names no author, so a replica that has loaded one must be told again. */
   private claimRecords(): void {
     const { id } = this.parts.context.view.myself;
-    if (this.recorded.authorId !== id) this.write(`author ${id}`);
+    if (this.recorded.authorId !== id || this.recorded.groups.length === 0) this.write(`author ${id}`);
   }
 
   /**

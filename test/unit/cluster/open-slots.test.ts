@@ -37,6 +37,21 @@ describe('an open slot', () => {
     expectMoveGoesOn(world, source, world.successorIn(2));
   });
 
+  it('survives with a replica that has synchronised between two moves', () => {
+    const world = withKeys(1, ['enable-debug-command yes']);
+    world.open('m1', 'm2');
+    for (const name of ['m1', 'm2']) world.call(name, 'CLUSTER', 'SETSLOT', SLOT, 'STABLE');
+    world.advance(100);
+    world.kill('r1-1');
+    expect(world.call('m1', 'DEBUG', 'CHANGE-REPL-ID')).toBe('OK');
+    world.restart('r1-1');
+    world.until(() => world.service('r1-1').replication.role?.link.isUp === true);
+    expect(world.call('m1', 'INFO', 'stats')).toContain('sync_full:2');
+    halfMove(world).advance(3000);
+    world.kill('m1');
+    expectMoveGoesOn(world, world.successorIn(1), 'm2');
+  });
+
   it('survives manual failovers of both ends at once, and the way back', () => {
     const world = halfMove(withKeys(1));
     for (const names of [
