@@ -295,10 +295,13 @@ export class MonitoredMaster extends ServerInstance {
   /** The limits for promoting a replica now. */
   eligibilityLimits(nowMs: number): EligibilityLimits {
     const { pingMs, infoMs } = this.periods;
-    // A master that has become a replica is suspected much later than its replicas lose their links.
+    // In TILT mode, and if the master has become a replica, it is suspected much later than its replicas lose their links.
+    const overdueSinceMs = this.link.suspicion.deadlineMs(this.downAfterMs) ?? nowMs;
     const wrongRoleSinceMs = this.reportedRole === 'master' ? nowMs : this.reportedRoleSinceMs;
     const downForMs =
-      this.suspectedSinceMs === null ? 0 : nowMs - Math.min(this.suspectedSinceMs, wrongRoleSinceMs);
+      this.suspectedSinceMs === null
+        ? 0
+        : nowMs - Math.min(this.suspectedSinceMs, overdueSinceMs, wrongRoleSinceMs);
     return {
       maxSilentMs: MAX_SILENT_PING_PERIODS * pingMs,
       maxInfoAgeMs: this.suspected ? MAX_SILENT_PING_PERIODS * pingMs : MAX_INFO_AGE_PERIODS * infoMs,
