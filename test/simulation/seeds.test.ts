@@ -84,6 +84,8 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['cluster', '3100480', 'a node that imported a slot never learnt of its owner, so the slot stayed open'],
     ['replication', '3200256', 'the simulator started a server before it had repaired the disk'],
     ['replication', '3200324', 'the simulator took a group for settled while its master shut down'],
+    ['cluster', '3400025', 'the checker missed deletions that reached a replica after the end of its master'],
+    ['sentinel', '3400068', 'no replica was eligible after the master had died in TILT mode'],
   ])('%s %s, with an operator: %s', (kind, seed) =>
     expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
   );

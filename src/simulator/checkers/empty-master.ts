@@ -13,6 +13,8 @@ interface Synchronised {
   readonly process: string;
   readonly masterName: string;
   readonly master: EmptyStart | undefined;
+  readonly replid: string;
+  readonly offset: number;
   readonly keys: number;
 }
 
@@ -40,6 +42,12 @@ export function checkEmptyMaster(scene: Scene): void {
     if (link === undefined) last.delete(member.name);
     // A replica whose load has failed has no keys left that it could keep.
     if (server.persistenceStatus.isDatasetLost) last.delete(member.name);
+    const { offset, identity } = replication.history;
+    const keys = server.keyspace.databases[0].size;
+    const known = last.get(member.name);
+    // The last commands of a master, which may delete keys, can arrive after its end.
+    if (known?.replid === identity.replid && offset > known.offset)
+      last.set(member.name, { ...known, offset, keys });
     if (link?.isUp !== true) return;
     const process = processName(member);
     empty.delete(member.name);
@@ -48,11 +56,10 @@ export function checkEmptyMaster(scene: Scene): void {
     if (masterMember === undefined) return;
     // A replica notices late that its master has lost power. Its link seems to be up until then.
     const history = masterMember.dataService?.replication.history;
-    if (history?.identity.replid !== replication.history.identity.replid) return;
+    if (history?.identity.replid !== identity.replid) return;
     const master = empty.get(masterName);
     const before = last.get(member.name);
-    const keys = server.keyspace.databases[0].size;
-    last.set(member.name, { process, masterName, master, keys });
+    last.set(member.name, { process, masterName, master, replid: identity.replid, offset, keys });
     if (before === undefined || before.process !== process || before.masterName !== masterName) return;
     if (before.master === master || master === undefined || scene.nowMs - master.atMs > RETURN_MS) return;
     if (before.keys === 0 || !scene.isBuilt) return;
