@@ -10,8 +10,9 @@ import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, yesNo } from 
 const MIB = 1024 * 1024;
 
 const none = { effect: 'none', isRecent: true } as const;
-const atStart = { ...none, immutable: true } as const;
 const hidden = { ...none, hidden: true } as const;
+/** Hidden, because tools for Redis 7.2 set all listed directives that they do not know to be immutable. */
+const atStart = { ...hidden, immutable: true } as const;
 
 function number(value: number, min: number, max: number, traits: typeof none = none): Directive<number> {
   return integer({ default: value, min, max, ...traits });
@@ -82,7 +83,7 @@ const ofValkey = {
   'cluster-slot-migration-log-max-len': number(1000, 0, SAFE_MAX),
   'debug-context': optionalText(hidden),
   'dual-channel-replication-enabled': yesNo(false, none),
-  'enable-debug-assert': yesNo(false, { ...hidden, ...atStart }),
+  'enable-debug-assert': yesNo(false, atStart),
   'extended-redis-compatibility': yesNo(false, none),
   'hash-seed': optionalText(atStart),
   'import-mode': yesNo(false, none),

@@ -83,6 +83,12 @@ describe('CONFIG GET', () => {
     expect(config.get(['key-load-delay'])).toEqual([['key-load-delay', '0']]);
   });
 
+  it('lists no immutable directive that Redis 7.2 does not have', () => {
+    const listed = config.get(['*']).map(([name]) => DIRECTIVES[directiveNameOf(name)!]);
+    expect(listed.filter(({ immutable, isRecent }) => immutable && isRecent)).toEqual([]);
+    expect(config.get(['hash-seed'])).toEqual([['hash-seed', '']]);
+  });
+
   it('returns nothing for unknown names', () => {
     expect(config.get(['no-such-thing'])).toEqual([]);
   });
