@@ -3,7 +3,7 @@ import { median } from '../../support/statistics.mjs';
 
 const MAX_WARM_UP_NS = 3e9;
 const DEAR_WARM_UP_NS = 200e6;
-const DEAR_REQUEST_NS = 10_000;
+const DEAR_REQUEST_NS = 50_000;
 /** The warm-up ends after this many rounds in a row that were not clearly cheaper than the best one before. */
 const STEADY_ROUNDS = 2;
 const CLEARLY_CHEAPER = 0.93;
