@@ -68,7 +68,7 @@ export const electionMutations: readonly Mutation[] = [
         ),
       ),
     plan: candidatesForDifferentMasters,
-    seeds: 3,
+    seeds: 30,
     rules: ['separate-elections'],
   },
   {
