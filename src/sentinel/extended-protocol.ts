@@ -5,6 +5,7 @@
  * The extension makes elections faster. Safety does not depend on it: with a stock sentinel in the group, all follow Redis
  * Sentinel's rules and waits.
  */
+import { infoFields } from '../client/info.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { NodeId } from '../failover/identity.js';
 import { NOTHING, type Disclosure } from './configuration/persistent-state.js';
@@ -24,7 +25,7 @@ export class ExtendedProtocol {
   /** Asks a peer which protocol it uses. */
   identify(peer: Peer): void {
     peer.send('INFO', ['server'], NOTHING, (reply) => {
-      const isOurs = typeof reply === 'string' && reply.includes(`\n${EXTENDED_FIELD}:`);
+      const isOurs = infoFields(reply).has(EXTENDED_FIELD);
       peer.protocol = isOurs ? 'extended' : 'stock';
       this.sentinel.failovers.look(peer.master);
     });

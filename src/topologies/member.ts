@@ -6,6 +6,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../client/connection.js';
+import { infoFields } from '../client/info.js';
 import type { Reply } from '../client/reply.js';
 import type { ChildExit, ChildProcess, Platform } from '../platform/platform.js';
 import { bytesFromText } from '../resp/ascii.js';
@@ -190,11 +191,7 @@ export class Member extends EventEmitter<MemberEvents> {
 
   /** The value of a field of INFO; undefined if there is no such field. */
   async info(field: string, section: string): Promise<string | undefined> {
-    const text = await this.call('INFO', section);
-    const line = String(text)
-      .split('\r\n')
-      .find((candidate) => candidate.startsWith(`${field}:`));
-    return line?.slice(field.length + 1);
+    return infoFields(await this.call('INFO', section)).get(field);
   }
 
   /** The present content of the log file, as text. */

@@ -1,5 +1,6 @@
 /** Checks whether all nodes agree on the owners of the slots, and waits until they do. */
 import type { NodeView } from '../../client/cluster-nodes.js';
+import { infoFields } from '../../client/info.js';
 import { NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
 import { pause, type ClusterSession } from './session.js';
@@ -62,7 +63,7 @@ export function waitForAgreement(session: ClusterSession, nodes: readonly Cluste
 export function waitUntilServing(session: ClusterSession, nodes: readonly ClusterNode[]): Promise<boolean> {
   return waitFor(session, SERVING_LIMIT_MS, async () => {
     const states = await Promise.all(nodes.map((node) => node.call('CLUSTER', 'INFO')));
-    return states.every((state) => String(state).includes('cluster_state:ok'));
+    return states.every((state) => infoFields(state).get('cluster_state') === 'ok');
   });
 }
 

@@ -2,6 +2,7 @@
  * The nodes of a cluster. They are discovered through one node, and then each node reports its own state. A node's
  * information about other nodes is only used to find them.
  */
+import { infoFields } from '../../client/info.js';
 import { ClusterManagerError, NodeReplyError } from './errors.js';
 import { ClusterNode, sameId } from './node.js';
 import type { NodeAddress, NodeView } from '../../client/cluster-nodes.js';
@@ -125,7 +126,7 @@ export async function requireClusterMode(node: ClusterNode): Promise<void> {
 /** @throws ClusterManagerError when the node has keys or knows other nodes */
 export async function requireEmpty(node: ClusterNode): Promise<void> {
   const [keys, state] = await Promise.all([node.info('db0'), node.call('CLUSTER', 'INFO')]);
-  if (keys === undefined && /^cluster_known_nodes:1\r?$/m.test(String(state))) return;
+  if (keys === undefined && infoFields(state).get('cluster_known_nodes') === '1') return;
   throw new ClusterManagerError(
     `[ERR] Node ${node.address} is not empty. Either the node already knows other nodes (check with CLUSTER NODES) ` +
       'or contains some key in database 0.',

@@ -2,6 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import { parseNodeLine, rangesOf, type NodeAddress, type NodeView } from '../../client/cluster-nodes.js';
 import { ClientConnection, type ClientPlatform, type Credentials } from '../../client/connection.js';
+import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { toLowerAscii } from '../../resp/ascii.js';
@@ -142,9 +143,7 @@ export class ClusterNode {
 
   /** A field of INFO; undefined when it is missing. */
   async info(field: string): Promise<string | undefined> {
-    const text = String(this.required(await this.send(['INFO'], STATE_TIMEOUT_MS)));
-    const line = text.split('\r\n').find((candidate) => candidate.startsWith(`${field}:`));
-    return line?.slice(field.length + 1);
+    return infoFields(this.required(await this.send(['INFO'], STATE_TIMEOUT_MS))).get(field);
   }
 
   async keyCountInSlot(slot: number): Promise<number> {

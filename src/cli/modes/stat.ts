@@ -1,4 +1,5 @@
 /** `--stat`: prints a line of statistics from INFO every second. */
+import { fieldsOfValue, infoFields, type InfoFields } from '../../client/info.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { CliError } from '../errors.js';
 import { humanBytes } from './figures.js';
@@ -18,7 +19,7 @@ export const stat: Mode = async (context) => {
   for (let line = 0; ; line++) {
     const reply = await server.askWithRetry('INFO');
     if (reply.type === 'error') throw new CliError(`ERROR: ${textFromBytes(reply.text)}`);
-    const info = reply.type === 'bulk' || reply.type === 'verbatim' ? reply.text : '';
+    const info = infoFields(reply.type === 'bulk' || reply.type === 'verbatim' ? reply.text : '');
     const requests = infoNumber(info, 'total_commands_processed');
     if (line % HEADER_EVERY_LINES === 0) terminal.write(HEADER);
     terminal.write(statLine(info, earlierRequests === 0 ? 0 : requests - earlierRequests));
@@ -28,7 +29,7 @@ export const stat: Mode = async (context) => {
 };
 
 /** One line of the table. */
-function statLine(info: string, newRequests: number): string {
+function statLine(info: InfoFields, newRequests: number): string {
   const requests = infoNumber(info, 'total_commands_processed');
   return [
     String(keyCount(info)).padEnd(11),
@@ -42,7 +43,7 @@ function statLine(info: string, newRequests: number): string {
   ].join('');
 }
 
-function background(info: string): string {
+function background(info: InfoFields): string {
   if (infoNumber(info, 'loading') !== 0) return 'LOAD';
   const work: string[] = [];
   if (infoNumber(info, 'rdb_bgsave_in_progress') !== 0) work.push('SAVE');
@@ -50,11 +51,12 @@ function background(info: string): string {
   return work.join('+');
 }
 
-function keyCount(info: string): number {
-  return [...info.matchAll(/^db[0-9]+:keys=([0-9]+)/gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
+function keyCount(info: InfoFields): number {
+  const databases = [...info].filter(([name]) => /^db[0-9]+$/.test(name));
+  return databases.reduce((sum, [, value]) => sum + Number(fieldsOfValue(value).get('keys')), 0);
 }
 
 /** Returns 0 for a missing field. */
-function infoNumber(info: string, field: string): number {
-  return Number(new RegExp(`^${field}:(-?[0-9]+)`, 'm').exec(info)?.[1] ?? 0);
+function infoNumber(info: InfoFields, field: string): number {
+  return Number(info.get(field) ?? 0);
 }

@@ -1,7 +1,8 @@
 /** The facts for the ranking of replicas, from the INFO of a replica and of its master. Pure. */
+import { fieldsOfValue } from '../../client/info.js';
 import type { ReplicaFacts } from '../../failover/replica-ranking.js';
 import { parseDurableReport } from '../../sentinel/instances/durable-report.js';
-import { addressIn, fieldsOfValue, numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
 import type { Server } from './topology.js';
 
 export interface Preferences {

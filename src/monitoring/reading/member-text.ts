@@ -1,5 +1,6 @@
 /** Turns the bytes that a member sends into text that is safe to show. All replies pass here before anything uses them. Pure. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { infoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { textFromBytes } from '../../resp/ascii.js';
 
@@ -7,7 +8,7 @@ export type Fields = ReadonlyMap<string, string>;
 
 /** Characters that steer a terminal, break a line or change the direction of the text. */
 const CONTROLS = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
-const UNUSUAL_IN_LINES = /[^ -~\r\n]|\r(?!\n)/;
+const UNUSUAL_IN_LINES = /[^ -~\r\n]|\r(?!\n)|(?<!\r)\n/;
 
 /** Decodes UTF-8, and writes control characters as escapes such as `\x1b`. */
 export function printable(bytes: string): string {
@@ -20,28 +21,19 @@ export function printable(bytes: string): string {
 /** The lines of a text, each one printable. */
 export function printableLines(bytes: string): string[] {
   const lines = bytes.split(bytes.includes('\r\n') ? '\r\n' : '\n');
-  const isUsual = !UNUSUAL_IN_LINES.test(bytes) && !lines.some((line) => line.includes('\n'));
-  return isUsual ? lines : lines.map(printable);
+  return UNUSUAL_IN_LINES.test(bytes) ? lines.map(printable) : lines;
 }
 
 /** The `name:value` lines of INFO and CLUSTER INFO. */
 export function fieldsOfLines(bytes: string): Map<string, string> {
-  const fields = new Map<string, string>();
-  for (const line of printableLines(bytes)) {
-    const colon = line.indexOf(':');
-    if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1));
-  }
-  return fields;
+  const fields = infoFields(bytes);
+  if (!UNUSUAL_IN_LINES.test(bytes)) return fields;
+  return new Map([...fields].map(([name, value]) => [printable(name), printable(value)]));
 }
 
 /** The fields of a reply that is a map; none for any other reply. */
 export function fieldsOfMap(reply: Reply): Fields {
   return new Map([...(fieldsOf(reply) ?? [])].map(([name, value]) => [printable(name), printable(value)]));
-}
-
-/** The parts of a value of INFO such as `ip=10.0.0.1,port=6379`. */
-export function fieldsOfValue(value: string): Fields {
-  return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));
 }
 
 /** Null if the field is missing or is no number. */

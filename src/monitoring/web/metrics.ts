@@ -1,10 +1,11 @@
 /** The metrics of a topology in the format of Prometheus. Those that redis_exporter has bear its names. */
 import { Counter, Gauge, Registry } from 'prom-client';
+import { fieldsOfValue } from '../../client/info.js';
 import type { HttpResponse } from '../../platform/http.js';
 import { certificateEnds } from '../model/findings/member-rules.js';
 import { listedReplicas } from '../model/replica-facts.js';
 import { FINDING_CODES, type Status } from '../model/status.js';
-import { fieldsOfValue, numberIn, partsOf } from '../reading/member-text.js';
+import { numberIn, partsOf } from '../reading/member-text.js';
 import type { Answer, Readings } from '../reading/reading.js';
 import { respond } from './site.js';
 

@@ -5,6 +5,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, credentialsFromText } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
+import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
 import { cursorTagFrom } from '../commands/cursors.js';
@@ -142,7 +143,7 @@ export class WatchedServer {
       });
     ask(['INFO', 'server'], (reply) => {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
-      const runId = (typeof reply === 'string' ? /^run_id:(\w+)/m.exec(reply)?.[1] : null) ?? this.name;
+      const runId = infoFields(reply).get('run_id') ?? this.name;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });

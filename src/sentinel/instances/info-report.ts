@@ -3,6 +3,7 @@
  *
  * The text comes from a peer, so missing and malformed fields become null.
  */
+import { fieldsOfValue, infoFields } from '../../client/info.js';
 import { parsePort } from './address.js';
 import { parseDurableReport, type DurableReport } from './durable-report.js';
 
@@ -43,20 +44,10 @@ export interface InfoReport {
 }
 
 export function parseInfo(text: string): InfoReport {
-  const fields = new Map<string, string>();
-  const replicas: ListedReplica[] = [];
-  for (const line of text.split('\n')) {
-    const colon = line.indexOf(':');
-    if (colon <= 0) continue;
-    const name = line.slice(0, colon);
-    const value = line.endsWith('\r') ? line.slice(colon + 1, -1) : line.slice(colon + 1);
-    if (/^slave[0-9]+$/.test(name)) {
-      const replica = parseListedReplica(value);
-      if (replica !== null) replicas.push(replica);
-    } else {
-      fields.set(name, value);
-    }
-  }
+  const fields = infoFields(text);
+  const replicas = [...fields].flatMap(([name, value]) =>
+    /^slave[0-9]+$/.test(name) ? (parseListedReplica(value) ?? []) : [],
+  );
   const role = parseRole(fields.get('role'));
   return {
     runId: fields.get('run_id') ?? null,
@@ -81,15 +72,10 @@ export function parseInfo(text: string): InfoReport {
 /** `ip=1.2.3.4,port=6379,...`, or `1.2.3.4,6379,online` from old servers. */
 function parseListedReplica(value: string): ListedReplica | null {
   const parts = value.split(',');
-  const named = new Map(parts.map((part) => splitAt(part, '=')));
+  const named = fieldsOfValue(value);
   const host = named.get('ip') ?? parts[0];
   const port = parsePort(named.get('port') ?? parts[1] ?? '');
   return host === '' || port === null ? null : { host, port };
-}
-
-function splitAt(text: string, separator: string): [string, string] {
-  const at = text.indexOf(separator);
-  return at === -1 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
 }
 
 function parseRole(value: string | undefined): InfoReport['role'] {

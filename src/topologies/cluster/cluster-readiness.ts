@@ -1,5 +1,6 @@
 /** Checks whether a cluster is ready. Each check returns the first problem as text, or null. */
 import { parseClusterNodes, type NodeView } from '../../client/cluster-nodes.js';
+import { infoFields } from '../../client/info.js';
 import { agreedConfiguration } from './cluster-view.js';
 import { durableGroupProblem } from '../durability.js';
 import type { Member } from '../member.js';
@@ -39,8 +40,7 @@ export async function viewOf(node: Member): Promise<NodeView[]> {
 
 /** A field of CLUSTER INFO. */
 export async function clusterInfo(node: Member, field: string): Promise<string | undefined> {
-  const lines = String(await node.call('CLUSTER', 'INFO')).split('\r\n');
-  return lines.find((line) => line.startsWith(`${field}:`))?.slice(field.length + 1);
+  return infoFields(await node.call('CLUSTER', 'INFO')).get(field);
 }
 
 /** The member that has the address of a node in a view. */

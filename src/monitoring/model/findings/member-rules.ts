@@ -1,6 +1,7 @@
 /** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
+import { fieldsOfValue } from '../../../client/info.js';
 import { formatDuration } from '../../format.js';
-import { fieldsOfValue, numberIn, partsOf, type Fields } from '../../reading/member-text.js';
+import { numberIn, partsOf, type Fields } from '../../reading/member-text.js';
 import type { Finding } from '../status.js';
 import type { Peer } from '../topology.js';
 import { allServers, type Rule, type Scene } from './rule.js';

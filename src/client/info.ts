@@ -1,0 +1,20 @@
+/** The parser of INFO and CLUSTER INFO. Pure. */
+
+export type InfoFields = ReadonlyMap<string, string>;
+
+/** The `name:value` lines of a reply. A reply that is not text, such as an error, has no fields. */
+export function infoFields(reply: unknown): Map<string, string> {
+  const fields = new Map<string, string>();
+  if (typeof reply !== 'string') return fields;
+  // A value may contain a bare line feed, for example a path. It must not begin a field.
+  for (const line of reply.split(reply.includes('\r\n') ? '\r\n' : '\n')) {
+    const colon = line.indexOf(':');
+    if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1));
+  }
+  return fields;
+}
+
+/** The parts of a value such as `ip=10.0.0.1,port=6379`. */
+export function fieldsOfValue(value: string): InfoFields {
+  return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));
+}
