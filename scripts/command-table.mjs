@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const README = fileURLToPath(new URL('../README.md', import.meta.url));
+const README = fileURLToPath(new URL('../docs/compatibility.md', import.meta.url));
 const SERVER = fileURLToPath(new URL('../bin/vedette-server', import.meta.url));
 const TABLE = /<!-- commands -->[^]*<!-- \/commands -->/;
 

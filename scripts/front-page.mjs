@@ -1,31 +1,17 @@
 /**
- * Makes the terminal output, the failover times and the picture in README.md from real runs, on a built checkout:
- *
- *   node scripts/front-page.mjs capture                 `npm start`, a kill and the failover, written into README.md
- *   node scripts/front-page.mjs figures [results.json]  runs `vedette compare`, or takes the results of an earlier run. Writes
- *                                                       the table in docs/sentinel-vs-cluster.md, its summary in README.md,
- *                                                       and docs/images/compare.png
- *
- * The capture needs script(1) and the ports 6378 to 6381 and 26379 to 26381. The figures need Redis, Chromium and an idle
- * machine. The picture is smaller with ImageMagick's convert.
+ * Writes the terminal output in README.md from a real run of `npm start` with a kill, on a built checkout. It needs script(1) and
+ * the ports 6378 to 6381 and 26379 to 26381.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawn } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { parseResults } from '../dist/tool/compare/results-file.js';
-import { headlineOf, summaryOf, tableOf, withComment } from './failover-figures.mjs';
+import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const LIMIT_MS = 60_000;
-const SIZE = '1280,1010';
-const [what, file] = process.argv.slice(2);
-if (what === 'capture')
-  writePart('README.md', 'capture', `\`\`\`text\n$ npm start\n${excerptOf(await capture())}\n\`\`\``);
-else if (what === 'figures') writeFigures(file);
-else throw new Error('Usage: front-page.mjs capture | figures [results.json]');
+
+writePart('README.md', 'capture', `\`\`\`text\n$ npm start\n${excerptOf(await capture())}\n\`\`\``);
 
 /** Returns the terminal output of a run in which the master is killed. */
 async function capture() {
@@ -69,38 +55,4 @@ function writePart(page, name, text) {
   const after = rest?.split(`<!-- /${name} -->`)[1];
   if (after === undefined) throw new Error(`${page} has no place for the ${name}`);
   writeFileSync(path, `${before}<!-- ${name} -->\n\n${text}\n\n<!-- /${name} -->${after}`);
-}
-
-function writeFigures(givenFile) {
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-figures-'));
-  try {
-    const resultsFile = givenFile ?? join(directory, 'results.json');
-    if (givenFile === undefined) compare('--trials', '3', '--engine', 'vedette,stock', '--json', resultsFile);
-    const table = tableOf(parseResults(readFileSync(resultsFile, 'utf8')));
-    const picture = withComment(takePicture(resultsFile, directory), headlineOf(table));
-    writeFileSync(join(root, 'docs', 'images', 'compare.png'), picture);
-    writePart('docs/sentinel-vs-cluster.md', 'figures', table);
-    writePart('README.md', 'figures', summaryOf(table));
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-}
-
-function compare(...args) {
-  execFileSync(process.execPath, [join(root, 'bin', 'vedette'), 'compare', ...args], { stdio: 'inherit' });
-}
-
-/** Returns the upper part of the report as a PNG file. */
-function takePicture(resultsFile, directory) {
-  const report = join(directory, 'report.html');
-  const picture = join(directory, 'report.png');
-  compare('--from', resultsFile, '--out', report);
-  const flags = [
-    ...['--headless', '--no-sandbox', '--disable-gpu', '--hide-scrollbars', `--window-size=${SIZE}`],
-    ...[`--user-data-dir=${join(directory, 'browser')}`, '--virtual-time-budget=5000'],
-    ...['--blink-settings=preferredColorScheme=1', `--screenshot=${picture}`, pathToFileURL(report).href],
-  ];
-  execFileSync('chromium', flags, { stdio: 'ignore' });
-  spawnSync('convert', [picture, '-strip', '-colors', '128', `png8:${picture}`]);
-  return readFileSync(picture);
 }

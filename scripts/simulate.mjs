@@ -1,4 +1,4 @@
-/** `npm run simulate`: starts the simulator (docs/simulator.md). It needs the build (`npm run build`). */
+/** `npm run simulate`: starts the simulator (docs/internals/simulator.md). It needs the build (`npm run build`). */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 

@@ -1,4 +1,4 @@
-/** SESSION: the command that a proxy sends to a master. docs/proxy.md describes the protocol. */
+/** SESSION: the command that a proxy sends to a master. docs/internals/proxy.md describes the protocol. */
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';

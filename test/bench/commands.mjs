@@ -1,5 +1,5 @@
 /**
- * Compares the CPU time of every data command with that in another server. docs/performance.md describes the method.
+ * Compares the CPU time of every data command with that in another server. docs/internals/benchmarks.md describes the method.
  * It needs Linux, because it reads the CPU time and the memory of the servers from /proc.
  *
  *   npm run bench:commands -- [--stock valkey-server] [--ours PROGRAM] [--setup plain,production,observed]

@@ -1,17 +1,18 @@
-/** Runs every command of docs/cli.md as written, except for the port and the directory, while another client writes. */
+/** Runs every command of docs/programs.md as written, except for the port and the directory, while another client writes. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parseCommandLine } from '../../src/cli/options.js';
-import { shellBlocks } from '../support/documentation.js';
+import { shellBlocks, textOf } from '../support/documentation.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-const [START, ...BLOCKS] = shellBlocks('docs/cli.md') as [string, ...string[]];
+const PAGE = 'docs/programs.md#vedette-cli';
+const [START, ...BLOCKS] = shellBlocks(PAGE) as [string, ...string[]];
 const directory = mkdtempSync(join(tmpdir(), 'vedette-cli-guide-'));
 let server: RunningServer;
 let writer: SteadyWriter;
@@ -94,7 +95,7 @@ test('a server starts from the saved snapshot', async () => {
 });
 
 test('every option on the page exists', () => {
-  const page = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('## What differs')[0]!;
+  const page = textOf(PAGE);
   const named = new Set([...page.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)].map(([name]) => name));
   for (const name of ['--port', '--maxmemory-policy', '--env-file']) named.delete(name);
   expect(named.size).toBeGreaterThan(20);

@@ -27,7 +27,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const PAGES = ['docs/compare.md', 'docs/sentinel-vs-cluster.md'];
+const PAGES = ['docs/programs.md#vedette-compare', 'docs/failover.md'];
 /** The commands of the pages, without the name of the program. */
 const SHOWN = PAGES.flatMap(shellBlocks)
   .flatMap((block) => block.trim().split('\n'))

@@ -47,7 +47,10 @@ describe('docs/durability.md', { timeout: LIMIT_MS }, () => {
   test('the program gets its replies, and a repeated deposit counts once', async () => {
     const topology = await startSentinelTopology({ durable: true });
     try {
-      const program = exampleOf(PAGE, 'retry').replace('26379', String(topology.sentinels[0]!.port));
+      const program = exampleOf('docs/clients.md', 'retry').replace(
+        '26379',
+        String(topology.sentinels[0]!.port),
+      );
       const again = "console.log('again', await untilDone(() => redis.eval(DEPOSIT, 2, ...keys, 50)));";
       const file = project.write('retry.js', `${program}\n${again}\nredis.disconnect();\n`);
       expect(await shell(`node ${file}`)).toBe('balance 50\nagain 50\n');

@@ -9,7 +9,9 @@ import { codeBlocks, GuideProject } from '../support/documentation.js';
 import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
-const BLOCKS = codeBlocks('docs/persistence.md').filter(({ language }) => language === 'sh');
+const BLOCKS = ['docs/persistence.md', 'docs/troubleshooting.md']
+  .flatMap(codeBlocks)
+  .filter(({ language }) => language === 'sh');
 const PATIENCE = { timeout: 60_000, interval: 20 };
 const project = new GuideProject();
 const run = promisify(execFile);

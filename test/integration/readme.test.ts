@@ -1,11 +1,10 @@
 /** README.md: its first commands, its programs and its table of commands. */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
 import { groupsOf, withCommandTable } from '../../scripts/command-table.mjs';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { exampleOf, GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
+import { exampleOf, GuideProject, ROOT, shellBlocks, textOf } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
@@ -84,6 +83,6 @@ test('the table of commands agrees with COMMAND DOCS (`npm run docs` writes it)'
   await server.stop();
   const commands = groupsOf(reply.latin1Slice());
   expect(commands.get('zadd')).toBe('sorted-set');
-  const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+  const readme = textOf('docs/compatibility.md');
   expect(withCommandTable(readme, commands)).toBe(readme);
 });

@@ -25,6 +25,7 @@ import { RealServers } from '../support/real-servers.js';
 
 const PAGE = 'docs/sentinel.md';
 const quote = quotesOf(PAGE);
+const quoteOfMove = quotesOf('docs/upgrade.md#with-new-servers');
 const platform = createNodePlatform();
 const project = new GuideProject();
 const TEST = { timeout: 2 * LIMIT_MS };
@@ -80,7 +81,7 @@ class Group {
     for (const sentinel of sentinels) {
       await waitFor(async () => {
         const known = await replicasAt(sentinel);
-        const peers = fieldsOf(await send(sentinel, quote('SENTINEL MASTER mymaster')))?.get(
+        const peers = fieldsOf(await send(sentinel, quoteOfMove('SENTINEL MASTER mymaster')))?.get(
           'num-other-sentinels',
         );
         return (
@@ -195,13 +196,13 @@ test('from stock, and back', TEST, async () => {
     }
   };
   const replaceMaster = async (former: Member, engine: Engine): Promise<Member> => {
-    const next = await group.startServer(engine, former, `${quote('replica-priority')} 1`);
+    const next = await group.startServer(engine, former, `${quoteOfMove('replica-priority')} 1`);
     await group.waitUntilKnown([next]);
     expect(await send(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'))).toBe('OK');
     await waitForMaster(sentinels, next);
     await former.kill();
     for (const sentinel of sentinels) {
-      expect(await send(sentinel, quote('SENTINEL RESET mymaster'))).toBe(1);
+      expect(await send(sentinel, quoteOfMove('SENTINEL RESET mymaster'))).toBe(1);
       await group.waitUntilKnown([], [sentinel]);
       expect((await replicasAt(sentinel)).size).toBe(0);
     }

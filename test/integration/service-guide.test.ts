@@ -1,4 +1,4 @@
-/** Servers under a supervisor: what systemd is told, and the commands of docs/service.md. */
+/** Servers under a supervisor: what systemd is told, and the commands of docs/production.md. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -92,8 +92,8 @@ test('a sentinel notifies systemd, and `--supervised auto` detects systemd', asy
   await until(() => messages().at(-1) === 'STOPPING=1');
 });
 
-test('docs/service.md: the health check fails unless the server answers', async () => {
-  const [check] = shellBlocks('docs/service.md') as [string];
+test('docs/production.md: the health check fails unless the server answers', async () => {
+  const [check] = shellBlocks('docs/production.md') as [string];
   const run = promisify(execFile);
   const options = { cwd: project.directory, env: project.environment({ REDISCLI_AUTH: 'secret' }) };
   const server = await RunningServer.start(OUR_SERVER, '--requirepass', 'secret');
@@ -115,8 +115,8 @@ test('docs/service.md: the health check fails unless the server answers', async 
   await expect(run('sh', ['-c', command], options)).rejects.toMatchObject({ code: 1 });
 });
 
-describe('docs/service.md: no acknowledged write is lost', () => {
-  const [unit, override, image] = codeBlocks('docs/service.md')
+describe('docs/production.md: no acknowledged write is lost', () => {
+  const [unit, override, image] = codeBlocks('docs/production.md')
     .filter(({ language }) => language === 'text')
     .map(({ text }) => text) as [string, string, string];
   let port: number;

@@ -9,7 +9,7 @@ import { codeBlocks } from '../support/documentation.js';
 import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
-const BLOCKS = codeBlocks('docs/upgrade.md');
+const BLOCKS = codeBlocks('docs/upgrade.md#upgrade-a-running-group');
 /** Long enough that a restart on a busy machine causes no failover. */
 const TIMEOUT_MS = 20_000;
 const platform = createNodePlatform();

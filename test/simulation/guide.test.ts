@@ -1,4 +1,4 @@
-/** Runs every command in docs/simulator.md, with a single quick seed instead of many. */
+/** Runs every command in docs/internals/simulator.md, with a single quick seed instead of many. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { shellBlocks } from '../support/documentation.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-guide-'));
-const LINES = shellBlocks('docs/simulator.md').flatMap((block) => block.trim().split('\n'));
+const LINES = shellBlocks('docs/internals/simulator.md').flatMap((block) => block.trim().split('\n'));
 
 afterAll(() => rmSync(directory, { recursive: true }));
 

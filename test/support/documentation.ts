@@ -20,10 +20,43 @@ export interface CodeBlock {
   readonly text: string;
 }
 
+export interface Heading {
+  readonly level: number;
+  /** The anchor that GitHub makes of the heading. A repeated heading gets a number. */
+  readonly anchor: string;
+  readonly offset: number;
+}
+
+export function headingsIn(text: string): Heading[] {
+  const prose = text.replaceAll(/^ *```.*?^ *```$/gms, (block) => ' '.repeat(block.length));
+  const counts = new Map<string, number>();
+  return [...prose.matchAll(/^(#+) +(.*)$/gm)].map(({ 1: marks, 2: title, index }) => {
+    const name = title
+      .replaceAll(/\]\([^)]*\)/g, '')
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
+      .replaceAll(' ', '-');
+    const earlier = counts.get(name) ?? 0;
+    counts.set(name, earlier + 1);
+    return { level: marks.length, anchor: earlier === 0 ? name : `${name}-${earlier}`, offset: index };
+  });
+}
+
+/** The text of a page, or of one section with its subsections: `docs/programs.md#vedette-cli`. All functions here take both. */
+export function textOf(page: string): string {
+  const [file, wanted] = page.split('#') as [string, string?];
+  const text = readFileSync(resolve(ROOT, file), 'utf8');
+  if (wanted === undefined) return text;
+  const headings = headingsIn(text);
+  const first = headings.find(({ anchor }) => anchor === wanted);
+  if (first === undefined) throw new Error(`${file} has no section ${wanted}`);
+  const next = headings.find(({ level, offset }) => offset > first.offset && level <= first.level);
+  return text.slice(first.offset, next?.offset);
+}
+
 /** All blocks of code of a page, in order. */
 export function codeBlocks(page: string): CodeBlock[] {
-  const text = readFileSync(resolve(ROOT, page), 'utf8');
-  const blocks = text.matchAll(/(?:^ *<!-- example: ([^\n]+) -->\n\n)?^ *```(\S*)\n(.*?)^ *```$/gms);
+  const blocks = textOf(page).matchAll(/(?:^ *<!-- example: ([^\n]+) -->\n\n)?^ *```(\S*)\n(.*?)^ *```$/gms);
   return [...blocks].map(([, name, language, code]) => ({
     language: language!,
     name: name ?? null,

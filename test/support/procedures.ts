@@ -1,13 +1,11 @@
 /** Helps a test to follow the procedures of a page with real processes. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import type { Member } from '../../src/topologies/member.js';
 import { waitUntil } from '../../src/topologies/wait.js';
-import { ROOT } from './documentation.js';
+import { textOf } from './documentation.js';
 import { SteadyWriter } from './steady-writer.js';
 
 export const LIMIT_MS = 60_000;
@@ -15,7 +13,7 @@ const platform = createNodePlatform();
 
 /** Returns a function that checks that the page has a text, and returns the text. */
 export function quotesOf(page: string): (text: string) => string {
-  const pageText = readFileSync(join(ROOT, page), 'utf8');
+  const pageText = textOf(page);
   return (text) => {
     expect(pageText, page).toContain(text);
     return text;

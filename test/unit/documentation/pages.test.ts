@@ -1,16 +1,17 @@
-/** Tests run everything that README.md and docs/ show, and the links of the pages lead to existing files. */
+/** Tests run everything that README.md and docs/ show, and the links of the pages lead to files and headings that exist. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { DIRECTIVES } from '../../../src/config/directives/index.js';
-import { codeBlocks, ROOT } from '../../support/documentation.js';
+import { codeBlocks, headingsIn, ROOT, textOf } from '../../support/documentation.js';
 
-const PAGES = [
-  'README.md',
-  ...readdirSync(join(ROOT, 'docs'))
-    .filter(isPage)
-    .map((name) => `docs/${name}`),
-];
+const pagesIn = (folder: string): string[] =>
+  readdirSync(join(ROOT, folder))
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => join(folder, name));
+const USER_PAGES = pagesIn('docs');
+const INTERNALS = pagesIn('docs/internals');
+const ALL_PAGES = [...pagesIn(''), ...USER_PAGES, ...INTERNALS];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts') && !name.startsWith('unit'))
   .map((name) => readFileSync(join(ROOT, 'test', name), 'utf8'));
@@ -25,21 +26,37 @@ const scripts = Object.keys(
   (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { scripts: object }).scripts,
 );
 
-function isPage(name: string): boolean {
-  return name.endsWith('.md');
+const withoutCodeBlocks = (text: string): string => text.replaceAll(/^ *```.*?^ *```$/gms, '');
+
+/** The targets of links and pictures, except those on other sites. */
+function linksIn(text: string): string[] {
+  const prose = withoutCodeBlocks(text).replaceAll(/`[^`]*`/g, 'code');
+  const targets = [...prose.matchAll(/\]\(([^)\s]*)[^)]*\)|^\[[^\]]+\]: +(\S+)/gm)];
+  return targets
+    .map(([, inline, defined]) => inline ?? defined!)
+    .filter((target) => !/^[a-z]+:/.test(target));
 }
 
-function read(page: string): string {
-  return readFileSync(join(ROOT, page), 'utf8');
+function brokenLinks(page: string, text: string): string[] {
+  return linksIn(text).filter((link) => {
+    const [file = '', anchor] = link.split('#');
+    const target = file === '' ? page : join(dirname(page), file);
+    if (!existsSync(join(ROOT, target))) return true;
+    return (
+      anchor !== undefined &&
+      !headingsIn(file === '' ? text : textOf(target)).some((heading) => heading.anchor === anchor)
+    );
+  });
 }
 
-describe.each(PAGES)('%s', (page) => {
+describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
   const blocks = codeBlocks(page);
-  const itsTests = TESTS.filter((text) => text.includes(`'${page}'`));
+  const itsTests = TESTS.filter((text) => text.includes(`'${page}'`) || text.includes(`'${page}#`));
 
   test('marks the language of every code block', () => {
-    expect(new Set(['sh', 'js', 'conf', 'text', ...blocks.map(({ language }) => language)]).size).toBe(4);
-    expect(read(page).replace(/^ *```.*?^ *```$/gms, '')).not.toMatch(/\n\n {4}\S/);
+    const languages = ['sh', 'js', 'conf', 'text', ...(INTERNALS.includes(page) ? ['ts'] : [])];
+    for (const { language } of blocks) expect(languages).toContain(language);
+    expect(textOf(page).replace(/^ *```.*?^ *```$/gms, '')).not.toMatch(/\n\n {4}\S/);
   });
 
   test('shows only commands that a test runs', () => {
@@ -61,25 +78,48 @@ describe.each(PAGES)('%s', (page) => {
       .flatMap(({ text }) => text.trim().split('\n'));
     for (const line of lines) {
       const [name, option] = line.trim().split(' ');
-      if (name === 'sentinel') expect(read('conf/sentinel.conf')).toContain(`sentinel ${option}`);
+      if (name === 'sentinel') expect(textOf('conf/sentinel.conf')).toContain(`sentinel ${option}`);
       else expect(Object.keys(DIRECTIVES)).toContain(name);
     }
   });
 
   test('names only environment variables that exist', () => {
-    for (const [name] of read(page).matchAll(/VEDETTE_[A-Z_]+/g)) expect(SOURCES).toContain(name);
+    for (const [name] of textOf(page).matchAll(/VEDETTE_[A-Z_]+/g)) expect(SOURCES).toContain(name);
   });
 
   test('names only npm scripts and files that exist', () => {
-    for (const [, name] of read(page).matchAll(/npm run ([a-z:-]+)/g)) expect(scripts).toContain(name);
-    for (const [, path] of read(page).matchAll(
-      /\]\(([^)#:]+)(?:#[^)]*)?\)|node ((?:test|scripts)\/\S+\.mjs)/g,
-    )) {
-      if (path !== undefined) expect(existsSync(join(ROOT, dirname(page), path)), path).toBe(true);
-    }
+    for (const [, name] of textOf(page).matchAll(/npm run ([a-z:-]+)/g)) expect(scripts).toContain(name);
+    for (const [, path] of textOf(page).matchAll(/node ((?:test|scripts)\/\S+\.mjs)/g))
+      expect(existsSync(join(ROOT, path)), path).toBe(true);
   });
 });
 
-test('README.md links every page', () => {
-  for (const page of PAGES.slice(1)) expect(read('README.md')).toContain(`(${page})`);
+describe('links', () => {
+  test.each(ALL_PAGES)('of %s lead to files and headings that exist', (page) => {
+    expect(brokenLinks(page, textOf(page))).toEqual([]);
+  });
+
+  test('that lead nowhere are found', () => {
+    const text =
+      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#tls) [4](security.md#none) [![5](none.png)](limits.md)';
+    expect(brokenLinks('docs/limits.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
+  });
+
+  test.each([
+    ['README.md', [...USER_PAGES, 'ARCHITECTURE.md', 'CONTRIBUTING.md']],
+    ['ARCHITECTURE.md', INTERNALS],
+  ])('of %s lead to each of its pages', (door, pages) => {
+    const linked = linksIn(textOf(door)).map((link) => link.split('#')[0]);
+    expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
+  });
+});
+
+test('comments and messages name only pages that exist', () => {
+  const samples = ['conf/redis.conf', 'conf/sentinel.conf', 'conf/alerts.yml'].map(textOf);
+  const named = new Set([SOURCES, ...samples].join('\n').match(/\bdocs\/[a-z/-]+\.md/g));
+  expect([...named].filter((page) => !ALL_PAGES.includes(page))).toEqual([]);
+});
+
+test('only the README explains when `npx` comes before a command', () => {
+  expect(ALL_PAGES.filter((page) => textOf(page).includes('`npx`'))).toEqual(['README.md']);
 });
