@@ -1,6 +1,8 @@
 /**
  * Properties of commands that affect how vedette-cli prints their replies and whether it stores them in the history.
  */
+import { DIRECTIVES } from '../config/directives/index.js';
+import { directiveNameOf } from '../config/server-config.js';
 import { isWord, toLowerAscii } from '../resp/ascii.js';
 import type { WireReply } from '../resp/reply-reader.js';
 
@@ -58,7 +60,15 @@ export function readSubscriptionMessage(reply: WireReply): SubscriptionMessage |
   return { kind: kind.text, count: Number(last.digits), isShard };
 }
 
-/** Whether a command contains a password and must not be stored. */
+/** The settings of sentinels that hold a login. They are not in the table of directives. */
+const SENTINEL_LOGINS: ReadonlySet<string> = new Set([
+  'auth-pass',
+  'auth-user',
+  'sentinel-pass',
+  'sentinel-user',
+]);
+
+/** Whether a command contains a password or another part of a login, and must not be stored. */
 export function isSensitive(args: readonly string[]): boolean {
   const words = args.map(toLowerAscii);
   const [command, subcommand] = words;
@@ -66,15 +76,23 @@ export function isSensitive(args: readonly string[]): boolean {
     case 'auth':
       return true;
     case 'acl':
-      return subcommand === 'setuser';
+      // DRYRUN has another command as its arguments.
+      return subcommand === 'setuser' || (subcommand === 'dryrun' && isSensitive(words.slice(3)));
+    case 'command':
+      return subcommand?.startsWith('getkeys') === true && isSensitive(words.slice(2));
     case 'config':
-      return subcommand === 'set' && words.some((word) => /^(masterauth|masteruser|requirepass)$/.test(word));
+      return subcommand === 'set' && words.some(isSensitiveDirective);
     case 'sentinel':
-      return words.some((word) => /^(auth-pass|sentinel-pass)$/.test(word));
+      return words.some((word) => SENTINEL_LOGINS.has(word));
     case 'hello':
     case 'migrate':
       return words.includes('auth') || words.includes('auth2');
     default:
       return false;
   }
+}
+
+function isSensitiveDirective(word: string): boolean {
+  const name = directiveNameOf(word);
+  return name !== null && DIRECTIVES[name].sensitive === true;
 }

@@ -282,8 +282,7 @@ export class CommandRunner {
    * Authenticates and selects the database and protocol. A refusal is printed, and the session continues without it.
    */
   private async initialize(connection: CliConnection): Promise<void> {
-    const { username, password, protocol } = this.settings.options;
-    const wanted = { username, password, protocol, database: this.wantedDatabase };
+    const wanted = { ...this.settings.options, database: this.wantedDatabase };
     const { database, error } = await initializeConnection(connection, wanted);
     this.database = database;
     if (error !== null) this.printError(error);

@@ -43,11 +43,10 @@ export class History {
 
   /**
    * False for lines with passwords, empty lines, and invalid repeat counts. A line with unbalanced quotes is stored,
-   * so that the user can correct it.
+   * so that the user can correct it, unless it has a password.
    */
   isKept(line: string): boolean {
-    const words = splitWords(line);
-    if (words === null) return true;
+    const words = splitWords(line) ?? line.split(/[\s"']+/).filter((word) => word !== '');
     const repeat = words.length > 1 ? wholeInteger(words[0]!) : null;
     if (words.length === 0 || (repeat !== null && !isRepetition(repeat))) return false;
     return !isSensitive(repeat === null ? words : words.slice(1));
@@ -58,7 +57,7 @@ export class History {
       const text = this.platform.disk.readFileSync(path).latin1Slice();
       return text
         .split('\n')
-        .filter((line) => line !== '')
+        .filter((line) => this.isKept(line))
         .slice(-MAX_LINES);
     } catch {
       // Without a readable file the session starts with an empty history.

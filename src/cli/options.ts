@@ -1,8 +1,11 @@
 /** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first word that is not an option. */
+import type { Credentials } from '../client/connection.js';
+import { decodeEscaping } from '../platform/escaped-bytes.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { ClusterCommandLine } from './cluster/command-line.js';
 import { CliError } from './errors.js';
 import { leadingInteger } from './leading-number.js';
+import { LOGIN_FLAGS, type LoginFlags } from './logins.js';
 import { ModeOptions } from './mode-options.js';
 import type { OutputMode } from './reply-format.js';
 import { TlsOptions } from './tls-options.js';
@@ -12,8 +15,10 @@ export interface CliOptions {
   host: string;
   port: number;
   socketPath: string | null;
-  username: string | null;
-  password: string | null;
+  readonly loginFlags: LoginFlags;
+  /** The logins as bytes, once the flags are resolved. The second one is tried if the first is absent or refused. */
+  credentials: Credentials;
+  sentinelCredentials: Credentials;
   asksPassword: boolean;
   database: number;
   /** `auto` prefers RESP3 if the server supports it. Null means that no option was given, which selects RESP2. */
@@ -81,9 +86,14 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   '-i': (options, value) => (options.intervalMs = (Number.parseFloat(value) || 0) * 1000),
   '-t': (options, value) => (options.timeoutMs = timeoutMsOf(value)),
   '-n': (options, value) => (options.database = leadingInteger(value)),
-  '-a': (options, value) => (options.password = bytesFromText(value)),
-  '--pass': (options, value) => (options.password = bytesFromText(value)),
-  '--user': (options, value) => (options.username = bytesFromText(value)),
+  '-a': (options, value) => (options.loginFlags.password = value),
+  '--pass': (options, value) => (options.loginFlags.password = value),
+  ...Object.fromEntries(
+    LOGIN_FLAGS.map(([flag, field]): [string, Setting] => [
+      flag,
+      (options, value) => (options.loginFlags[field] = value),
+    ]),
+  ),
   '-u': useUri,
   '-X': (options, value) => (options.inputTag = value),
   '-d': (options, value) => (options.elementDelimiter = bytesFromText(value)),
@@ -98,10 +108,7 @@ const MISSING: Readonly<Record<string, string>> = {
 };
 
 /** @throws CliError when an option is unknown, has no value, or excludes another option */
-export function parseCommandLine(
-  args: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): ParsedCommandLine {
+export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
   const options = defaultOptions();
   let i = 0;
   for (; i < args.length; i++) {
@@ -135,9 +142,8 @@ export function parseCommandLine(
   }
   options.modes.check();
   // The warning concerns passwords on the command line, which other users of the machine can see.
-  options.warnsOfPassword &&= options.password !== null;
-  const { REDISCLI_AUTH } = environment;
-  if (REDISCLI_AUTH !== undefined) options.password ??= bytesFromText(REDISCLI_AUTH);
+  options.warnsOfPassword &&=
+    (options.loginFlags.password ?? options.loginFlags.sentinelPassword) !== undefined;
   options.command = args.slice(i).map(bytesFromText);
   return { kind: 'run', options };
 }
@@ -147,8 +153,9 @@ function defaultOptions(): CliOptions {
     host: '127.0.0.1',
     port: 6379,
     socketPath: null,
-    username: null,
-    password: null,
+    loginFlags: {},
+    credentials: {},
+    sentinelCredentials: {},
     asksPassword: false,
     database: 0,
     protocol: null,
@@ -191,8 +198,8 @@ function useUri(options: CliOptions, uri: string): void {
   if (parts.hasTls === true) options.tls.isOn = true;
   options.host = parts.host ?? options.host;
   options.port = parts.port === undefined ? options.port : portNumber(String(parts.port));
-  options.username = parts.username ?? options.username;
-  options.password = parts.password ?? options.password;
+  if (parts.username !== undefined) options.loginFlags.user = decodeEscaping(parts.username);
+  if (parts.password !== undefined) options.loginFlags.password = decodeEscaping(parts.password);
   options.database = parts.database ?? options.database;
 }
 

@@ -1,4 +1,5 @@
 /** Runs vedette-cli from its command line to its exit status. */
+import { credentialsFromText } from '../client/connection.js';
 import { TlsFileError, withTlsFiles } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';
@@ -11,6 +12,7 @@ import { CliError } from './errors.js';
 import { HelpLoader } from './help/help-loader.js';
 import { History } from './history.js';
 import { helpText, InteractiveSession } from './interactive.js';
+import { LoginSource, PasswordFileError } from './logins.js';
 import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
 import { writeOwnText } from './own-text.js';
@@ -31,7 +33,7 @@ export async function runCli(
   args: readonly string[],
 ): Promise<number> {
   try {
-    const parsed = parseCommandLine(args, platform.processes.environment);
+    const parsed = parseCommandLine(args);
     switch (parsed.kind) {
       case 'help':
         terminal.write(USAGE);
@@ -43,7 +45,7 @@ export async function runCli(
         return await run(platformFor(platform, parsed.options.tls), terminal, parsed.options);
     }
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof CliError || error instanceof PasswordFileError)) throw error;
     terminal.writeError(`${bytesFromText(error.message)}\n`);
     return 1;
   }
@@ -59,9 +61,21 @@ function platformFor(platform: Platform, { isOn, files }: TlsOptions): Platform 
   }
 }
 
-async function run(platform: Platform, terminal: Terminal, options: CliOptions): Promise<number> {
+/** @throws PasswordFileError */
+async function resolveLogins(platform: Platform, terminal: Terminal, options: CliOptions): Promise<void> {
   if (options.warnsOfPassword) terminal.writeError(PASSWORD_WARNING);
-  if (options.asksPassword) options.password = await readPassword(terminal);
+  const typed = options.asksPassword && {
+    password: decodeEscaping(await readPassword(terminal)),
+    passwordFile: undefined,
+  };
+  const { server, sentinel } = new LoginSource(platform, { ...options.loginFlags, ...typed }).read();
+  options.credentials = credentialsFromText(server.username, server.password);
+  if (sentinel !== server)
+    options.sentinelCredentials = credentialsFromText(sentinel.username, sentinel.password);
+}
+
+async function run(platform: Platform, terminal: Terminal, options: CliOptions): Promise<number> {
+  await resolveLogins(platform, terminal, options);
   if (options.cluster.subcommand !== null) return await manageCluster(platform, terminal, options);
   const { environment } = platform.processes;
   // Tests set FAKETTY to get the terminal format without a terminal.
@@ -112,12 +126,8 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
 }
 
 async function manageCluster(platform: Platform, terminal: Terminal, options: CliOptions): Promise<number> {
-  const { cluster, username, password, lastArgumentFromInput } = options;
+  const { cluster, credentials, lastArgumentFromInput } = options;
   if (lastArgumentFromInput) cluster.words.push(decodeEscaping(await readInput(terminal)));
-  const credentials = {
-    ...(username === null ? {} : { username }),
-    ...(password === null ? {} : { password }),
-  };
   return await runClusterManager(platform, terminal, cluster, credentials, options.timeoutMs);
 }
 

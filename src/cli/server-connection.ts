@@ -1,4 +1,5 @@
 /** Opens and initialises a connection with the settings of the command line. */
+import type { Credentials } from '../client/connection.js';
 import type { Address } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { WireReply } from '../resp/reply-reader.js';
@@ -7,7 +8,10 @@ import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
 
 export type ServerAddress = Pick<CliOptions, 'host' | 'port' | 'socketPath' | 'timeoutMs'>;
-export type ConnectionSettings = Pick<CliOptions, 'username' | 'password' | 'protocol' | 'database'>;
+export type ConnectionSettings = Pick<
+  CliOptions,
+  'credentials' | 'sentinelCredentials' | 'protocol' | 'database'
+>;
 
 /** @throws CliError when the connection fails */
 export async function connectToServer(
@@ -34,12 +38,10 @@ export interface ConnectionState {
 /** Authenticates and selects the database and protocol. Stops at the first error reply. */
 export async function initializeConnection(
   connection: CliConnection,
-  { username, password, protocol, database }: ConnectionSettings,
+  { credentials, sentinelCredentials, protocol, database }: ConnectionSettings,
 ): Promise<ConnectionState> {
-  if (password !== null) {
-    const reply = await connection.ask(['AUTH', ...(username === null ? [] : [username]), password]);
-    if (reply.type === 'error') return { database: 0, error: `AUTH failed: ${reply.text}` };
-  }
+  const refusal = await logIn(connection, credentials, sentinelCredentials);
+  if (refusal !== null) return { database: 0, error: `AUTH failed: ${refusal}` };
   if (database !== 0) {
     const error = await select(connection, database);
     if (error !== null) return { database: 0, error };
@@ -48,6 +50,27 @@ export async function initializeConnection(
   const reply = await connection.ask(['HELLO', '3']);
   const isRefused = reply.type === 'error' && protocol === 3;
   return { database, error: isRefused ? `HELLO 3 failed: ${reply.text}` : null };
+}
+
+/**
+ * A server does not tell before the login whether it is a sentinel, so the login for sentinels is the second attempt.
+ * Returns null or the refusal.
+ */
+async function logIn(
+  connection: CliConnection,
+  server: Credentials,
+  sentinel: Credentials,
+): Promise<string | null> {
+  const attempt = async ({ username, password }: Credentials): Promise<WireReply | null> =>
+    password === undefined
+      ? null
+      : await connection.ask(['AUTH', ...(username === undefined ? [] : [username]), password]);
+  const first = await attempt(server);
+  if (first !== null && first.type !== 'error') return null;
+  const second = await attempt(sentinel);
+  if (second !== null && second.type !== 'error') return null;
+  // A server that needs the refused login for sentinels says so at the first command.
+  return first?.text ?? null;
 }
 
 /** Selects a database. Returns null or the server's error. */

@@ -11,8 +11,10 @@ Connection:
   -u <uri>             redis://user:password@host:port/database; rediss:// for TLS
   -t <seconds>         limit for connecting and for waiting for a reply, such as 2 or 0.5 (0: none)
   -n <database>        database number
-  -a, --pass <secret>  password; better in the environment variable REDISCLI_AUTH
+  -a, --pass, --password <secret>  password; better in VEDETTE_PASSWORD or REDISCLI_AUTH, or in --password-file <file>
   --user <name>        user of that password
+  --sentinel-user <name>, --sentinel-password <secret>, --sentinel-password-file <file>  a second login, tried if the
+                       first is absent or refused; the password is better in VEDETTE_SENTINEL_PASSWORD
   --askpass            ask for the password
   --no-auth-warning    no warning about a password on the command line
   -2, -3               protocol version (2)

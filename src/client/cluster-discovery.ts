@@ -98,7 +98,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     const [machine, given] = platformAndOptions(args);
     const options = readOptions('ClusterDiscovery', given, OPTIONS);
     const platform = withTls(machine, options.tls);
-    const credentials = credentialsFromText(options.username, options.password);
+    const credentials = credentialsFromText(options.username, options.password, options.optionalLogin);
     super(platform, credentials, options);
     if (options.nodes.length === 0) throw new TypeError('discovery needs at least one node');
     const timeoutMs = options.nodeTimeoutMs ?? 500;

@@ -26,12 +26,18 @@ export interface Credentials {
   readonly username?: string;
   /** When absent, no AUTH is sent. */
   readonly password?: string;
+  /** A server that serves this client without a login may refuse the login. */
+  readonly isOptional?: true;
 }
 
 /** Converts text to credentials in UTF-8. */
-export function credentialsFromText(username: string | undefined, password: string | undefined): Credentials {
+export function credentialsFromText(
+  username: string | undefined,
+  password: string | undefined,
+  isOptional = false,
+): Credentials {
   if (password === undefined) return {};
-  const secret = { password: bytesFromText(password) };
+  const secret = { password: bytesFromText(password), ...(isOptional ? { isOptional } : {}) };
   return username === undefined ? secret : { ...secret, username: bytesFromText(username) };
 }
 
@@ -66,6 +72,7 @@ interface PendingCommand {
 }
 
 const DEFAULT_CONNECT_TIMEOUT_MS = 5000;
+const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'NOPERM', 'DENIED']);
 
 export class ClientConnection extends EventEmitter<ConnectionEvents> {
   readonly address: Address;
@@ -188,10 +195,16 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
 
   /** Sends the commands that precede all others. The connection is ready when the last one has its reply. */
   private sendSetup(first: readonly (readonly string[])[]): void {
+    let refusal: ReplyError | null = null;
     first.forEach((args, index) => {
       this.link.send(args, (reply) => {
-        if (reply instanceof ReplyError) this.close(reply);
-        else if (index === first.length - 1) this.becomeReady();
+        if (reply instanceof ReplyError) {
+          // The PING behind an optional login shows whether the server needs one.
+          if (args[0] === 'AUTH' && this.options.isOptional) refusal = reply;
+          else if (args[0] !== 'PING') return this.close(reply);
+          else if (refusal !== null && DENIALS.has(reply.code)) return this.close(refusal);
+        }
+        if (index === first.length - 1) this.becomeReady();
       });
     });
   }
@@ -203,10 +216,11 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   }
 }
 
-function setupCommands({ username, password, database = 0 }: ConnectionOptions): string[][] {
+function setupCommands({ username, password, isOptional, database = 0 }: ConnectionOptions): string[][] {
   const first: string[][] = [];
   if (password !== undefined) {
     first.push(username === undefined ? ['AUTH', password] : ['AUTH', username, password]);
+    if (isOptional) first.push(['PING']);
   }
   if (database !== 0) first.push(['SELECT', String(database)]);
   return first;

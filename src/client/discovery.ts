@@ -15,7 +15,7 @@ import type { ClientConnection, ClientPlatform, Credentials } from './connection
 import { ClientError, reasonForNoAnswer, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
-import { milliseconds, type OptionReaders } from './options.js';
+import { milliseconds, type OptionReaders, yesOrNo } from './options.js';
 import { tls, type TlsOptions } from './tls-options.js';
 import { Waiters } from './waiters.js';
 
@@ -37,6 +37,8 @@ export interface DiscoveryOptions {
   readonly livenessPing?: LivenessPing;
   /** Use TLS for all connections. `true` is TLS with the authorities that Node knows. */
   readonly tls?: TlsOptions | boolean;
+  /** A server or sentinel that needs no login may refuse the given one; false when absent. */
+  readonly optionalLogin?: boolean;
 }
 
 /** Validates and converts the options. */
@@ -46,6 +48,7 @@ export const DISCOVERY_OPTIONS: OptionReaders<DiscoveryOptions> = {
     read: (given) =>
       typeof given === 'function' || typeof given === 'object' ? (given as AddressMap) : undefined,
   },
+  optionalLogin: yesOrNo,
   masterTimeoutMs: milliseconds,
   pollIntervalMs: milliseconds,
   retryDelayMs: milliseconds,

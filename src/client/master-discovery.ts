@@ -89,13 +89,17 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const options = readOptions('MasterDiscovery', given, OPTIONS);
     super(
       withTls(machine, options.tls),
-      credentialsFromText(options.masterUsername, options.masterPassword),
+      credentialsFromText(options.masterUsername, options.masterPassword, options.optionalLogin),
       options,
     );
     if (options.sentinels.length === 0) throw new TypeError('discovery needs at least one sentinel');
     this.options = options;
     this.masterName = bytesFromText(options.name);
-    const credentials: Credentials = credentialsFromText(options.sentinelUsername, options.sentinelPassword);
+    const credentials: Credentials = credentialsFromText(
+      options.sentinelUsername,
+      options.sentinelPassword,
+      options.optionalLogin,
+    );
     const timeoutMs = options.sentinelTimeoutMs ?? 500;
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);

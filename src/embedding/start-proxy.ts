@@ -39,6 +39,7 @@ const OPTIONS: OptionReaders<ProxyOptions> = {
   masterPassword: text,
   sentinelUsername: text,
   sentinelPassword: text,
+  optionalLogin: yesOrNo,
   addressMap: DISCOVERY_OPTIONS.addressMap,
   host: text,
   port: wholeNumber(0, 65_535),

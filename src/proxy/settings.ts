@@ -13,6 +13,8 @@ export interface ProxyBasics {
   readonly masterPassword?: string;
   readonly sentinelUsername?: string;
   readonly sentinelPassword?: string;
+  /** Servers and sentinels that need no login may refuse these logins. Default: false. */
+  readonly optionalLogin?: boolean;
   /** Translates announced addresses to addresses that the proxy can reach. */
   readonly addressMap?: AddressMap;
   /** The address to listen on. Default: `127.0.0.1`. */

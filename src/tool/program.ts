@@ -1,5 +1,6 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { loginOptions, LoginSource, PasswordFileError, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
@@ -11,6 +12,7 @@ import { compareOptions, settingsOf, type CompareFlags } from './compare/command
 import { findEngines } from './compare/engines.js';
 import { discover, discoverCluster } from './discover.js';
 import { LabError } from '../topologies/errors.js';
+import { addLoginOptions } from './login-flags.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { addProxyCommand } from './proxy-command.js';
@@ -26,16 +28,12 @@ Other executables, each with its own --help:
   vedette-check-rdb  finds damage in a snapshot
   vedette-check-aof  finds damage in an append-only log; --fix truncates it`;
 
-interface DiscoverFlags extends TlsFlags {
+interface DiscoverFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: readonly HostAndPort[];
   readonly slot?: number;
   readonly key?: string;
   readonly name: string;
-  readonly user?: string;
-  readonly password?: string;
-  readonly sentinelUser?: string;
-  readonly sentinelPassword?: string;
   readonly timeout: number;
   readonly watch?: true;
   readonly json?: true;
@@ -80,23 +78,20 @@ export async function runVedette(
     )
     .option('--key <key>', 'only the master of that key')
     .option('--name <name>', "the master's name", 'mymaster')
-    .option('--user <name>', 'user at the master, or at all nodes of a cluster')
-    .option('--password <password>', 'password at the master, or at all nodes of a cluster')
-    .option('--sentinel-user <name>', 'user at the sentinels')
-    .option('--sentinel-password <password>', 'password at the sentinels')
     .option('--timeout <ms>', 'time for each sentinel or node to reply', countFrom(1), 500)
     .option('--watch', 'continue, and print each change')
     .option('--json', 'print JSON, one object a line');
-  addTlsOptions(discoverCommand).action(async (flags: DiscoverFlags, command: Command) => {
+  addTlsOptions(addLoginOptions(discoverCommand)).action(async (flags: DiscoverFlags, command: Command) => {
     const screen = screenFor(flags);
     const watch = flags.watch ?? false;
     const machine = platformFor(platform, flags);
+    const logins = new LoginSource(platform, flags).read();
     if (flags.cluster !== undefined) {
       const options = {
         nodes: flags.cluster,
         nodeTimeoutMs: flags.timeout,
-        ...defined('username', flags.user),
-        ...defined('password', flags.password),
+        ...logins.server,
+        optionalLogin: true,
       };
       const where = flags.slot ?? flags.key ?? null;
       status = await discoverCluster(machine, screen, options, { where, watch });
@@ -107,10 +102,7 @@ export async function runVedette(
       sentinels: flags.sentinel,
       name: flags.name,
       sentinelTimeoutMs: flags.timeout,
-      ...defined('masterUsername', flags.user),
-      ...defined('masterPassword', flags.password),
-      ...defined('sentinelUsername', flags.sentinelUser),
-      ...defined('sentinelPassword', flags.sentinelPassword),
+      ...loginOptions(logins),
     };
     status = await discover(machine, screen, options, { watch });
   });
@@ -137,15 +129,14 @@ export async function runVedette(
     // Commander has already printed its message. For help and version its status is 0.
     if (error instanceof CommanderError) return error.exitCode;
     const isExplained =
-      error instanceof LabError || error instanceof RangeError || error instanceof TlsFileError;
+      error instanceof LabError ||
+      error instanceof RangeError ||
+      error instanceof TlsFileError ||
+      error instanceof PasswordFileError;
     if (!isExplained) throw error;
     terminal.writeError(bytesFromText(`vedette: ${error.message}\n`));
     return 1;
   }
-}
-
-function defined<Name extends string>(name: Name, value: string | undefined): Partial<Record<Name, string>> {
-  return value === undefined ? {} : ({ [name]: value } as Record<Name, string>);
 }
 
 function slotNumber(text: string): number {

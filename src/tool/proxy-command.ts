@@ -1,14 +1,15 @@
 /** `vedette proxy`: one address that always reaches the master of a Sentinel group. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
+import { loginOptions, LoginSource, type LoginFlags, type Logins } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import { parseMemorySize } from '../config/memory-units.js';
 import { createLogger, type LogFormat, type LogLevel } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
 import type { ProxyError } from '../proxy/errors.js';
 import { Proxy } from '../proxy/proxy.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../proxy/settings.js';
 import { addListenTlsOptions, listenTlsFor } from './listen-tls.js';
+import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT } from './option-values.js';
 import { onAskedToEnd } from './signals.js';
 import { addSiteOptions, listenAs, type SiteFlags } from './site-flags.js';
@@ -16,7 +17,7 @@ import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 
 const PROXY_PORT = 6380;
 
-interface ProxyFlags extends TlsFlags, SiteFlags {
+interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
   readonly metricsPort?: number;
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: unknown;
@@ -31,12 +32,6 @@ interface ProxyFlags extends TlsFlags, SiteFlags {
   readonly maxClients: number;
   readonly shutdownTimeout: number;
   readonly protectedMode: 'yes' | 'no';
-  readonly user?: string;
-  readonly password?: string;
-  readonly passwordFile?: string;
-  readonly sentinelUser?: string;
-  readonly sentinelPassword?: string;
-  readonly sentinelPasswordFile?: string;
   readonly loglevel: LogLevel;
   readonly logFormat: LogFormat;
 }
@@ -79,23 +74,22 @@ export function addProxyCommand(program: Command, platform: Platform): void {
         .choices(['yes', 'no'])
         .default('yes'),
     )
-    .option('--user <name>', "the proxy's own user at the servers")
-    .addOption(new Option('--password <password>', 'its password').env('VEDETTE_PASSWORD'))
-    .option('--password-file <file>', 'a file with that password')
-    .option('--sentinel-user <name>', 'user at the sentinels')
-    .addOption(new Option('--sentinel-password <password>', 'its password').env('VEDETTE_SENTINEL_PASSWORD'))
-    .option('--sentinel-password-file <file>', 'a file with that password')
     .addOption(
       new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
     )
     .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
+  addLoginOptions(command);
   addSiteOptions(command.option('--metrics-port <port>', 'serve /metrics by HTTP', portNumber));
   addListenTlsOptions(addTlsOptions(command)).action((flags: ProxyFlags) => run(platform, flags, command));
 }
 
 async function run(platform: Platform, flags: ProxyFlags, command: Command): Promise<void> {
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
-  const settings = { ...settingsOf(platform, flags, command), listenTls: listenTlsFor(platform, flags, log) };
+  const logins = new LoginSource(platform, flags, 'VEDETTE_PASSWORD');
+  const settings = {
+    ...settingsOf(flags, logins.read(), command),
+    listenTls: listenTlsFor(platform, flags, log),
+  };
   const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags) : platform, settings, log);
   const site =
     flags.metricsPort === undefined
@@ -124,24 +118,13 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
   if (error !== null) command.error(`vedette: ${error.message}`);
 }
 
-function settingsOf(platform: Platform, flags: ProxyFlags, command: Command): ProxySettings {
+function settingsOf(flags: ProxyFlags, logins: Logins, command: Command): ProxySettings {
   if (flags.cluster !== undefined) {
     command.error(
       'error: the proxy does not support clusters. It works with Sentinel groups; in a cluster, use a cluster client',
     );
   }
   if (flags.sentinel === undefined) command.error('error: --sentinel must be given');
-  const passwordIn = (file: string | undefined): string | undefined => {
-    if (file === undefined) return undefined;
-    try {
-      return platform.disk
-        .readFileSync(file)
-        .toString('utf8')
-        .replace(/\r?\n$/, '');
-    } catch (error) {
-      return command.error(`vedette: ${file}: ${systemErrorText(error)}`);
-    }
-  };
   return {
     sentinels: flags.sentinel,
     name: flags.name,
@@ -155,11 +138,7 @@ function settingsOf(platform: Platform, flags: ProxyFlags, command: Command): Pr
     maxClients: flags.maxClients,
     shutdownTimeoutMs: flags.shutdownTimeout,
     protectedMode: flags.protectedMode === 'yes',
-    masterUsername: flags.user,
-    // An empty variable counts as absent.
-    masterPassword: (passwordIn(flags.passwordFile) ?? flags.password) || undefined,
-    sentinelUsername: flags.sentinelUser,
-    sentinelPassword: (passwordIn(flags.sentinelPasswordFile) ?? flags.sentinelPassword) || undefined,
+    ...loginOptions(logins),
   };
 }
 

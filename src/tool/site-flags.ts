@@ -1,5 +1,6 @@
 /** The options of the commands that listen for HTTP. */
 import { Option, type Command } from 'commander';
+import { readSecret } from '../cli/logins.js';
 import { createLogger } from '../log/logger.js';
 import type { Route } from '../monitoring/web/site.js';
 import type { HttpListener } from '../platform/http.js';
@@ -13,6 +14,7 @@ export const DEFAULT_PAGE_PORT = 8379;
 export interface SiteFlags extends ListenTlsFlags {
   readonly httpBind?: string;
   readonly httpPassword?: string;
+  readonly httpPasswordFile?: string;
   readonly httpHost?: readonly string[];
 }
 
@@ -24,10 +26,11 @@ export function addSiteOptions(command: Command): Command {
         'VEDETTE_HTTP_PASSWORD',
       ),
     )
+    .option('--http-password-file <file>', 'a file with that password')
     .option('--http-host <name...>', 'further host names that requests may have');
 }
 
-/** @throws RangeError for a missing password; TlsFileError; LabError PORT_IN_USE */
+/** @throws RangeError for a missing password; PasswordFileError; TlsFileError; LabError PORT_IN_USE */
 export async function listenAs(
   platform: Platform,
   flags: SiteFlags,
@@ -35,8 +38,8 @@ export async function listenAs(
   route: Route,
 ): Promise<HttpListener & { url: string }> {
   const { isLoopback, openSite } = await import('../monitoring/web/site.js');
-  const { httpBind: host = '127.0.0.1', httpPassword, httpHost: hostNames = [] } = flags;
-  const password = httpPassword || null;
+  const { httpBind: host = '127.0.0.1', httpPassword, httpPasswordFile, httpHost: hostNames = [] } = flags;
+  const password = readSecret(platform, httpPasswordFile, httpPassword) || null;
   if (password === null && !isLoopback(host))
     throw new RangeError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
   const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });

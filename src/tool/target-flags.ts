@@ -1,21 +1,19 @@
 /** The options by which `vedette status`, `history` and `watch` name a topology and get into its members. */
 import { Option, type Command } from 'commander';
+import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/connection.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
+import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
 
-export interface TargetFlags extends TlsFlags {
+export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: readonly HostAndPort[];
   readonly name?: string;
-  readonly user?: string;
-  readonly password?: string;
-  readonly sentinelUser?: string;
-  readonly sentinelPassword?: string;
   readonly timeout: number;
 }
 
@@ -37,32 +35,21 @@ export function addTargetOptions(command: Command): Command {
         .conflicts(['sentinel', 'name']),
     )
     .option('--name <name>', 'only this master of the sentinels')
-    .option('--user <name>', 'user at the servers')
-    .addOption(new Option('--password <password>', 'password at the servers').env('REDISCLI_AUTH'))
-    .option('--sentinel-user <name>', 'user at the sentinels')
-    .addOption(
-      new Option('--sentinel-password <password>', 'password at the sentinels, if it is another one').env(
-        'VEDETTE_SENTINEL_PASSWORD',
-      ),
-    )
     .option('--timeout <ms>', 'time for each member to reply', countFrom(1), DEFAULT_TIMEOUT_MS);
-  return addTlsOptions(command);
+  return addTlsOptions(addLoginOptions(command));
 }
 
-/** @throws TlsFileError */
+/** @throws TlsFileError, PasswordFileError */
 export function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Access {
   const seeds =
     flags.cluster ?? flags.sentinel ?? command.error('error: --sentinel or --cluster must be given');
-  const serverCredentials = credentialsFromText(flags.user, flags.password);
+  const { server, sentinel } = new LoginSource(platform, flags).read();
   const target: Target = {
     mode: flags.cluster === undefined ? 'sentinel' : 'cluster',
     seeds,
     name: flags.name ?? null,
-    serverCredentials,
-    sentinelCredentials:
-      flags.sentinelUser === undefined && flags.sentinelPassword === undefined
-        ? serverCredentials
-        : credentialsFromText(flags.sentinelUser, flags.sentinelPassword ?? flags.password),
+    serverCredentials: credentialsFromText(server.username, server.password),
+    sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
   };
   const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];

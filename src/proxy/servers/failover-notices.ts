@@ -39,7 +39,11 @@ export class FailoverNotices {
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: bytesFromText(settings.name),
-      credentials: credentialsFromText(settings.sentinelUsername, settings.sentinelPassword),
+      credentials: credentialsFromText(
+        settings.sentinelUsername,
+        settings.sentinelPassword,
+        settings.optionalLogin,
+      ),
       channels: [BEGUN, PROMOTED, ...ABORTED],
       count: Infinity,
       timeoutMs: INTERVAL_MS,

@@ -75,6 +75,7 @@ export class MasterRoute implements Route, ServerWatcher {
       {
         ...{ sentinels, name, addressMap },
         ...{ masterUsername, masterPassword, sentinelUsername, sentinelPassword },
+        optionalLogin: context.settings.optionalLogin,
         retryDelayMs: DISCOVERY_RETRY_MS,
       },
     );

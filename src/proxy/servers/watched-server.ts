@@ -112,7 +112,7 @@ export class WatchedServer {
     const { platform, settings } = this.context;
     const connection = new ClientConnection(platform, {
       address: this.address,
-      ...credentialsFromText(settings.masterUsername, settings.masterPassword),
+      ...credentialsFromText(settings.masterUsername, settings.masterPassword, settings.optionalLogin),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       callTimeoutMs: REPLY_TIMEOUT_MS,
     });

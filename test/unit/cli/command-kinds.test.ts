@@ -16,6 +16,16 @@ test.each([
   [['HELLO', '3'], false],
   [['MIGRATE', 'host', '1', '', '0', '1', 'AUTH2', 'me', 'x'], true],
   [['SENTINEL', 'SET', 'mymaster', 'auth-pass', 'x'], true],
+  [['CONFIG', 'SET', 'PrimaryAuth', 'x'], true],
+  [['CONFIG', 'SET', 'primaryuser', 'x'], true],
+  [['CONFIG', 'SET', 'tls-key-file-pass', 'x'], true],
+  [['CONFIG', 'SET', 'tls-client-key-file-pass', 'x'], true],
+  [['CONFIG', 'GET', 'requirepass'], false],
+  [['SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', 'x'], true],
+  [['SENTINEL', 'SET', 'mymaster', 'auth-user', 'x'], true],
+  [['ACL', 'DRYRUN', 'me', 'AUTH', 'x'], true],
+  [['ACL', 'DRYRUN', 'me', 'GET', 'x'], false],
+  [['COMMAND', 'GETKEYS', 'MIGRATE', 'host', '1', 'k', '0', '1', 'AUTH', 'x'], true],
   [['SET', 'auth', 'x'], false],
 ])('whether %j contains a password is %s', (args, expected) => {
   expect(isSensitive(args)).toBe(expected);

@@ -3,8 +3,8 @@ import { CliError } from '../../../src/cli/errors.js';
 import { parseCommandLine, type CliOptions } from '../../../src/cli/options.js';
 import { parseRedisUri } from '../../../src/cli/uri.js';
 
-function options(args: readonly string[], environment: Record<string, string> = {}): CliOptions {
-  const parsed = parseCommandLine(args, environment);
+function options(args: readonly string[]): CliOptions {
+  const parsed = parseCommandLine(args);
   if (parsed.kind !== 'run') throw new Error(parsed.kind);
   return parsed.options;
 }
@@ -25,9 +25,9 @@ describe('the command line', () => {
   });
 
   test('-h as the last word prints the help', () => {
-    expect(parseCommandLine(['-h'], {})).toEqual({ kind: 'help' });
-    expect(parseCommandLine(['-p', '1', '--help'], {})).toEqual({ kind: 'help' });
-    expect(parseCommandLine(['--version'], {})).toEqual({ kind: 'version' });
+    expect(parseCommandLine(['-h'])).toEqual({ kind: 'help' });
+    expect(parseCommandLine(['-p', '1', '--help'])).toEqual({ kind: 'help' });
+    expect(parseCommandLine(['--version'])).toEqual({ kind: 'version' });
   });
 
   test('JSON prefers RESP3, and an explicit version wins in any order', () => {
@@ -37,15 +37,14 @@ describe('the command line', () => {
     expect(options(['-3', '--quoted-json', 'PING']).protocol).toBe(3);
   });
 
-  test('the password comes from -a, or from the environment without a warning', () => {
-    expect(options(['-a', 'x', 'PING'], { REDISCLI_AUTH: 'y' })).toMatchObject({
-      password: 'x',
-      warnsOfPassword: true,
-    });
-    expect(options(['PING'], { REDISCLI_AUTH: 'y' })).toMatchObject({
-      password: 'y',
-      warnsOfPassword: false,
-    });
+  test('only a password on the command line causes a warning', () => {
+    for (const flag of ['-a', '--pass', '--password']) {
+      expect(options([flag, 'x', 'PING'])).toMatchObject({
+        loginFlags: { password: 'x' },
+        warnsOfPassword: true,
+      });
+    }
+    expect(options(['--password-file', 'x', 'PING']).warnsOfPassword).toBe(false);
     expect(options(['--no-auth-warning', '-a', 'x', 'PING']).warnsOfPassword).toBe(false);
   });
 

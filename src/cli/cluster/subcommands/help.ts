@@ -31,7 +31,7 @@ Subcommands:
   import         moves (with --cluster-copy: copies) the keys of a standalone server into the cluster
   backup         saves an RDB file of every master, and nodes.json, in an existing directory
 
--a, --user, --askpass and the environment variable REDISCLI_AUTH apply to every node.
+-a, --user, --askpass, --password-file and the variables VEDETTE_PASSWORD and REDISCLI_AUTH apply to every node.
 
 `;
 }

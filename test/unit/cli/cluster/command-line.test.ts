@@ -4,7 +4,7 @@ import type { ClusterCommandLine } from '../../../../src/cli/cluster/command-lin
 import { parseCommandLine } from '../../../../src/cli/options.js';
 
 function parse(...args: string[]): ClusterCommandLine {
-  const parsed = parseCommandLine(args, {});
+  const parsed = parseCommandLine(args);
   if (parsed.kind !== 'run') throw new Error(`parsed as ${parsed.kind}`);
   return parsed.options.cluster;
 }

@@ -1,0 +1,119 @@
+/**
+ * The logins of all commands: one for servers and one for sentinels. A password comes from a file, else from the command
+ * line, else from the environment. Sentinels get the servers' login unless they have their own.
+ */
+import { decodeEscaping } from '../platform/escaped-bytes.js';
+import type { Platform } from '../platform/platform.js';
+import { systemErrorText } from '../platform/system-errors.js';
+
+/** The values of the flags, as text. */
+export interface LoginFlags {
+  user?: string;
+  password?: string;
+  passwordFile?: string;
+  sentinelUser?: string;
+  sentinelPassword?: string;
+  sentinelPasswordFile?: string;
+}
+
+export const LOGIN_FLAGS: readonly (readonly [
+  flag: string,
+  field: keyof LoginFlags,
+  value: string,
+  description: string,
+])[] = [
+  ['--user', 'user', '<name>', 'user at the servers'],
+  ['--password', 'password', '<password>', 'its password; better in VEDETTE_PASSWORD or REDISCLI_AUTH'],
+  ['--password-file', 'passwordFile', '<file>', 'a file with that password'],
+  ['--sentinel-user', 'sentinelUser', '<name>', 'user at the sentinels, if it is another one'],
+  [
+    '--sentinel-password',
+    'sentinelPassword',
+    '<password>',
+    'its password; better in VEDETTE_SENTINEL_PASSWORD',
+  ],
+  ['--sentinel-password-file', 'sentinelPasswordFile', '<file>', 'a file with that password'],
+];
+
+/** Text. Without a password no AUTH is sent. */
+export interface Login {
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+}
+
+export interface Logins {
+  readonly server: Login;
+  /** The same object as `server` if the sentinels have no login of their own. */
+  readonly sentinel: Login;
+}
+
+/** A password file cannot be read. */
+export class PasswordFileError extends Error {
+  override readonly name = 'PasswordFileError';
+}
+
+const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
+
+type Machine = Pick<Platform, 'disk' | 'processes'>;
+
+/** A command that runs for long calls {@link read} again to get the passwords that the files have then. */
+export class LoginSource {
+  /** @param preferred the variable that counts if both variables for the servers are set */
+  constructor(
+    private readonly machine: Machine,
+    private readonly flags: Readonly<LoginFlags>,
+    private readonly preferred: (typeof SERVER_VARIABLES)[number] = 'REDISCLI_AUTH',
+  ) {}
+
+  /** The files that {@link read} reads. */
+  get files(): string[] {
+    return [this.flags.passwordFile, this.flags.sentinelPasswordFile].filter((file) => file !== undefined);
+  }
+
+  /** @throws PasswordFileError */
+  read(): Logins {
+    const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = this.flags;
+    const { machine } = this;
+    const serverSecret = readSecret(machine, passwordFile, password, [this.preferred, ...SERVER_VARIABLES]);
+    const sentinelSecret = readSecret(machine, sentinelPasswordFile, sentinelPassword, [
+      'VEDETTE_SENTINEL_PASSWORD',
+    ]);
+    const server = loginOf(user, serverSecret);
+    const isShared = sentinelUser === undefined && sentinelSecret === undefined;
+    return { server, sentinel: isShared ? server : loginOf(sentinelUser, sentinelSecret ?? serverSecret) };
+  }
+}
+
+/** The logins as options of `MasterDiscovery` and of the proxy. */
+export function loginOptions({ server, sentinel }: Logins) {
+  return {
+    masterUsername: server.username,
+    masterPassword: server.password,
+    sentinelUsername: sentinel.username,
+    sentinelPassword: sentinel.password,
+    optionalLogin: true,
+  };
+}
+
+/**
+ * The password in the file, else the given one, else that of the first variable that is not empty.
+ * @throws PasswordFileError
+ */
+export function readSecret(
+  { disk, processes }: Machine,
+  file: string | undefined,
+  given: string | undefined,
+  variables: readonly string[] = [],
+): string | undefined {
+  if (file === undefined) return given ?? variables.map((name) => processes.environment[name]).find(Boolean);
+  try {
+    return decodeEscaping(disk.readFileSync(file).latin1Slice()).replace(/\r?\n$/, '');
+  } catch (error) {
+    throw new PasswordFileError(`${file}: ${systemErrorText(error)}`);
+  }
+}
+
+/** An empty password is a login only with a name: that of a user with `nopass`. */
+function loginOf(username: string | undefined, password: string | undefined): Login {
+  return { username, password: password === '' && username === undefined ? undefined : password };
+}
