@@ -20,13 +20,12 @@ import type { Lineage } from './lineage.js';
 import { NodeContext } from './node-context.js';
 import { createNodeParts, type NodeParts } from './node-parts.js';
 import { formatNodesFile } from './nodes-file/codec.js';
-import { applyAnnouncedAddress, busPortOf, type OpenedNodes } from './nodes-file/opening.js';
+import { ANNOUNCED, type OpenedNodes } from './nodes-file/opening.js';
 import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
 import { chooseMigration } from './rules/migration-choice.js';
 import type { KnownNode } from './view/node.js';
 import { slotOwnerAtShutdown } from './shutdown-options.js';
-import { setBusTls } from './view/ports.js';
 import type { ClusterView } from './view/cluster-view.js';
 import { WorkScheduler } from './work-scheduler.js';
 
@@ -36,21 +35,6 @@ export interface ClusterParts {
   readonly persistence: Persistence;
   readonly nodes: OpenedNodes;
 }
-
-/** Directives that change the address, the names or the flags that this node announces. */
-const ANNOUNCED: readonly DirectiveName[] = [
-  'cluster-announce-ip',
-  'cluster-announce-port',
-  'cluster-announce-tls-port',
-  'port',
-  'tls-port',
-  'cluster-announce-bus-port',
-  'cluster-announce-hostname',
-  'cluster-announce-human-nodename',
-  'cluster-replica-no-failover',
-  'cluster-preferred-zone',
-  'availability-zone',
-];
 
 /** Directives that can make work due earlier. */
 const RULES: readonly DirectiveName[] = [
@@ -63,6 +47,9 @@ const RULES: readonly DirectiveName[] = [
   'cluster-replica-validity-factor',
   'cluster-allow-replica-migration',
   'cluster-migration-barrier',
+  'cluster-replace-unwritable-master',
+  'min-replicas-to-acknowledge',
+  'repl-ping-replica-period',
 ];
 
 export class Cluster implements BusHandler {
@@ -76,6 +63,8 @@ export class Cluster implements BusHandler {
   private readonly listeners: BusListeners;
   private readonly lock: NodesLock;
   private readonly parts: NodeParts;
+  private readonly busPort: number;
+  private hasLock = false;
 
   constructor({ server, replication, persistence, nodes }: ClusterParts) {
     const { platform, log, config } = server;
@@ -84,6 +73,7 @@ export class Cluster implements BusHandler {
     this.server = server;
     this.replication = replication;
     this.view = view;
+    this.busPort = nodes.busPort;
     this.store = new NodesStore({
       path,
       content: () => formatNodesFile(view),
@@ -146,20 +136,11 @@ export class Cluster implements BusHandler {
       });
     };
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
-    server.config.onChange('tls-cluster', (isTls) => {
-      setBusTls(this.view, isTls);
-      this.store.save();
-      scheduler.wake();
+    // nodes.conf must not be written before the lock is taken. The start writes it then.
+    server.config.follow(ANNOUNCED, () => {
+      if (this.hasLock) this.store.save();
     });
-    server.config.onChange('tls-replication', (isTls) => (this.view.isReplicationTls = isTls));
-    for (const name of ANNOUNCED) {
-      server.config.onChange(name, () => {
-        applyAnnouncedAddress(this.view, server.config);
-        this.store.save();
-        scheduler.wake();
-      });
-    }
-    for (const name of RULES) server.config.onChange(name, () => scheduler.wake());
+    server.config.follow([...ANNOUNCED, ...RULES], () => scheduler.wake());
   }
 
   private connectionUsage(): { readonly connections: number; readonly memoryBytes: number } {
@@ -174,6 +155,7 @@ export class Cluster implements BusHandler {
    */
   start(done: (problem: string | null) => void): void {
     this.lock.take((problem) => {
+      this.hasLock = problem === null;
       // Without this check a node that cannot write the file would start, and end at the first change.
       const refusal = problem === null ? this.store.saveNow() : null;
       if (refusal !== null) done(`Fatal: can't update cluster config file. (${refusal})`);
@@ -184,7 +166,7 @@ export class Cluster implements BusHandler {
 
   private join(done: (problem: string | null) => void): void {
     const accept = (connection: Connection): void => this.bus.accept(connection);
-    this.listeners.start(busPortOf(this.server.config), accept, (problem) => {
+    this.listeners.start(this.busPort, accept, (problem) => {
       if (problem === null) {
         this.parts.standstill.start();
         this.parts.recalledSlots.start();

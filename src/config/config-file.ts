@@ -17,6 +17,7 @@ import { NOT_UTF8, isUtf8, textOfFile } from './file-text.js';
 import { trimLine } from './rewriter.js';
 import { directiveNameOf } from './server-config.js';
 import type { ServerConfig } from './server-config.js';
+import { findConflict } from './conflicts.js';
 import { DIRECTIVES } from './directives/index.js';
 import type { DirectiveName } from './directives/index.js';
 
@@ -206,6 +207,8 @@ class ConfigReader implements LoadedLines {
       if (config.values['cluster-enabled']) this.refuse(reason, this.places.get(name) ?? null);
       else this.warnings.push(`WARNING: '${name}' could not be used in cluster mode: ${reason}`);
     }
+    const conflict = findConflict(config.values);
+    if (conflict !== null) this.refuse(conflict.reason, this.places.get(conflict.name) ?? null);
     if (!config.values['cluster-enabled']) return;
     if (config.values.replicaof !== null) {
       this.refuse('replicaof directive not allowed in cluster mode', this.placeInTest('replicaof'));

@@ -59,8 +59,10 @@ export interface Traits {
   readonly hidesAlias?: boolean;
   /** Can only be set at start. */
   readonly immutable?: boolean;
-  /** CONFIG GET lists it only by its exact name, not by a pattern. */
+  /** CONFIG GET lists it only by its exact name, not by a pattern. A directive of this server's own is never hidden. */
   readonly hidden?: boolean;
+  /** `CONFIG GET *` leaves it out, because tools for Redis set all listed directives that they do not know to be immutable. */
+  readonly isLeftOutOfAll?: boolean;
   /** CONFIG SET requires `enable-protected-configs`. */
   readonly protected?: boolean;
   /** CONFIG SET is refused while a dataset is loaded. */

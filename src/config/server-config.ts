@@ -3,7 +3,8 @@
  * (all or nothing), and by the server itself.
  *
  * The directives are declared in directives/. This file names one only where a mode or the operating system changes
- * its value. The parts of the server that use a directive register here to apply its changes.
+ * its value. A part of the server reads a directive when it needs the value. A part that derives state from directives
+ * follows them ({@link ServerConfig.follow}), so the same function makes that state at the start and after each change.
  */
 
 import { pushAll } from '../platform/arrays.js';
@@ -11,6 +12,7 @@ import { matchesGlob } from '../resp/glob.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../resp/ascii.js';
 import type { Processes } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
+import { findConflict } from './conflicts.js';
 import { DIRECTIVES } from './directives/index.js';
 import type { ConfigValues, DirectiveName } from './directives/index.js';
 import { accepted, refused } from './directive.js';
@@ -23,11 +25,8 @@ export type WorkingDirectory = Pick<Processes, 'workingDirectory' | 'changeDirec
 /** A sentinel has another default port and no protected mode. */
 export type ConfigMode = 'server' | 'sentinel';
 
-/** Called after a change of a directive has taken effect. */
-export type ChangeListener<Name extends DirectiveName> = (
-  value: ConfigValues[Name],
-  previous: ConfigValues[Name],
-) => void;
+/** Brings a part into line with the values. It sees only the directives that it follows, so it cannot miss a change. */
+export type Follower<Name extends DirectiveName> = (values: Readonly<Pick<ConfigValues, Name>>) => void;
 
 /**
  * Applies a change that can fail, such as listening on another port. Called once for each CONFIG SET, with the
@@ -56,6 +55,11 @@ interface RegisteredApplier {
   readonly names: ReadonlySet<DirectiveName>;
   readonly takesTime: boolean;
   readonly applier: Applier;
+}
+
+interface RegisteredFollower {
+  readonly names: ReadonlySet<DirectiveName>;
+  readonly follower: Follower<DirectiveName>;
 }
 
 interface Change {
@@ -106,7 +110,7 @@ export class ServerConfig {
   private readonly setAtStart = new Set<DirectiveName>();
   /** The values from included files. CONFIG REWRITE does not change those files. */
   private readonly includedValues = new Map<DirectiveName, unknown>();
-  private readonly listeners = new Map<DirectiveName, ((value: unknown, previous: unknown) => void)[]>();
+  private readonly followers: RegisteredFollower[] = [];
   private readonly appliers: RegisteredApplier[] = [];
   private readonly rewriteSources: (() => readonly OptionLines[])[] = [];
   private readonly waitingSets: (() => void)[] = [];
@@ -131,7 +135,7 @@ export class ServerConfig {
   }
 
   /**
-   * Sets a directive at start, including immutable ones. No listener is called.
+   * Sets a directive at start, including immutable ones, before any part follows it.
    * @param name any name, in any case
    * @param isIncluded true for a line of an included file
    * @returns the reason for a refusal, or null
@@ -150,21 +154,21 @@ export class ServerConfig {
 
   /**
    * Stores a value that the server has changed itself: the master's address after REPLICAOF, or a password set by an
-   * ACL command. No listener is called, because the caller applies the change.
+   * ACL command. No follower is called, because the caller applies the change.
    */
   assign<Name extends DirectiveName>(name: Name, value: ConfigValues[Name]): void {
     this.settable[name] = value;
   }
 
-  /** Registers a listener for changes by CONFIG SET. */
-  onChange<Name extends DirectiveName>(name: Name, listener: ChangeListener<Name>): void {
-    const listeners = this.listeners.get(name) ?? [];
-    listeners.push(listener as (value: unknown, previous: unknown) => void);
-    this.listeners.set(name, listeners);
+  /** Calls `follower` now, and once after each CONFIG SET that changes any of these directives. */
+  follow<Name extends DirectiveName>(names: readonly Name[], follower: Follower<Name>): void {
+    this.followers.push({ names: new Set(names), follower });
+    follower(this.values);
   }
 
   /**
-   * Registers the function that applies changes of these directives and can refuse them.
+   * Registers the function that applies changes of these directives and can refuse them. Only for a resource that the
+   * start acquires as a step of its own, which can fail: a port, a certificate, the log. Use {@link follow} otherwise.
    * @param options.takesTime the applier may call back after it has returned
    */
   applyWith(
@@ -200,6 +204,7 @@ export class ServerConfig {
       }
       for (const [name, found] of BY_NAME) {
         if (found.directive.hidden === true || matches.has(name)) continue;
+        if (found.directive.isLeftOutOfAll === true && pattern === '*') continue;
         if (found.directive.hidesAlias === true && name !== found.name) continue;
         if (matchesGlob(pattern, name, true)) matches.set(name, this.format(found));
       }
@@ -250,11 +255,17 @@ export class ServerConfig {
       changes.push({ name, foundAs, previous });
       this.settable[name] = parsed.value;
     }
+    const conflict = findConflict(this.values);
+    if (conflict !== null) {
+      this.restore(changes, directory);
+      done(failure(changes[0]?.foundAs ?? conflict.name, conflict.reason));
+      return;
+    }
     this.isApplying = true;
     this.applyAll(changes, (problem, culprit) => {
       if (problem === null) {
         this.finishSet(() => {
-          this.notifyListeners(changes);
+          this.notifyFollowers(changes);
           done(null);
         });
         return;
@@ -422,9 +433,9 @@ export class ServerConfig {
     next(0);
   }
 
-  private notifyListeners(changes: readonly Change[]): void {
-    for (const { name, previous } of changes) {
-      for (const listener of this.listeners.get(name) ?? []) listener(this.settable[name], previous);
+  private notifyFollowers(changes: readonly Change[]): void {
+    for (const { names, follower } of this.followers) {
+      if (changes.some(({ name }) => names.has(name))) follower(this.values);
     }
   }
 

@@ -103,6 +103,10 @@ class Launch {
       return;
     }
     this.log = this.createLog();
+    config.follow(['loglevel', 'log-format', 'log-timestamp-format'], (values) => {
+      this.log.level = values.loglevel;
+      this.log.setFormat(values['log-format'], values['log-timestamp-format']);
+    });
     reportUnexpectedErrors(host, this.log, platform.processes);
     this.logStart(lines);
     this.supervision = Supervision.begin(config, platform.processes, this.log);

@@ -12,13 +12,10 @@ type Host = Pick<HostProcess, 'programName' | 'setTitle'>;
 /** Sets the title, and updates it when one of its values changes. */
 export function keepTitle(host: Host, config: ServerConfig, runningMode: Service['runningMode']): void {
   if (!config.values['set-proc-title']) return;
-  const update = (): void => {
+  config.follow(['proc-title-template', 'port', 'tls-port', 'bind'], () => {
     const title = titleOf(host.programName, config, runningMode);
     if (title !== null) host.setTitle(textFromBytes(title));
-  };
-  update();
-  for (const name of ['proc-title-template', 'port', 'tls-port', 'bind'] as const)
-    config.onChange(name, update);
+  });
 }
 
 function titleOf(

@@ -28,12 +28,6 @@ export function startService<Composed extends Service>(
   listener: StartListener<Composed>,
 ): void {
   const { platform, config, log } = parts;
-  config.onChange('loglevel', (level) => (log.level = level));
-  for (const name of ['log-format', 'log-timestamp-format'] as const) {
-    config.onChange(name, () =>
-      log.setFormat(config.values['log-format'], config.values['log-timestamp-format']),
-    );
-  }
   const onRoleChange = (role: Role): void => {
     log.role = role === 'master' ? 'M' : 'S';
     listener.onRoleChange?.(role);

@@ -32,11 +32,8 @@ export class Migration {
     const dumpOptions = (): DumpOptions => ({
       compression: config.values.rdbcompression,
     });
-    let dumps = new DumpEncoder(dumpOptions());
-    const followConfig = (): void => {
-      dumps = new DumpEncoder(dumpOptions());
-    };
-    config.onChange('rdbcompression', followConfig);
+    let dumps: DumpEncoder;
+    config.follow(['rdbcompression'], () => (dumps = new DumpEncoder(dumpOptions())));
     this.context = {
       server,
       links: this.links,

@@ -37,7 +37,9 @@ export class Snapshots {
 
   constructor(private readonly server: Server) {
     server.cronTasks.push(() => this.reportProgress());
-    server.config.onChange('rdb-key-save-delay', (delay) => this.walk?.changeKeyDelay(delay));
+    server.config.follow(['rdb-key-save-delay'], (values) =>
+      this.walk?.changeKeyDelay(values['rdb-key-save-delay']),
+    );
   }
 
   get isRunning(): boolean {

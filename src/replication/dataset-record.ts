@@ -31,13 +31,13 @@ export class DatasetRecord {
   private hasLoggedFailure = false;
 
   constructor(private readonly server: Server) {
-    const saveAgain = (): void => {
-      this.isSaved = false;
-      this.save();
-    };
-    server.config.onChange('replica-refuse-empty-master', saveAgain);
-    server.config.onChange('dir', saveAgain);
-    server.config.onChange('dbfilename', saveAgain);
+    server.config.follow(
+      ['replica-refuse-empty-master', 'min-replicas-to-acknowledge', 'dir', 'dbfilename'],
+      () => {
+        this.isSaved = false;
+        this.save();
+      },
+    );
   }
 
   /** Durable groups have a stricter rule of their own. */

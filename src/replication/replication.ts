@@ -330,7 +330,7 @@ export class Replication {
       server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());
     server.clientCloseListeners.push((client) => this.onClientClosed(client));
-    server.config.onChange('repl-backlog-size', (sizeBytes) => {
+    server.config.follow(['repl-backlog-size'], ({ 'repl-backlog-size': sizeBytes }) => {
       for (const history of [this.history, this.translated.history])
         history?.stream.backlog?.resize(sizeBytes);
     });

@@ -27,10 +27,9 @@ export class RoleEffects {
     private readonly replicaRole: () => ReplicaRole | null,
   ) {
     this.localExpiry = new LocalExpiry(server);
-    const apply = (): void => this.apply();
-    server.config.onChange('min-replicas-to-write', apply);
-    server.config.onChange('min-replicas-max-lag', apply);
-    server.config.onChange('replica-read-only', apply);
+    server.config.follow(['min-replicas-to-write', 'min-replicas-max-lag', 'replica-read-only'], () =>
+      this.apply(),
+    );
   }
 
   /** A replica hides expired keys until its master deletes them. */

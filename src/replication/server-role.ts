@@ -70,7 +70,7 @@ export class ServerRole {
       persistence,
       detachReplicas: () => this.detachReplicas(),
     });
-    server.config.onChange('propagation-error-behavior', () => this.replicaRole?.onErrorBehaviorChanged());
+    server.config.follow(['propagation-error-behavior'], () => this.replicaRole?.onErrorBehaviorChanged());
   }
 
   /** The role as a replica; null for a master. */

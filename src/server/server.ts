@@ -88,6 +88,17 @@ const EXPIRY_PAUSE_MS = 5;
 /** Output above this size is compared with the client's output limit before it is written. */
 const LARGE_OUTPUT_BYTES = 16 * 1024;
 
+/** Directives that every command needs, and that the server therefore keeps in fields of its own. */
+const COMMAND_LIMITS = [
+  'slowlog-log-slower-than',
+  'commandlog-request-larger-than',
+  'commandlog-reply-larger-than',
+  'latency-monitor-threshold',
+  'latency-tracking',
+  'proto-max-bulk-len',
+  'client-query-buffer-limit',
+] as const;
+
 export class Server {
   readonly platform: Platform;
   readonly config: ServerConfig;
@@ -270,8 +281,7 @@ export class Server {
 
   /** Starts periodic work. Listening is separate, so that a server can load its data first. */
   start(): void {
-    this.memory.process.checkMaxmemory(this.config.values.maxmemory);
-    this.memory.check();
+    this.memory.start();
     this.cronTimer = this.platform.timers.every(100, () => this.cron());
   }
 
@@ -478,39 +488,24 @@ export class Server {
 
   private followConfig(): void {
     const { config } = this;
-    const follow = (): void => {
-      const slowMicroseconds = config.values['slowlog-log-slower-than'];
+    config.follow(COMMAND_LIMITS, (values) => {
+      const slowMicroseconds = values['slowlog-log-slower-than'];
       const slowMs = slowMicroseconds < 0 ? Infinity : slowMicroseconds / 1000;
-      const latencyMs = config.values['latency-monitor-threshold'];
+      const latencyMs = values['latency-monitor-threshold'];
       this.latencyMonitor.thresholdMs = latencyMs;
       this.slowCommandMs = Math.min(slowMs, latencyMs === 0 ? Infinity : latencyMs);
       const limitOf = (bytes: number): number => (bytes < 0 ? Infinity : bytes);
-      this.largeRequestBytes = limitOf(config.values['commandlog-request-larger-than']);
-      this.largeReplyBytes = limitOf(config.values['commandlog-reply-larger-than']);
-      this.tracksLatency = config.values['latency-tracking'];
-      this.maxBulkBytes = config.values['proto-max-bulk-len'];
-      this.queryBufferLimitBytes = config.values['client-query-buffer-limit'];
-    };
-    follow();
-    const followPolicy = (): void => {
-      const countsAccesses = config.values['maxmemory-policy'].endsWith('-lfu');
-      this.marksOnlyWrites = config.values['maxmemory-policy'].endsWith('-lrm');
-      this.keyspace.frequency = countsAccesses ? this.accessFrequency : null;
+      this.largeRequestBytes = limitOf(values['commandlog-request-larger-than']);
+      this.largeReplyBytes = limitOf(values['commandlog-reply-larger-than']);
+      this.tracksLatency = values['latency-tracking'];
+      this.maxBulkBytes = values['proto-max-bulk-len'];
+      this.queryBufferLimitBytes = values['client-query-buffer-limit'];
+    });
+    config.follow(['maxmemory-policy'], ({ 'maxmemory-policy': policy }) => {
+      this.marksOnlyWrites = policy.endsWith('-lrm');
+      this.keyspace.frequency = policy.endsWith('-lfu') ? this.accessFrequency : null;
       this.beginTurn();
-    };
-    followPolicy();
-    config.onChange('maxmemory-policy', followPolicy);
-    for (const name of [
-      'slowlog-log-slower-than',
-      'commandlog-request-larger-than',
-      'commandlog-reply-larger-than',
-      'latency-monitor-threshold',
-      'latency-tracking',
-      'proto-max-bulk-len',
-      'client-query-buffer-limit',
-    ] as const) {
-      config.onChange(name, follow);
-    }
+    });
   }
 
   private keyspaceHooks(): KeyspaceHooks {

@@ -11,6 +11,7 @@ import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { toNodeId } from '../../failover/identity.js';
+import { setBusTls } from '../view/ports.js';
 import { KnownNode } from '../view/node.js';
 import { ClusterView } from '../view/cluster-view.js';
 import { BUS_PORT_OFFSET, CorruptNodesFile, formatNodesFile, parseNodesFile } from './codec.js';
@@ -28,7 +29,26 @@ export interface OpenedNodes {
   readonly path: string;
   /** There was no nodes.conf: this node has never been part of a cluster. */
   readonly isNew: boolean;
+  /** The port of the bus. It stays until the process ends, also when the port for clients changes. */
+  readonly busPort: number;
 }
+
+/** Directives that change the address, the names or the flags that this node announces. */
+export const ANNOUNCED = [
+  'cluster-announce-ip',
+  'cluster-announce-port',
+  'cluster-announce-tls-port',
+  'port',
+  'tls-port',
+  'tls-cluster',
+  'tls-replication',
+  'cluster-announce-bus-port',
+  'cluster-announce-hostname',
+  'cluster-announce-human-nodename',
+  'cluster-replica-no-failover',
+  'cluster-preferred-zone',
+  'availability-zone',
+] as const;
 
 /** @throws {ClusterStartError} */
 export function openNodes(platform: Platform, config: ServerConfig, log: Logger): OpenedNodes {
@@ -38,8 +58,8 @@ export function openNodes(platform: Platform, config: ServerConfig, log: Logger)
   const text = readIfThere(platform, path);
   const view = text === '' ? newNode(platform, log) : readNodes(platform, text, values['tls-cluster']);
   view.isBusTls = values['tls-cluster'];
-  view.isReplicationTls = values['tls-replication'];
-  applyAnnouncedAddress(view, config);
+  const busPort = values['cluster-port'] === 0 ? defaultBusPort(values) : values['cluster-port'];
+  config.follow(ANNOUNCED, (announced) => announce(view, announced, busPort));
   if (text === '') {
     try {
       platform.disk.replaceFileSync(path, Buffer.from(formatNodesFile(view), 'latin1'), FILE_MODE);
@@ -47,7 +67,7 @@ export function openNodes(platform: Platform, config: ServerConfig, log: Logger)
       throw new ClusterStartError(`Fatal: can't update cluster config file. (${systemErrorText(error)})`);
     }
   } else log.notice(`Node configuration loaded, I'm ${view.myself.id}`);
-  return { view, path, isNew: text === '' };
+  return { view, path, isNew: text === '', busPort };
 }
 
 function checkPort({ values }: ServerConfig): void {
@@ -87,25 +107,25 @@ function newNode({ clock, random }: Platform, log: Logger): ClusterView {
   return new ClusterView(new KnownNode(identity, Math.floor(clock.nowMs())));
 }
 
-/** The bus port that this node listens on. */
-export function busPortOf({ values }: ServerConfig): number {
-  return values['cluster-port'] === 0 ? defaultBusPort(values) : values['cluster-port'];
-}
-
 function defaultBusPort(values: ConfigValues): number {
   return (values['tls-cluster'] ? values['tls-port'] : values.port) + BUS_PORT_OFFSET;
 }
 
 /** Sets the address and the names that this node announces, from the configuration. */
-export function applyAnnouncedAddress({ myself, isBusTls }: ClusterView, config: ServerConfig): void {
-  const { values } = config;
+function announce(
+  view: ClusterView,
+  values: Pick<ConfigValues, (typeof ANNOUNCED)[number]>,
+  busPort: number,
+): void {
+  setBusTls(view, values['tls-cluster']);
+  view.isReplicationTls = values['tls-replication'];
+  const { myself, isBusTls } = view;
   if (values['cluster-announce-ip'] !== '') myself.host = values['cluster-announce-ip'];
   const plainPort = values['cluster-announce-port'] || values.port;
   const tlsPort = values['cluster-announce-tls-port'] || values['tls-port'];
   myself.port = isBusTls ? tlsPort : plainPort;
   myself.secondaryPort = isBusTls ? plainPort : tlsPort;
-  myself.busPort =
-    values['cluster-announce-bus-port'] === 0 ? busPortOf(config) : values['cluster-announce-bus-port'];
+  myself.busPort = values['cluster-announce-bus-port'] || busPort;
   myself.hostname = values['cluster-announce-hostname'];
   myself.humanName = values['cluster-announce-human-nodename'];
   const zone = values['availability-zone'];

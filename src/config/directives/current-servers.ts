@@ -1,11 +1,11 @@
 /**
- * Directives of Redis 8.8 and Valkey 9.1 that concern nothing in this server. Their values are checked, kept and written
+ * Directives of Redis 8.10 and Valkey 9.1 that concern nothing in this server. Their values are checked, kept and written
  * back, so that the files of these servers load and CONFIG GET answers their tools.
  */
 
 import { refused, type Directive, type DirectiveTable } from '../directive.js';
 import { bindAddresses, someOf } from '../special-types.js';
-import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, yesNo } from '../value-types.js';
+import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 const MIB = 1024 * 1024;
 
@@ -30,7 +30,7 @@ function bytesOrUnlimited(): Directive<number> {
   return { ...directive, type: { ...type, parse } };
 }
 
-/** Accepts only the default, because to ignore another value would give clients access that the operator has withheld. */
+/** Accepts only the default, because to ignore another value would give access that the operator has withheld, or other data. */
 function onlyDefault<Value>({ type, ...directive }: Directive<Value>, reason: string): Directive<Value> {
   const parse: typeof type.parse = (words, context) => {
     const parsed = type.parse(words, context);
@@ -57,16 +57,31 @@ const ofRedis = {
   'array-slice-size': number(4096, 256, 65536),
   'array-sparse-kmax': number(10, 0, 256),
   'array-sparse-kmin': number(5, 0, 256),
+  'backup-sealed-ttl': number(0, 0, SAFE_MAX),
+  backupdirname: text({ default: 'backupdir', ...atStart }),
   'cluster-compatibility-sample-ratio': number(0, 0, 100),
   'cluster-slot-migration-handoff-max-lag-bytes': bytes(MIB),
   'cluster-slot-migration-max-archived-tasks': number(32, 1, INT_MAX, hidden),
   'cluster-slot-migration-sync-buffer-drain-timeout': number(60_000, 0, SAFE_MAX, hidden),
   'cluster-slot-migration-write-pause-timeout': number(10_000, 0, SAFE_MAX),
+  'hash-max-template-entries': number(0, 0, SAFE_MAX),
+  'hash-min-template-entries': number(0, 0, SAFE_MAX),
+  'hash-rdb-load-max-template-entries': number(0, 0, SAFE_MAX),
+  'hash-rdb-load-min-template-entries': number(0, 0, SAFE_MAX),
+  'hash-rdb-load-template-disassembly-threshold': number(0, 0, SAFE_MAX),
   'key-memory-histograms': yesNo(false, none),
   'lazyexpire-nested-arbitrary-keys': yesNo(true, hidden),
   lookahead: number(16, 1, INT_MAX),
+  'preload-file': onlyDefault(
+    optionalText(atStart),
+    "this server loads only its own snapshot or log: put the file there, under the name of 'dbfilename' or 'appenddirname'",
+  ),
   'repl-rdb-channel': yesNo(true, hidden),
   'replica-full-sync-buffer-limit': bytes(0),
+  'tls-expected-peer-name': onlyDefault(
+    optionalText(none),
+    "this server does not check the names in its peers' certificates: remove it, and give the members an authority of their own",
+  ),
   'vset-force-single-threaded-execution': yesNo(false, none),
 } satisfies DirectiveTable;
 

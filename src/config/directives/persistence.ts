@@ -26,9 +26,9 @@ export const persistenceDirectives = {
   rdbcompression: yesNo(true),
   rdbchecksum: yesNo(true, { immutable: true }),
   // Not in Redis: version 10 can be loaded by Redis 7.0, version 11 is the one of Redis 7.2.
-  'rdb-version': integer({ default: 10, min: 10, max: 11, hidden: true }),
+  'rdb-version': integer({ default: 10, min: 10, max: 11 }),
   // Not in Redis: the format of files and of DUMP for data that the versions above cannot hold.
-  'rdb-dialect': choice(['redis', 'valkey'], 'redis', { hidden: true }),
+  'rdb-dialect': choice(['redis', 'valkey'], 'redis'),
   // Of Valkey, which reads versions of Redis only when this is relaxed. This server always reads those that it knows.
   'rdb-version-check': choice(['strict', 'relaxed'], 'strict', { effect: 'none', isRecent: true }),
   'rdb-del-sync-files': yesNo(false),

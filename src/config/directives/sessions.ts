@@ -7,7 +7,7 @@ const MEGABYTE = 1024 * 1024;
 
 /** All sessions are one string in a snapshot, so the upper bounds keep them below V8's limit for strings. */
 export const sessionDirectives = {
-  'session-max-reply-bytes': memory({ default: 4 * MEGABYTE, min: 0, max: 64 * MEGABYTE, hidden: true }),
-  'session-max-memory': memory({ default: 64 * MEGABYTE, min: 0, max: 256 * MEGABYTE, hidden: true }),
-  'session-timeout': integer({ default: 300, min: 1, max: INT_MAX, hidden: true }),
+  'session-max-reply-bytes': memory({ default: 4 * MEGABYTE, min: 0, max: 64 * MEGABYTE }),
+  'session-max-memory': memory({ default: 64 * MEGABYTE, min: 0, max: 256 * MEGABYTE }),
+  'session-timeout': integer({ default: 300, min: 1, max: INT_MAX }),
 } satisfies DirectiveTable;

@@ -95,9 +95,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   ) {
     // The first replies are made before the first update.
     const { config, heldReplies } = server;
-    heldReplies.sparesPlainReplies = config.values['min-replicas-to-acknowledge'] > 0;
-    config.onChange('min-replicas-to-acknowledge', (replicas) => {
-      heldReplies.sparesPlainReplies = replicas > 0;
+    config.follow(['min-replicas-to-acknowledge'], (values) => {
+      heldReplies.sparesPlainReplies = values['min-replicas-to-acknowledge'] > 0;
     });
   }
 

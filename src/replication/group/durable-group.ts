@@ -54,7 +54,7 @@ export class DurableGroup implements AcknowledgingGroup {
       },
     );
     this.machine = this.driver.machine;
-    for (const name of SETTINGS) context.server.config.onChange(name, () => this.onSettingChanged());
+    context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
   /** How many replicas must have a write before it is acknowledged. */

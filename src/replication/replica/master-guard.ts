@@ -32,8 +32,8 @@ export class MasterGuard {
     private readonly history: History,
     private readonly record: DatasetRecord,
   ) {
-    server.config.onChange('replica-refuse-empty-master', (isOn) => {
-      if (!isOn) this.forgetRefusal();
+    server.config.follow(['replica-refuse-empty-master', 'min-replicas-to-acknowledge'], () => {
+      if (!this.isOn) this.forgetRefusal();
     });
   }
 

@@ -40,8 +40,8 @@ export class Acl {
 
   constructor(private readonly server: Server) {
     const { config } = server;
-    config.onChange('requirepass', (password) => this.setDefaultPassword(password));
-    config.onChange('acllog-max-len', (maxLength) => this.log.trim(maxLength));
+    config.follow(['requirepass'], ({ requirepass }) => this.setDefaultPassword(requirepass));
+    config.follow(['acllog-max-len'], (values) => this.log.trim(values['acllog-max-len']));
     config.addRewriteSource(() => [{ option: 'user', lines: this.rewriteLines() }]);
   }
 
@@ -52,8 +52,7 @@ export class Acl {
    * @throws {AclStartError} for an invalid ACL file
    */
   loadAtStart(userLines: readonly ConfigLine[]): void {
-    const { requirepass, aclfile } = this.server.config.values;
-    if (requirepass !== '') this.setDefaultPassword(requirepass);
+    const { aclfile } = this.server.config.values;
     if (userLines.length > 0 && aclfile !== '') {
       throw new AclStartError(
         'Configuring Redis with users defined in redis.conf and at the same setting an ACL file path is invalid. This setup is very likely to lead to configuration errors and security holes, please define either an ACL file or declare users directly in your redis.conf, but not both.',

@@ -17,11 +17,9 @@ export class Notifications {
     config: ServerConfig,
     private readonly keyspace: Keyspace,
   ) {
-    const follow = (classes: number): void => {
+    config.follow(['notify-keyspace-events'], ({ 'notify-keyspace-events': classes }) => {
       keyspace.notifiedClasses = (classes & CHANNELS) === 0 ? 0 : classes;
-    };
-    follow(config.values['notify-keyspace-events']);
-    config.onChange('notify-keyspace-events', follow);
+    });
   }
 
   /** Publishes an event of an enabled class on the enabled channels. */

@@ -31,13 +31,16 @@ export class MemoryUsage implements Gate {
   constructor(private readonly server: Server) {
     this.eviction = new Eviction(server);
     this.process = new ProcessMemory(server.platform.memory, server.log);
-    const { config } = server;
-    config.onChange('maxmemory', (maxmemory) => {
+  }
+
+  /** Called when all parts whose memory counts are composed. */
+  start(): void {
+    const { config } = this.server;
+    config.follow(['maxmemory', 'maxmemory-clients'], () => this.check());
+    config.follow(['maxmemory'], ({ maxmemory }) => {
       this.process.checkMaxmemory(maxmemory);
-      this.check();
-      this.scheduleEviction();
+      if (!this.isWithinLimit()) this.scheduleEviction();
     });
-    config.onChange('maxmemory-clients', () => this.check());
   }
 
   /** The used memory by the server's own count. */

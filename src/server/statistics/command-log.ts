@@ -41,7 +41,7 @@ export class CommandLog {
     private readonly config: ServerConfig,
     private readonly kind: CommandLogKind,
   ) {
-    config.onChange(MAX_LENGTH_DIRECTIVES[kind], () => this.trim());
+    config.follow([MAX_LENGTH_DIRECTIVES[kind]], () => this.trim());
   }
 
   get length(): number {

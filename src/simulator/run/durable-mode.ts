@@ -33,9 +33,14 @@ export class DurableMode {
     scene.on('turn', (member) => this.observe(member));
     // Delayed commands can switch the mode off and on again within one turn.
     scene.on('composed', ({ name, dataService }) => {
-      dataService?.server.config.onChange('min-replicas-to-acknowledge', (value) => {
-        if (value === 0 && this.isOn && isInFirstGroup(name)) this.switchOff();
-      });
+      let previous = 0;
+      dataService?.server.config.follow(
+        ['min-replicas-to-acknowledge'],
+        ({ 'min-replicas-to-acknowledge': value }) => {
+          if (value === 0 && previous > 0 && this.isOn && isInFirstGroup(name)) this.switchOff();
+          previous = value;
+        },
+      );
     });
     scene.on('ending', (member) => {
       if (!this.isOn && processName(member) === this.master) this.isPromiseSuspended = true;

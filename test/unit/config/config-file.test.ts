@@ -313,6 +313,17 @@ describe('errors in redis.conf', () => {
     );
   });
 
+  it('the directives of Redis 8.10 load, unless ignoring one would give access or load other data', () => {
+    const harmless =
+      'backupdirname b\nbackup-sealed-ttl 5\ncluster-enabled yes\ncluster-bus-port-protected-mode no';
+    expect(load(harmless).config.ineffectiveDirectives().join()).toContain("'backupdirname'");
+    const guarded = 'cluster-enabled yes\ncluster-bus-port-protected-mode yes';
+    expect(errorOf(guarded).report()).toContain('no authentication without tls-cluster');
+    expect(load(`${guarded}\ntls-cluster yes`).config.values['cluster-bus-port-protected-mode']).toBe(true);
+    expect(errorOf('tls-expected-peer-name a').report()).toContain('does not check the names');
+    expect(errorOf('preload-file rdb:/a.rdb').report()).toContain('loads only its own');
+  });
+
   it('a log file that cannot be written ends the start', () => {
     const disk = new MemoryDisk({ [MAIN]: 'logfile /var/log/x' });
     disk.failWrites = 'EACCES';

@@ -83,6 +83,16 @@ describe('CONFIG GET', () => {
     expect(config.get(['key-load-delay'])).toEqual([['key-load-delay', '0']]);
   });
 
+  it('lists the directives of this server like those of Redis', () => {
+    const names = (pattern: string): string[] => config.get([pattern]).map(([name]) => name);
+    expect(names('min-replicas*')).toContain('min-replicas-to-acknowledge');
+    expect(names('durable*')).toEqual(['durable-group-file']);
+    expect(names('*')).toEqual(
+      expect.arrayContaining(['session-timeout', 'rdb-dialect', 'shutdown-hand-over']),
+    );
+    expect(names('*')).not.toContain('durable-group-file');
+  });
+
   it('lists no immutable directive that Redis 7.2 does not have', () => {
     const listed = config.get(['*']).map(([name]) => DIRECTIVES[directiveNameOf(name)!]);
     expect(listed.filter(({ immutable, isRecent }) => immutable && isRecent)).toEqual([]);
@@ -181,20 +191,29 @@ describe('CONFIG SET', () => {
     },
   );
 
-  it('notifies listeners after all changes are applied', () => {
+  it('calls a follower at once, and once after all changes of a CONFIG SET are applied', () => {
     const config = new ServerConfig(new FakeProcess());
     const heard: unknown[] = [];
-    config.onChange('maxmemory', (value, previous) => heard.push([value, previous, config.values.hz]));
-    config.onChange('timeout', () => heard.push('timeout'));
+    config.follow(['maxmemory', 'hz'], ({ maxmemory, hz }) => heard.push([maxmemory, hz]));
+    config.follow(['timeout'], () => heard.push('timeout'));
     set(config, { maxmemory: '7', hz: '20', timeout: '0' });
-    expect(heard).toEqual([[7, 0, 20]]);
+    expect(heard).toEqual([[0, 10], 'timeout', [7, 20]]);
+  });
+
+  it('keeps a protected cluster bus from losing its TLS', () => {
+    const config = new ServerConfig(new FakeProcess());
+    config.configure('cluster-enabled', ['yes']);
+    expect(set(config, { 'cluster-bus-port-protected-mode': 'yes' })).toMatch(/no authentication/);
+    expect(set(config, { 'cluster-bus-port-protected-mode': 'yes', 'tls-cluster': 'yes' })).toBeNull();
+    expect(set(config, { 'tls-cluster': 'no' })).toMatch(/argument 'tls-cluster'.*no authentication/);
+    expect(config.values['tls-cluster']).toBe(true);
   });
 
   it('restores and applies the old values after a failure, and names the directive', () => {
     const config = new ServerConfig(new FakeProcess());
     const applied: string[] = [];
     const heard: number[] = [];
-    config.onChange('port', (port) => heard.push(port));
+    config.follow(['port'], ({ port }) => heard.push(port));
     config.applyWith(['oom-score-adj', 'oom-score-adj-values'], (changed, done) => {
       applied.push(`${[...changed].join('+')}=${config.values['oom-score-adj']}`);
       done(null);
@@ -214,7 +233,7 @@ describe('CONFIG SET', () => {
       'port=6379',
     ]);
     expect(config.values).toMatchObject({ port: 6379, maxmemory: 0, 'oom-score-adj': 'no' });
-    expect(heard).toEqual([]);
+    expect(heard).toEqual([6379]);
   });
 
   it('delays a CONFIG SET while another one is being applied', () => {
