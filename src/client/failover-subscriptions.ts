@@ -63,6 +63,7 @@ export class FailoverSubscriptions {
       subscription.stop();
       this.subscriptions.delete(key);
     }
+    for (const key of this.failures.keys()) if (!servers.has(key)) this.failures.delete(key);
     // Servers that never failed come first, then the one whose last failure is the oldest.
     const chosen = [...servers]
       .filter(([key]) => !this.subscriptions.has(key) && !this.forbidden.has(key))

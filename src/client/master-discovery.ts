@@ -8,11 +8,8 @@
  *   the old address.
  * - Configured sentinels stay in the list for ever. Discovered ones are added.
  * - An answer with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect
- *   clients.
+ *   clients. A majority of sentinels that were set up anew is followed.
  * - A newer answer ends the use of the old master at once, before the new master is verified.
- *
- * An operator who removes a master from all sentinels and adds it again resets its epochs. A new object is needed
- * then.
  */
 import { bytesFromText } from '../resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
@@ -33,6 +30,7 @@ import {
 import { ClientError } from './errors.js';
 import { FailoverSubscriptions } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
+import { NewestConfiguration } from './newest-configuration.js';
 import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
 import { QueryPool } from './query-pool.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
@@ -79,7 +77,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   private current: { readonly master: ResolvedMaster; readonly watch: MasterWatch } | null = null;
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
-  private newestEpoch = -1;
+  private readonly newest: NewestConfiguration;
 
   constructor(options: MasterDiscoveryOptions);
   /** @param platform the network and the timers to use */
@@ -103,6 +101,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const timeoutMs = options.sentinelTimeoutMs ?? 500;
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
+    this.newest = new NewestConfiguration(machine.timers);
     this.list = new SentinelList(options.sentinels);
     this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
     this.subscriptions = new FailoverSubscriptions({
@@ -158,11 +157,12 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
       {
         masterName: this.masterName,
         list: this.list,
-        newestEpoch: () => this.newestEpoch,
+        newest: this.newest,
         queryOf: (sentinel) => this.queries.of(sentinel.address),
         toReachable: this.toReachable,
         check: (address, callback) => this.check(address, callback),
-        onAnswer: (named) => this.acceptConfiguration(named),
+        onNewer: (named) => this.supersedeBy(named),
+        hasMaster: () => this.current !== null,
         // A caller of `resolve` gets a master that was verified in this round.
         isVerified: (address) => this.waiters.isEmpty && this.isCurrent(address),
       },
@@ -201,6 +201,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   protected override release(): void {
     this.subscriptions.stop();
     this.queries.close();
+    this.newest.stopWaiting();
     this.current?.watch.close();
     this.current = null;
   }
@@ -226,14 +227,9 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     this.emit('master', master, previous);
   }
 
-  /**
-   * Accepts a newer configuration. If it names another address, the old master must not be used, even if the new one
-   * does not answer.
-   */
-  private acceptConfiguration(named: ResolvedMaster): void {
-    const isNewer = named.configEpoch > this.newestEpoch;
-    this.newestEpoch = named.configEpoch;
-    if (!isNewer || this.isCurrent(named.address)) return;
+  /** If a newer configuration names another address, the old master must not be used, even if the new one does not answer. */
+  private supersedeBy(named: ResolvedMaster): void {
+    if (this.isCurrent(named.address)) return;
     const text = `${formatAddress(named.address)} is the master since config epoch ${named.configEpoch}`;
     this.dropMaster(new ClientError('SUPERSEDED', text));
   }

@@ -6,7 +6,7 @@
 import { isError } from '../platform/is-error.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
-import type { HostAndPort } from './address.js';
+import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientPlatform, Credentials } from './connection.js';
 import { ClientError } from './errors.js';
 import { KeptConnection } from './kept-connection.js';
@@ -19,6 +19,10 @@ export interface SentinelAnswer {
   readonly configEpoch: number;
   /** Null for versions before Redis 6.2. */
   readonly runId: string | null;
+  /** The run id, or the address for lack of one. */
+  readonly id: string;
+  /** The ids of this sentinel and of all others that it knows for this master. */
+  readonly groupIds: readonly string[];
   /** The other sentinels of this master, without those that are down or have no address. */
   readonly others: readonly ReportedSentinel[];
 }
@@ -60,7 +64,7 @@ export class SentinelQuery {
           if (error === null) replies.push(reply);
           if (error === null && replies.length < commands.length) return;
           answered = true;
-          const result = error ?? readAnswer(masterName, replies);
+          const result = error ?? readAnswer(this.connection.address, masterName, replies);
           if (isError(result)) callback(result, null);
           else callback(null, result);
         },
@@ -74,7 +78,7 @@ export class SentinelQuery {
   }
 }
 
-function readAnswer(masterName: string, replies: readonly Reply[]): SentinelAnswer | Error {
+function readAnswer(source: HostAndPort, masterName: string, replies: readonly Reply[]): SentinelAnswer | Error {
   const [address, master, others, runId] = replies as [Reply, Reply, Reply, Reply];
   if (address instanceof ReplyError) return address;
   if (address === null)
@@ -88,11 +92,15 @@ function readAnswer(masterName: string, replies: readonly Reply[]): SentinelAnsw
   if (!(configEpoch >= 0)) {
     return new ClientError('BAD_ANSWER', `No config-epoch, but ${JSON.stringify(epochText)}`);
   }
+  const id = typeof runId === 'string' ? runId : formatAddress(source);
+  const peers = Array.isArray(others) ? others : [];
   return {
     master: announced,
     configEpoch,
     runId: typeof runId === 'string' ? runId : null,
-    others: Array.isArray(others) ? others.flatMap(readSentinel) : [],
+    id,
+    groupIds: [id, ...peers.map((peer) => fieldsOf(peer)?.get('runid') ?? '')],
+    others: peers.flatMap(readSentinel),
   };
 }
 

@@ -49,6 +49,12 @@ export class ScriptedSentinel {
     this.configEpoch = configEpoch;
   }
 
+  /** Starts with a new file: another id, and epoch 0. */
+  setUpAnew(master: ScriptedServer): void {
+    this.runId = this.process.random.hex(40);
+    this.switchTo(master, 0);
+  }
+
   publish(channel: string, payload: string): void {
     this.program.publish(channel, payload);
   }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/client/address.js';
 import { DiscoveryError } from '../../../src/client/discovery.js';
 import { ReplyError } from '../../../src/client/reply.js';
-import { MasterDiscoveryWorld } from './master-discovery-world.js';
+import { MasterDiscoveryWorld, ScriptedSentinel } from './master-discovery-world.js';
 
 describe('finding the master', () => {
   test('the first sentinel that answers names the master, and the server confirms its role', () => {
@@ -218,6 +218,129 @@ describe('a failover', () => {
     scene.advance(600);
     expect(scene.told.at(-1)).toBe('master server-b');
     discovery.stop();
+  });
+});
+
+describe('sentinels that are set up anew', () => {
+  /** The discovery knows server-b as the master in epoch 3. Both servers say that they are masters. */
+  function afterFailovers(configured = [0, 1, 2]) {
+    const scene = new MasterDiscoveryWorld();
+    scene.b.role = 'master';
+    for (const sentinel of scene.sentinels) sentinel.switchTo(scene.b, 3);
+    const discovery = scene.started({ sentinels: configured.map((index) => scene.sentinels[index]!.address) });
+    expect(scene.heard()).toEqual(['master server-b']);
+    return { scene, discovery };
+  }
+
+  test.each(['new files', 'REMOVE and MONITOR'])('the next failover is followed at once after %s', (how) => {
+    const { scene, discovery } = afterFailovers();
+    for (const sentinel of scene.sentinels) {
+      if (how === 'new files') sentinel.setUpAnew(scene.b);
+      else sentinel.switchTo(scene.b, 0);
+    }
+    scene.advance(1100);
+    expect(scene.heard()).toEqual([]);
+    expect(discovery.master?.configEpoch).toBe(0);
+    scene.sentinels[1]!.switchTo(scene.a, 1);
+    scene.sentinels[1]!.announceSwitch(scene.b);
+    scene.advance(20);
+    expect(scene.heard()).toEqual(['lost server-b: SUPERSEDED', 'master server-a']);
+  });
+
+  test('a majority is followed in one round when the master is gone', async () => {
+    const { scene, discovery } = afterFailovers();
+    scene.b.process.kill();
+    scene.sentinels[0]!.process.kill();
+    for (const sentinel of scene.sentinels) sentinel.setUpAnew(scene.a);
+    scene.advance(50);
+    expect(discovery.master?.address).toEqual(scene.a.address);
+    expect((await scene.until(discovery.resolve())).address).toEqual(scene.a.address);
+  });
+
+  test('sentinels at other addresses are found through the one configured address', () => {
+    const { scene, discovery } = afterFailovers([0]);
+    const [first, ...gone] = scene.sentinels;
+    const added = [4, 5].map((number) => new ScriptedSentinel(scene.world.createProcess(`sentinel-${number}`), scene.a));
+    for (const sentinel of gone) sentinel.process.kill();
+    first!.setUpAnew(scene.a);
+    first!.others = added;
+    scene.b.process.kill();
+    scene.advance(100);
+    expect(discovery.master?.address).toEqual(scene.a.address);
+    expect(discovery.sentinels).toEqual([first!, ...added].map(({ address }) => address));
+  });
+
+  test('the only sentinel of a group is followed', () => {
+    const scene = new MasterDiscoveryWorld();
+    const only = scene.sentinels[0]!;
+    only.others = [];
+    only.configEpoch = 2;
+    const discovery = scene.started({ sentinels: [only.address] });
+    only.setUpAnew(scene.b);
+    scene.promote();
+    scene.advance(1500);
+    expect(discovery.master?.address).toEqual(scene.b.address);
+  });
+
+  test.each([[[0, 1, 2]], [[0]]])('one of three never wins, also when it is the last one alive (configured: %j)', (configured) => {
+    const { scene, discovery } = afterFailovers(configured);
+    const [fresh, ...others] = scene.sentinels;
+    fresh!.setUpAnew(scene.a);
+    fresh!.others = [];
+    for (const member of [...others, scene.b]) member.process.kill();
+    scene.advance(60_000);
+    expect(discovery.master).toBeNull();
+    expect(scene.told).not.toContain('master server-a');
+  });
+
+  test('a sentinel that is left over from the former set-up does not win with its greater epoch', () => {
+    const { scene, discovery } = afterFailovers();
+    const [leftOver, second, third] = scene.sentinels;
+    leftOver!.process.pause();
+    for (const sentinel of [second!, third!]) sentinel.setUpAnew(scene.a);
+    [second!.others, third!.others] = [[third!], [second!]];
+    scene.advance(15_000);
+    expect(discovery.master?.address).toEqual(scene.a.address);
+    scene.heard();
+    leftOver!.process.resume();
+    for (const sentinel of [second!, third!]) sentinel.process.kill();
+    scene.advance(60_000);
+    expect(discovery.master?.address).toEqual(scene.a.address);
+    expect(scene.told).not.toContain('master server-b');
+  });
+
+  test('the master in use is kept while a majority may still hear of it', () => {
+    const { scene, discovery } = afterFailovers();
+    const [first, second] = scene.sentinels;
+    for (const sentinel of [first!, second!]) sentinel.setUpAnew(scene.a);
+    scene.advance(5000);
+    for (const sentinel of [first!, second!]) sentinel.switchTo(scene.b, 3);
+    scene.advance(20_000);
+    expect(scene.heard()).toEqual([]);
+    expect(discovery.master?.address).toEqual(scene.b.address);
+  });
+
+  test('a majority that has merely missed a failover never wins against a sentinel that knows of it', () => {
+    const { scene, discovery } = afterFailovers();
+    const [, second, third] = scene.sentinels;
+    for (const sentinel of [second!, third!]) sentinel.switchTo(scene.a, 2);
+    for (let round = 0; round < 30; round++) {
+      second!.announceSwitch(scene.b);
+      scene.advance(1000);
+    }
+    expect(scene.heard()).toEqual([]);
+    expect(discovery.master?.address).toEqual(scene.b.address);
+  });
+
+  test('a majority that has missed a failover is followed when the leader and its master stay away', () => {
+    const { scene, discovery } = afterFailovers();
+    const [leader, second, third] = scene.sentinels;
+    for (const sentinel of [second!, third!]) sentinel.switchTo(scene.a, 2);
+    for (const member of [leader!, scene.b]) member.process.kill();
+    scene.advance(9000);
+    expect(discovery.master).toBeNull();
+    scene.advance(2000);
+    expect(discovery.master?.address).toEqual(scene.a.address);
   });
 });
 

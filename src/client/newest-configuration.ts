@@ -1,0 +1,132 @@
+/**
+ * Decides which answers of sentinels count.
+ *
+ * The greatest configuration epoch wins, so a sentinel with an outdated view cannot redirect clients. But sentinels that are set
+ * up anew begin at epoch 0. So a smaller epoch is accepted when a majority of the sentinels agrees on it.
+ *
+ * A majority also has a smaller epoch for a moment after each failover, until the leader's hello arrives. Therefore a majority
+ * that names another master needs evidence of a new set-up, or it must last.
+ */
+import type { Timer, Timers } from '../platform/platform.js';
+import { formatAddress, sameAddress } from './address.js';
+import type { SentinelAnswer } from './sentinel-query.js';
+
+/** Five hello periods. A sentinel that has not heard of a failover by then goes on without it. */
+const LASTING_MS = 10_000;
+
+/** The sentinels that agree on an outdated configuration. */
+export interface Majority<Report> {
+  readonly reports: readonly Report[];
+  /** False while the majority has to last longer. */
+  readonly isAccepted: boolean;
+}
+
+export interface RoundFacts {
+  /** The number of sentinels that the client asks. */
+  readonly listedCount: number;
+  readonly hasMaster: boolean;
+  /** Whether a sentinel with the newest configuration has named the master in use. */
+  readonly isConfirmed: boolean;
+}
+
+export class NewestConfiguration {
+  private newest: SentinelAnswer | null = null;
+  /** The ids of the sentinels that belong to the newest configuration, each with the epoch that it has last told. */
+  private group = new Map<string, number>();
+  /** The set-up that the present one has replaced. A sentinel of it may still run. */
+  private abandoned: { readonly epoch: number; readonly ids: ReadonlySet<string> } | null = null;
+  private waiting: { readonly key: string; readonly timer: Timer; hasLasted: boolean } | null = null;
+
+  constructor(private readonly timers: Timers) {}
+
+  /** Returns why an answer does not count; null if it does. */
+  objectionTo({ id, master, configEpoch }: SentinelAnswer): string | null {
+    const { newest, abandoned } = this;
+    if (newest === null) return null;
+    const claim = `Names ${formatAddress(master)} with config epoch ${configEpoch}`;
+    if (configEpoch < newest.configEpoch) return `${claim}, which is older than ${newest.configEpoch}`;
+    const isLeftOver = abandoned?.ids.has(id) === true && !this.group.has(id) && configEpoch <= abandoned.epoch;
+    return isLeftOver ? `${claim}, from before the other sentinels were set up anew` : null;
+  }
+
+  /** Takes an answer without an objection. Returns whether its epoch is greater than all before. */
+  accept(answer: SentinelAnswer): boolean {
+    const isNewer = answer.configEpoch > (this.newest?.configEpoch ?? -1);
+    this.newest = answer;
+    this.group = new Map(answer.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
+    this.group.set(answer.id, answer.configEpoch);
+    return isNewer;
+  }
+
+  /** Looks for a majority among all outdated answers of a round. */
+  findMajority<Report extends { readonly answer: SentinelAnswer }>(
+    outdated: readonly Report[],
+    facts: RoundFacts,
+  ): Majority<Report> | null {
+    const { newest } = this;
+    const reports = newest === null ? undefined : agreeing(outdated).find((each) => isMajority(each, newest, facts));
+    const isSetUpAnew = reports?.some(({ answer }) => this.isSetUpAnew(answer)) === true;
+    if (newest === null || reports === undefined || (facts.isConfirmed && !isSetUpAnew)) {
+      this.stopWaiting();
+      return null;
+    }
+    const { answer } = reports[0];
+    const isHarmless = sameAddress(answer.master, newest.master) || (isSetUpAnew && !facts.hasMaster);
+    return { reports, isAccepted: isHarmless || this.hasLasted(configurationKey(answer)) };
+  }
+
+  /** Goes on with the configuration of an accepted majority. */
+  restartWith(answers: readonly SentinelAnswer[]): void {
+    const epoch = Math.max(this.newest?.configEpoch ?? 0, this.abandoned?.epoch ?? 0);
+    this.abandoned = { epoch, ids: new Set(this.group.keys()) };
+    this.newest = answers[0];
+    this.group = new Map(answers.flatMap(({ groupIds }) => groupIds).map((id) => [id, 0]));
+    this.stopWaiting();
+  }
+
+  stopWaiting(): void {
+    this.waiting?.timer.cancel();
+    this.waiting = null;
+  }
+
+  /** A sentinel keeps its id and its epoch in its file, so only an operator can change the one or lower the other. */
+  private isSetUpAnew({ id, configEpoch }: SentinelAnswer): boolean {
+    return configEpoch < (this.group.get(id) ?? Infinity);
+  }
+
+  private hasLasted(key: string): boolean {
+    if (this.waiting?.key === key) return this.waiting.hasLasted;
+    this.stopWaiting();
+    const waiting = { key, hasLasted: false, timer: this.timers.after(LASTING_MS, () => (waiting.hasLasted = true)) };
+    this.waiting = waiting;
+    return false;
+  }
+}
+
+function configurationKey({ master, configEpoch }: SentinelAnswer): string {
+  return `${formatAddress(master)} ${configEpoch}`;
+}
+
+/** Groups the reports by their configuration. A sentinel that was asked at two addresses counts once. */
+function agreeing<Report extends { readonly answer: SentinelAnswer }>(reports: readonly Report[]): Report[][] {
+  const byConfiguration = new Map<string, Report[]>();
+  for (const report of new Map(reports.map((each) => [each.answer.id, each])).values()) {
+    const key = configurationKey(report.answer);
+    byConfiguration.set(key, [...(byConfiguration.get(key) ?? []), report]);
+  }
+  return [...byConfiguration.values()];
+}
+
+/**
+ * The sentinels must be a majority of those that they know themselves, and of those that were up in the newest configuration.
+ * One sentinel is enough only if there has never been another.
+ */
+function isMajority(
+  reports: readonly { readonly answer: SentinelAnswer }[],
+  newest: SentinelAnswer,
+  { listedCount }: RoundFacts,
+): boolean {
+  const count = reports.length;
+  if (count === 1 && (listedCount > 1 || newest.groupIds.length > 1)) return false;
+  return 2 * count > 1 + newest.others.length && reports.every(({ answer }) => 2 * count > answer.groupIds.length);
+}
