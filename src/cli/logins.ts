@@ -2,6 +2,8 @@
  * The logins of all commands: one for servers and one for sentinels. A password comes from a file, else from the command
  * line, else from the environment. Sentinels get the servers' login unless they have their own.
  */
+import type { Password } from '../client/credentials.js';
+import { watchFiles, type ChangeLog } from '../client/watched-files.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';
 import type { Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
@@ -36,15 +38,15 @@ export const LOGIN_FLAGS: readonly (readonly [
 ];
 
 /** Text. Without a password no AUTH is sent. */
-export interface Login {
+export interface Login<Secret extends Password = string> {
   readonly username: string | undefined;
-  readonly password: string | undefined;
+  readonly password: Secret | undefined;
 }
 
-export interface Logins {
-  readonly server: Login;
+export interface Logins<Secret extends Password = string> {
+  readonly server: Login<Secret>;
   /** The same object as `server` if the sentinels have no login of their own. */
-  readonly sentinel: Login;
+  readonly sentinel: Login<Secret>;
 }
 
 /** A password file cannot be read. */
@@ -56,7 +58,6 @@ const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
 
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
-/** A command that runs for long calls {@link read} again to get the passwords that the files have then. */
 export class LoginSource {
   /** @param preferred the variable that counts if both variables for the servers are set */
   constructor(
@@ -65,9 +66,19 @@ export class LoginSource {
     private readonly preferred: (typeof SERVER_VARIABLES)[number] = 'REDISCLI_AUTH',
   ) {}
 
-  /** The files that {@link read} reads. */
-  get files(): string[] {
-    return [this.flags.passwordFile, this.flags.sentinelPasswordFile].filter((file) => file !== undefined);
+  /** For a command that runs for long: the passwords follow their files. @throws PasswordFileError */
+  watch(log: ChangeLog): Logins<Password> {
+    const paths = [this.flags.passwordFile, this.flags.sentinelPasswordFile].filter(
+      (file) => file !== undefined,
+    );
+    if (paths.length === 0) return this.read();
+    const files = { paths, name: 'password', read: () => this.read(), unusable: PasswordFileError };
+    const present = watchFiles(this.machine.disk, log, files);
+    const { server, sentinel } = present();
+    return {
+      server: { username: server.username, password: () => present().server.password },
+      sentinel: { username: sentinel.username, password: () => present().sentinel.password },
+    };
   }
 
   /** @throws PasswordFileError */
@@ -85,7 +96,7 @@ export class LoginSource {
 }
 
 /** The logins as options of `MasterDiscovery` and of the proxy. */
-export function loginOptions({ server, sentinel }: Logins) {
+export function loginOptions({ server, sentinel }: Logins<Password>) {
   return {
     masterUsername: server.username,
     masterPassword: server.password,

@@ -1,5 +1,5 @@
 /** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first word that is not an option. */
-import type { Credentials } from '../client/connection.js';
+import type { Credentials } from '../client/credentials.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { ClusterCommandLine } from './cluster/command-line.js';

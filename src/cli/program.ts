@@ -1,5 +1,5 @@
 /** Runs vedette-cli from its command line to its exit status. */
-import { credentialsFromText } from '../client/connection.js';
+import { credentialsFromText } from '../client/credentials.js';
 import { TlsFileError, withTlsFiles } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';

@@ -1,5 +1,5 @@
 /** Opens and initialises a connection with the settings of the command line. */
-import type { Credentials } from '../client/connection.js';
+import type { Credentials } from '../client/credentials.js';
 import type { Address } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { WireReply } from '../resp/reply-reader.js';

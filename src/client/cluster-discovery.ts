@@ -16,7 +16,8 @@ import { keySlot, SLOT_COUNT } from '../resp/key-slot.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { NodeView, SlotRange } from './cluster-nodes.js';
 import { ClusterQuery } from './cluster-query.js';
-import { credentialsFromText, type ClientConnection, type ClientPlatform } from './connection.js';
+import type { ClientConnection, ClientPlatform } from './connection.js';
+import { credentialsFromText, passwordOption, type Password } from './credentials.js';
 import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
   Discovery,
@@ -42,7 +43,7 @@ export interface ClusterDiscoveryOptions extends DiscoveryOptions {
   /** At least one node. The others are discovered. */
   readonly nodes: readonly HostAndPort[];
   readonly username?: string;
-  readonly password?: string;
+  readonly password?: Password;
   /** Time for a node to accept a connection and to answer; 500 when absent. */
   readonly nodeTimeoutMs?: number;
 }
@@ -67,7 +68,7 @@ const ASKED_NODES = 3;
 const OPTIONS: OptionReaders<ClusterDiscoveryOptions> = {
   nodes: addresses,
   username: text,
-  password: text,
+  password: passwordOption,
   nodeTimeoutMs: milliseconds,
   ...DISCOVERY_OPTIONS,
 };

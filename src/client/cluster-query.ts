@@ -1,7 +1,8 @@
 /** Asks one node of a cluster for CLUSTER NODES. The connection is kept for the next query; a failure closes it. */
 import type { HostAndPort } from './address.js';
 import { parseClusterNodes, type NodeView } from './cluster-nodes.js';
-import type { ClientPlatform, Credentials } from './connection.js';
+import type { ClientPlatform } from './connection.js';
+import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { KeptConnection } from './kept-connection.js';
 import { ReplyError, type Reply } from './reply.js';

@@ -9,9 +9,9 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import type { Address, Platform, Timer } from '../platform/platform.js';
-import { bytesFromText } from '../resp/ascii.js';
 import { formatAddress } from './address.js';
 import { CommandLink } from './command-link.js';
+import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 
@@ -19,26 +19,6 @@ import { ReplyError, type Reply } from './reply.js';
 export interface ClientPlatform extends Pick<Platform, 'network' | 'timers'> {
   /** The network for the connections to sentinels, if it is another one. */
   readonly sentinelNetwork?: Platform['network'];
-}
-
-export interface Credentials {
-  /** When absent, AUTH has one argument and authenticates the default user. */
-  readonly username?: string;
-  /** When absent, no AUTH is sent. */
-  readonly password?: string;
-  /** A server that serves this client without a login may refuse the login. */
-  readonly isOptional?: true;
-}
-
-/** Converts text to credentials in UTF-8. */
-export function credentialsFromText(
-  username: string | undefined,
-  password: string | undefined,
-  isOptional = false,
-): Credentials {
-  if (password === undefined) return {};
-  const secret = { password: bytesFromText(password), ...(isOptional ? { isOptional } : {}) };
-  return username === undefined ? secret : { ...secret, username: bytesFromText(username) };
 }
 
 export interface ConnectionOptions extends Credentials {
@@ -80,6 +60,8 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   private readonly pending = new Set<PendingCommand>();
   private connectDeadline: Timer | null;
   private closed = false;
+  /** The calls of `link.send` that wait until it is known which password counts. */
+  private postponed: Parameters<CommandLink['send']>[] | null = null;
 
   constructor(
     private readonly platform: ClientPlatform,
@@ -104,7 +86,8 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       onClose: (error) => this.close(error),
       onMessage: (reply) => this.emit('message', reply),
     });
-    this.sendSetup(first);
+    if (options.formerPassword === undefined) this.sendSetup(first);
+    else this.logInWithEither(first, options.formerPassword);
   }
 
   /** For `JSON.stringify`, which cannot write a socket. */
@@ -144,7 +127,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       return;
     }
     const command: PendingCommand = { callback, deadline: null };
-    this.link.send(args, (reply) => {
+    this.send(args, (reply) => {
       this.pending.delete(command);
       command.deadline?.cancel();
       callback(null, reply);
@@ -191,6 +174,25 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       command.callback(error ?? closedError(this.address), null);
     }
     this.emit('close', error);
+  }
+
+  private send(args: readonly string[], callback: (reply: Reply) => void): void {
+    if (this.postponed === null) this.link.send(args, callback);
+    else this.postponed.push([args, callback]);
+  }
+
+  /** @param first begins with AUTH */
+  private logInWithEither(first: readonly (readonly string[])[], formerPassword: string): void {
+    const postponed: Parameters<CommandLink['send']>[] = [];
+    this.postponed = postponed;
+    this.link.send(first[0], (reply) => {
+      const isRefused = reply instanceof ReplyError;
+      const rest = isRefused ? setupCommands({ ...this.options, password: formerPassword }) : first.slice(1);
+      this.postponed = null;
+      this.sendSetup(rest);
+      for (const [args, callback] of postponed) this.link.send(args, callback);
+      if (rest.length === 0) this.becomeReady();
+    });
   }
 
   /** Sends the commands that precede all others. The connection is ready when the last one has its reply. */

@@ -6,7 +6,8 @@
  */
 import type { Timer } from '../platform/platform.js';
 import { formatAddress, type HostAndPort } from './address.js';
-import { ClientConnection, type ClientPlatform, type Credentials } from './connection.js';
+import { ClientConnection, type ClientPlatform } from './connection.js';
+import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 

@@ -3,6 +3,7 @@ export type { AddressMap, HostAndPort } from './address.js';
 export { ClusterDiscovery } from './cluster-discovery.js';
 export type { ClusterDiscoveryOptions, ClusterMaster, SlotRange } from './cluster-discovery.js';
 export type { ClientConnection } from './connection.js';
+export type { Password } from './credentials.js';
 export { DiscoveryError } from './discovery.js';
 export type { DiscoveryEvents, Refusal, ResolvedMaster, DiscoveryOptions } from './discovery.js';
 export { MasterDiscovery, type MasterDiscoveryOptions } from './master-discovery.js';

@@ -1,6 +1,7 @@
 /** A connection that is kept between queries and opened again after a failure. */
 import type { HostAndPort } from './address.js';
-import { ClientConnection, type ClientPlatform, type Credentials } from './connection.js';
+import { ClientConnection, type ClientPlatform } from './connection.js';
+import type { Credentials } from './credentials.js';
 
 export class KeptConnection {
   private current: ClientConnection | null = null;

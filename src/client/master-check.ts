@@ -1,6 +1,7 @@
 /** Verifies with ROLE that a server is a master, as Redis's guidelines for Sentinel clients require before its use. */
 import { formatAddress, type HostAndPort } from './address.js';
-import { ClientConnection, type ClientPlatform, type Credentials } from './connection.js';
+import { ClientConnection, type ClientPlatform } from './connection.js';
+import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 

@@ -13,12 +13,8 @@
  */
 import { bytesFromText } from '../resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
-import {
-  credentialsFromText,
-  type ClientConnection,
-  type ClientPlatform,
-  type Credentials,
-} from './connection.js';
+import type { ClientConnection, ClientPlatform } from './connection.js';
+import { credentialsFromText, passwordOption, type Password, type Credentials } from './credentials.js';
 import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
   Discovery,
@@ -44,9 +40,9 @@ export interface MasterDiscoveryOptions extends DiscoveryOptions {
   /** The master's name, as in `sentinel monitor`. */
   readonly name: string;
   readonly sentinelUsername?: string;
-  readonly sentinelPassword?: string;
+  readonly sentinelPassword?: Password;
   readonly masterUsername?: string;
-  readonly masterPassword?: string;
+  readonly masterPassword?: Password;
   /** Time for a sentinel to accept a connection and to answer; 500 when absent. */
   readonly sentinelTimeoutMs?: number;
   /** Other TLS options for the sentinels, or `false` for sentinels without TLS. Default: those in `tls`. */
@@ -57,9 +53,9 @@ const OPTIONS: OptionReaders<MasterDiscoveryOptions> = {
   sentinels: addresses,
   name: text,
   sentinelUsername: text,
-  sentinelPassword: text,
+  sentinelPassword: passwordOption,
   masterUsername: text,
-  masterPassword: text,
+  masterPassword: passwordOption,
   sentinelTimeoutMs: milliseconds,
   sentinelTls: tls,
   ...DISCOVERY_OPTIONS,

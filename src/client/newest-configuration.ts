@@ -45,7 +45,8 @@ export class NewestConfiguration {
     if (newest === null) return null;
     const claim = `Names ${formatAddress(master)} with config epoch ${configEpoch}`;
     if (configEpoch < newest.configEpoch) return `${claim}, which is older than ${newest.configEpoch}`;
-    const isLeftOver = abandoned?.ids.has(id) === true && !this.group.has(id) && configEpoch <= abandoned.epoch;
+    const isLeftOver =
+      abandoned?.ids.has(id) === true && !this.group.has(id) && configEpoch <= abandoned.epoch;
     return isLeftOver ? `${claim}, from before the other sentinels were set up anew` : null;
   }
 
@@ -64,7 +65,8 @@ export class NewestConfiguration {
     facts: RoundFacts,
   ): Majority<Report> | null {
     const { newest } = this;
-    const reports = newest === null ? undefined : agreeing(outdated).find((each) => isMajority(each, newest, facts));
+    const reports =
+      newest === null ? undefined : agreeing(outdated).find((each) => isMajority(each, newest, facts));
     const isSetUpAnew = reports?.some(({ answer }) => this.isSetUpAnew(answer)) === true;
     if (newest === null || reports === undefined || (facts.isConfirmed && !isSetUpAnew)) {
       this.stopWaiting();
@@ -97,7 +99,11 @@ export class NewestConfiguration {
   private hasLasted(key: string): boolean {
     if (this.waiting?.key === key) return this.waiting.hasLasted;
     this.stopWaiting();
-    const waiting = { key, hasLasted: false, timer: this.timers.after(LASTING_MS, () => (waiting.hasLasted = true)) };
+    const waiting = {
+      key,
+      hasLasted: false,
+      timer: this.timers.after(LASTING_MS, () => (waiting.hasLasted = true)),
+    };
     this.waiting = waiting;
     return false;
   }
@@ -108,7 +114,9 @@ function configurationKey({ master, configEpoch }: SentinelAnswer): string {
 }
 
 /** Groups the reports by their configuration. A sentinel that was asked at two addresses counts once. */
-function agreeing<Report extends { readonly answer: SentinelAnswer }>(reports: readonly Report[]): Report[][] {
+function agreeing<Report extends { readonly answer: SentinelAnswer }>(
+  reports: readonly Report[],
+): Report[][] {
   const byConfiguration = new Map<string, Report[]>();
   for (const report of new Map(reports.map((each) => [each.answer.id, each])).values()) {
     const key = configurationKey(report.answer);
@@ -128,5 +136,7 @@ function isMajority(
 ): boolean {
   const count = reports.length;
   if (count === 1 && (listedCount > 1 || newest.groupIds.length > 1)) return false;
-  return 2 * count > 1 + newest.others.length && reports.every(({ answer }) => 2 * count > answer.groupIds.length);
+  return (
+    2 * count > 1 + newest.others.length && reports.every(({ answer }) => 2 * count > answer.groupIds.length)
+  );
 }

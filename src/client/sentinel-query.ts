@@ -7,7 +7,8 @@ import { isError } from '../platform/is-error.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import { formatAddress, type HostAndPort } from './address.js';
-import type { ClientPlatform, Credentials } from './connection.js';
+import type { ClientPlatform } from './connection.js';
+import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { KeptConnection } from './kept-connection.js';
 import { fieldsOf, ReplyError, type Reply } from './reply.js';
@@ -78,7 +79,11 @@ export class SentinelQuery {
   }
 }
 
-function readAnswer(source: HostAndPort, masterName: string, replies: readonly Reply[]): SentinelAnswer | Error {
+function readAnswer(
+  source: HostAndPort,
+  masterName: string,
+  replies: readonly Reply[],
+): SentinelAnswer | Error {
   const [address, master, others, runId] = replies as [Reply, Reply, Reply, Reply];
   if (address instanceof ReplyError) return address;
   if (address === null)

@@ -122,7 +122,11 @@ export class SentinelRound {
       return;
     }
     this.prefer(report);
-    this.verify(named, () => context.newest.stopWaiting(), () => this.askNext());
+    this.verify(
+      named,
+      () => context.newest.stopWaiting(),
+      () => this.askNext(),
+    );
   }
 
   /** Sentinels that are set up anew may have other addresses. They are listed only when their configuration is accepted. */

@@ -4,6 +4,7 @@ import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import { TlsError, type TlsClientSettings, type TlsIdentity, type TlsSettingsPart } from '../platform/tls.js';
 import { plainNetwork } from './plain-network.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
+import { watchFiles, type ChangeLog } from './watched-files.js';
 
 export interface TlsFiles {
   /** The certificates of trusted authorities. */
@@ -42,6 +43,8 @@ const OPTIONS: Readonly<Record<Exclude<TlsSettingsPart, 'private key'>, string>>
   'DH parameters': '',
 };
 
+const NO_LOG: ChangeLog = { notice: () => undefined, warning: () => undefined };
+
 const ADVICE: TlsAdvice = {
   'unknown authority': "Give the authority's certificate with --cacert",
   'other name': 'Give a name that it has with --sni, or its authority with --cacert',
@@ -52,13 +55,39 @@ const ADVICE: TlsAdvice = {
 };
 
 /**
- * The platform for a program that a person uses, with TLS or without it.
+ * The platform for a program that a person uses, with TLS or without it. Renewed files count from the next connection on.
  * @param files null without TLS
  * @param keyOption the option for the file of the private key
  * @throws TlsFileError
  */
-export function withTlsFiles(platform: Platform, files: TlsFiles | null, keyOption = '--key'): Platform {
+export function withTlsFiles(
+  platform: Platform,
+  files: TlsFiles | null,
+  keyOption = '--key',
+  log: ChangeLog = NO_LOG,
+): Platform {
   if (files === null) return { ...platform, network: plainNetwork(platform) };
+  const paths = [files.certificateFile, files.keyFile, files.caFile, files.caDirectory].filter(
+    (path) => path !== undefined,
+  );
+  const read = (): TlsClientSettings => readChecked(platform, files, keyOption);
+  const present = watchFiles(platform.disk, log, {
+    paths,
+    name: 'certificate',
+    read,
+    unusable: TlsFileError,
+  });
+  const options = {
+    get settings() {
+      return present();
+    },
+    advice: ADVICE,
+    examines: true,
+  };
+  return { ...platform, network: tlsNetwork(platform, options) };
+}
+
+function readChecked(platform: Platform, files: TlsFiles, keyOption: string): TlsClientSettings {
   const settings = readFiles(platform, files);
   try {
     platform.tls.check(settings);
@@ -67,7 +96,7 @@ export function withTlsFiles(platform: Platform, files: TlsFiles | null, keyOpti
     const option = error.part === 'private key' ? keyOption : OPTIONS[error.part];
     throw new TlsFileError(`${option}: ${error.message}`);
   }
-  return { ...platform, network: tlsNetwork(platform, { settings, advice: ADVICE, examines: true }) };
+  return settings;
 }
 
 function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {

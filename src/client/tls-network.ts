@@ -9,6 +9,7 @@ import { speaks } from './peer-protocol.js';
 export type TlsAdvice = Readonly<Partial<Record<TlsProblem, string>>>;
 
 interface TlsNetworkOptions {
+  /** Read for each connection. */
   readonly settings: TlsClientSettings;
   readonly advice?: TlsAdvice;
   /**

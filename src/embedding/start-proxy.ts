@@ -1,5 +1,6 @@
 /** Starts a proxy inside a program that imports this package. It installs no signal handler and writes no output by itself. */
 import type { HostAndPort } from '../client/address.js';
+import { passwordOption } from '../client/credentials.js';
 import { DISCOVERY_OPTIONS } from '../client/discovery.js';
 import { addresses, readOptions, text, wholeNumber, yesOrNo, type OptionReaders } from '../client/options.js';
 import {
@@ -36,9 +37,9 @@ const OPTIONS: OptionReaders<ProxyOptions> = {
   sentinels: addresses,
   name: text,
   masterUsername: text,
-  masterPassword: text,
+  masterPassword: passwordOption,
   sentinelUsername: text,
-  sentinelPassword: text,
+  sentinelPassword: passwordOption,
   optionalLogin: yesOrNo,
   addressMap: DISCOVERY_OPTIONS.addressMap,
   host: text,

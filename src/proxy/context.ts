@@ -1,4 +1,5 @@
 /** The objects that the parts of one proxy share. */
+import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import type { ProxyClient } from './clients/proxy-client.js';
@@ -14,6 +15,8 @@ export interface ProxyContext {
   /** Its network makes the connections to servers, with TLS if they need it. */
   readonly platform: ProxyPlatform;
   readonly settings: CompleteSettings;
+  /** The proxy's own login at the servers. */
+  readonly credentials: Credentials;
   readonly log: Logger;
   readonly counters: ProxyCounters;
   readonly memory: MemoryAccount;

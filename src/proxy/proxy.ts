@@ -1,5 +1,6 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
+import { credentialsFromText } from '../client/credentials.js';
 import type { Logger } from '../log/logger.js';
 import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
@@ -47,6 +48,11 @@ export class Proxy {
     this.context = {
       platform,
       settings: withDefaults(settings),
+      credentials: credentialsFromText(
+        settings.masterUsername,
+        settings.masterPassword,
+        settings.optionalLogin,
+      ),
       log,
       counters: this.counters,
       memory: { usedBytes: 0 },
@@ -64,6 +70,11 @@ export class Proxy {
   /** The master that clients use; null while there is none. */
   get master(): HostAndPort | null {
     return this.masterRoute.master;
+  }
+
+  /** Whether a new client would be served. */
+  get isReady(): boolean {
+    return this.phase === 'running' && this.address !== null && this.master !== null;
   }
 
   /** Calls back when the ports are open. Commands that arrive before a master is known wait for it. */

@@ -1,5 +1,6 @@
 /** The settings of a proxy. */
 import type { AddressMap, HostAndPort } from '../client/address.js';
+import type { Password } from '../client/credentials.js';
 import type { TlsServerSettings } from '../platform/tls.js';
 
 /** Names and passwords are text, and are sent as UTF-8. */
@@ -10,9 +11,9 @@ export interface ProxyBasics {
   readonly name: string;
   /** The login of the proxy's own connections to the servers. Clients log in by themselves. */
   readonly masterUsername?: string;
-  readonly masterPassword?: string;
+  readonly masterPassword?: Password;
   readonly sentinelUsername?: string;
-  readonly sentinelPassword?: string;
+  readonly sentinelPassword?: Password;
   /** Servers and sentinels that need no login may refuse these logins. Default: false. */
   readonly optionalLogin?: boolean;
   /** Translates announced addresses to addresses that the proxy can reach. */

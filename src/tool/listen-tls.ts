@@ -1,6 +1,7 @@
 /** The options for TLS between clients and `vedette proxy` or `watch`. Files that are replaced are used from the next connection on. */
 import type { Command } from 'commander';
 import { TlsFileError } from '../client/tls-files.js';
+import { watchFiles } from '../client/watched-files.js';
 import type { Logger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
@@ -32,22 +33,8 @@ export function listenTlsFor(
   }
   // One file may have the certificate and the key.
   const paths = [listenCert, listenKey ?? listenCert, ...(listenCacert === undefined ? [] : [listenCacert])];
-  const versionOfFiles = (): string => paths.map((path) => platform.disk.versionSync(path)).join(' ');
-  let version = versionOfFiles();
-  let settings = readSettings(platform, paths);
-  return () => {
-    const present = versionOfFiles();
-    if (present === version) return settings;
-    version = present;
-    try {
-      settings = readSettings(platform, paths);
-      log.notice(`Using the changed certificate ${listenCert}`);
-    } catch (error) {
-      if (!(error instanceof TlsFileError)) throw error;
-      log.warning(`Keeping the former certificate: ${error.message}`);
-    }
-    return settings;
-  };
+  const read = (): TlsServerSettings => readSettings(platform, paths);
+  return watchFiles(platform.disk, log, { paths, name: 'certificate', read, unusable: TlsFileError });
 }
 
 function readSettings({ disk, tls }: Platform, paths: readonly string[]): TlsServerSettings {

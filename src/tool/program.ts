@@ -8,6 +8,7 @@ import { SLOT_COUNT } from '../resp/key-slot.js';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
+import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { findEngines } from './compare/engines.js';
 import { discover, discoverCluster } from './discover.js';
@@ -84,8 +85,9 @@ export async function runVedette(
   addTlsOptions(addLoginOptions(discoverCommand)).action(async (flags: DiscoverFlags, command: Command) => {
     const screen = screenFor(flags);
     const watch = flags.watch ?? false;
-    const machine = platformFor(platform, flags);
-    const logins = new LoginSource(platform, flags).read();
+    const log = changeLog(platform);
+    const machine = platformFor(platform, flags, log);
+    const logins = new LoginSource(platform, flags).watch(log);
     if (flags.cluster !== undefined) {
       const options = {
         nodes: flags.cluster,

@@ -2,6 +2,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { loginOptions, LoginSource, type LoginFlags, type Logins } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
+import type { Password } from '../client/credentials.js';
 import { parseMemorySize } from '../config/memory-units.js';
 import { createLogger, type LogFormat, type LogLevel } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
@@ -79,7 +80,9 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     )
     .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
   addLoginOptions(command);
-  addSiteOptions(command.option('--metrics-port <port>', 'serve /metrics by HTTP', portNumber));
+  addSiteOptions(
+    command.option('--metrics-port <port>', 'serve /live, /ready and /metrics by HTTP', portNumber),
+  );
   addListenTlsOptions(addTlsOptions(command)).action((flags: ProxyFlags) => run(platform, flags, command));
 }
 
@@ -87,29 +90,25 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
   const logins = new LoginSource(platform, flags, 'VEDETTE_PASSWORD');
   const settings = {
-    ...settingsOf(flags, logins.read(), command),
+    ...settingsOf(flags, logins.watch(log), command),
     listenTls: listenTlsFor(platform, flags, log),
   };
-  const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags) : platform, settings, log);
+  const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags, log) : platform, settings, log);
   const site =
     flags.metricsPort === undefined
       ? null
-      : await listenAs(
-          platform,
-          flags,
-          flags.metricsPort,
-          (await import('./proxy-metrics.js')).metricsOf(proxy.counters),
-        );
+      : await listenAs(platform, flags, flags.metricsPort, (await import('./proxy-site.js')).routesOf(proxy));
   const error = await new Promise<ProxyError | null>((resolve) => {
     let isStopping = false;
-    onAskedToEnd(platform, (signal) => {
+    const end = (signal: NodeJS.Signals): void => {
       log.notice(
         `Received ${signal}: ${isStopping ? 'closing all connections' : 'letting the commands in flight finish'}`,
       );
       if (isStopping) proxy.disconnectClients();
       isStopping = true;
       proxy.stop(() => resolve(null));
-    });
+    };
+    onAskedToEnd(platform, end, () => log.notice('Received SIGHUP: going on'));
     proxy.start((startError) => {
       if (startError !== null) resolve(startError);
     });
@@ -118,7 +117,7 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
   if (error !== null) command.error(`vedette: ${error.message}`);
 }
 
-function settingsOf(flags: ProxyFlags, logins: Logins, command: Command): ProxySettings {
+function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Command): ProxySettings {
   if (flags.cluster !== undefined) {
     command.error(
       'error: the proxy does not support clusters. It works with Sentinel groups; in a cluster, use a cluster client',

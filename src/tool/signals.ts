@@ -1,7 +1,6 @@
 /** The signals that ask a command of `vedette` to end. */
 import type { Platform } from '../platform/platform.js';
 
-const ENDING_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const SIGNAL_STATUS = 128;
 const SIGNAL_NUMBERS: Readonly<Partial<Record<NodeJS.Signals, number>>> = {
   SIGHUP: 1,
@@ -20,20 +19,26 @@ export function statusOfSignal(signal: NodeJS.Signals): number {
 /**
  * Calls back at each signal that asks this process to end. Returns a function that stops listening. The end of the
  * package manager that runs this process as a script counts as SIGHUP.
+ * @param onHangUp gets a real SIGHUP instead. A service outlives its terminal and the rotation of its log.
  */
 export function onAskedToEnd(
   platform: Pick<Platform, 'processes'>,
   callback: (signal: NodeJS.Signals) => void,
+  onHangUp = (): void => callback('SIGHUP'),
 ): () => void {
   const { processes } = platform;
-  const stops = ENDING_SIGNALS.map((signal) => processes.onSignal(signal, () => callback(signal)));
-  stops.push(processes.onScriptAbandoned(() => callback('SIGHUP')));
+  const stops = [
+    processes.onSignal('SIGINT', () => callback('SIGINT')),
+    processes.onSignal('SIGTERM', () => callback('SIGTERM')),
+    processes.onSignal('SIGHUP', onHangUp),
+    processes.onScriptAbandoned(() => callback('SIGHUP')),
+  ];
   return () => stops.forEach((stop) => stop());
 }
 
 /** Resolves at the first such signal. Later signals have no effect, because they must not interrupt the cleanup. */
-export function untilAskedToEnd(platform: Pick<Platform, 'processes'>): Promise<void> {
+export function untilAskedToEnd(platform: Pick<Platform, 'processes'>, onHangUp?: () => void): Promise<void> {
   return new Promise((resolve) => {
-    onAskedToEnd(platform, () => resolve());
+    onAskedToEnd(platform, () => resolve(), onHangUp);
   });
 }

@@ -2,9 +2,10 @@
 import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
-import { credentialsFromText } from '../client/connection.js';
+import { credentialsFromText } from '../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
+import { changeLog } from './change-log.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
@@ -43,7 +44,8 @@ export function addTargetOptions(command: Command): Command {
 export function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Access {
   const seeds =
     flags.cluster ?? flags.sentinel ?? command.error('error: --sentinel or --cluster must be given');
-  const { server, sentinel } = new LoginSource(platform, flags).read();
+  const log = changeLog(platform);
+  const { server, sentinel } = new LoginSource(platform, flags).watch(log);
   const target: Target = {
     mode: flags.cluster === undefined ? 'sentinel' : 'cluster',
     seeds,
@@ -53,7 +55,7 @@ export function accessFrom(platform: Platform, flags: TargetFlags, command: Comm
     timeoutMs: flags.timeout,
   };
   const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
-  return { machine: platformFor(platform, flags), target, cli };
+  return { machine: platformFor(platform, flags, log), target, cli };
 }
 
 function cliOptions({ tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags): string[] {

@@ -1,6 +1,7 @@
 /** The TLS options of `vedette discover`. They are those of vedette-cli, except that `--key` is a key of the cluster. */
 import type { Command } from 'commander';
 import { withTlsFiles } from '../client/tls-files.js';
+import type { ChangeLog } from '../client/watched-files.js';
 import type { Platform } from '../platform/platform.js';
 
 export interface TlsFlags {
@@ -25,7 +26,7 @@ export function addTlsOptions(command: Command): Command {
 }
 
 /** The platform for connections to servers. @throws TlsFileError */
-export function platformFor(platform: Platform, flags: TlsFlags): Platform {
+export function platformFor(platform: Platform, flags: TlsFlags, log?: ChangeLog): Platform {
   if (flags.tls !== true) return withTlsFiles(platform, null);
   const files = {
     caFile: flags.cacert,
@@ -35,5 +36,5 @@ export function platformFor(platform: Platform, flags: TlsFlags): Platform {
     serverName: flags.sni,
     isUnchecked: flags.insecure,
   };
-  return withTlsFiles(platform, files, '--cert-key');
+  return withTlsFiles(platform, files, '--cert-key', log);
 }

@@ -54,11 +54,21 @@ describe('the source of a password', () => {
     expect(read({ ...both, VEDETTE_PASSWORD: '' }).server.password).toBe('redis');
   });
 
-  test('a second reading gives the new password of a file', () => {
-    const source = new LoginSource(machineWith({}), { sentinelPasswordFile: fileWith('rotated', 'one') });
-    expect(source.read().sentinel.password).toBe('one');
-    expect(source.files).toEqual([fileWith('rotated', 'two')]);
-    expect(source.read().sentinel.password).toBe('two');
+  test('a watched password follows its file, and stays while the file is missing', () => {
+    const lines: string[] = [];
+    const log = { notice: (line: string) => lines.push(line), warning: (line: string) => lines.push(line) };
+    const path = fileWith('rotated', 'one');
+    const source = new LoginSource(machineWith({}), { sentinelPasswordFile: path });
+    const password = source.watch(log).sentinel.password as () => string;
+    expect(password()).toBe('one');
+    rmSync(path);
+    expect(password()).toBe('one');
+    fileWith('rotated', 'second');
+    expect([password(), password()]).toEqual(['second', 'second']);
+    expect(lines).toEqual([
+      expect.stringContaining('Keeping the former password'),
+      `Using the changed password: ${path}`,
+    ]);
   });
 });
 

@@ -5,7 +5,7 @@
  * The request for the remaining keys follows the last batch directly, because the source executes commands in order.
  */
 import { rangesOf } from '../../client/cluster-nodes.js';
-import type { Credentials } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Clock } from '../../platform/platform.js';
 import { BatchSize } from './batch-size.js';

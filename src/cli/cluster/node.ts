@@ -1,7 +1,8 @@
 /** A node of the cluster: its connection and the state that it reported. */
 import { formatAddress } from '../../client/address.js';
 import { parseNodeLine, rangesOf, type NodeAddress, type NodeView } from '../../client/cluster-nodes.js';
-import { ClientConnection, type ClientPlatform, type Credentials } from '../../client/connection.js';
+import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { systemErrorText } from '../../platform/system-errors.js';

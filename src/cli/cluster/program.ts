@@ -1,5 +1,5 @@
 /** Runs `vedette-cli --cluster`, from the subcommand to the exit status. */
-import type { Credentials } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import type { Platform } from '../../platform/platform.js';
 import { takesEscapeCodes, type Terminal } from '../../platform/terminal.js';
 import type { ClusterCommandLine } from './command-line.js';

@@ -1,6 +1,6 @@
 /** Saves a node's snapshot to a file. It uses SYNC, like a replica. */
 import { formatAddress } from '../../client/address.js';
-import type { Credentials } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import type { Platform } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { PayloadFrame } from '../../replication/payload-framing.js';

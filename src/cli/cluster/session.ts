@@ -1,5 +1,5 @@
 /** The context of all subcommands of the cluster manager. */
-import type { Credentials } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import type { ClusterOptions } from './command-line.js';

@@ -1,5 +1,6 @@
 /** The connection to one member, and its latest reading. A member that does not reply delays no other probe. */
-import { ClientConnection, type ClientPlatform, type Credentials } from '../../client/connection.js';
+import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { isError } from '../../platform/is-error.js';

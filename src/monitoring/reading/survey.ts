@@ -1,7 +1,7 @@
 /** Finds the members of a topology from a few addresses, and keeps a probe for each of them. */
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import type { Credentials } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
 import { addressIn } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type { Answer, MemberKind, Mode, Reading, Readings } from './reading.js';

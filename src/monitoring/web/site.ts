@@ -20,6 +20,9 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
+/** These paths tell no details, and the probes of load balancers and of Kubernetes have neither a password nor a known host name. */
+const PROBES: ReadonlySet<string> = new Set(['/live', '/ready']);
+
 export function respond(
   status: number,
   body: HttpResponse['body'],
@@ -39,7 +42,7 @@ export async function openSite(
 ): Promise<HttpListener & { url: string }> {
   const scheme = options.tls === null ? 'http' : 'https';
   const listener = await listenForHttp(options, async (request) => {
-    const refusal = refusalOf(request, options, hash);
+    const refusal = PROBES.has(request.target) ? null : refusalOf(request, options, hash);
     if (refusal !== null) return refusal;
     const url = `${scheme}://site${request.target}`;
     return URL.canParse(url) ? route(new URL(url), request.method) : respond(400, 'Bad path\n');

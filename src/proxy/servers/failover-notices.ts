@@ -3,7 +3,8 @@
  * The notices only make a failover smoother. The discovery finds the master without them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { credentialsFromText, type ClientPlatform } from '../../client/connection.js';
+import type { ClientPlatform } from '../../client/connection.js';
+import { credentialsFromText } from '../../client/credentials.js';
 import { FailoverSubscriptions } from '../../client/failover-subscriptions.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { ProxyContext } from '../context.js';

@@ -24,6 +24,8 @@ const DISCOVERY_RETRY_MS = 100;
 const LONGEST_HOLD_MS = 3000;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const RETIREMENT_MS = 2000;
+/** Members that get a new address at each start must not fill the memory. */
+const MOST_MEMBERS = 64;
 
 export interface MasterRouteOwner {
   onChange(): void;
@@ -39,11 +41,9 @@ export class MasterRoute implements Route, ServerWatcher {
   private server: WatchedServer | null = null;
   /** Whether the former master has named {@link server}, and the sentinels have not yet. */
   private isFollowing = false;
-  /** The masters of this group and the replicas that they have reported, by their reachable addresses. */
+  /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
   private readonly retired = new Map<WatchedServer, Timer>();
-  /** The last master that the sentinels have named, in their words. */
-  private announced: HostAndPort | null = null;
   /** How often {@link server} has reported that it is a replica. */
   private replicaReports = 0;
   private hold: Timer | null = null;
@@ -79,10 +79,7 @@ export class MasterRoute implements Route, ServerWatcher {
         retryDelayMs: DISCOVERY_RETRY_MS,
       },
     );
-    this.discovery.on('master', ({ address, announced }) => {
-      this.announced = announced;
-      this.use(address, false);
-    });
+    this.discovery.on('master', ({ address }) => this.use(address, false));
     this.discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
     this.discovery.on('unresolved', (error) => {
       this.discoveryProblem = `${error.message}.`;
@@ -143,7 +140,7 @@ export class MasterRoute implements Route, ServerWatcher {
   onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void {
     if (server !== this.server) return;
     if (report.role === 'master') {
-      for (const replica of report.replicas) this.members.add(formatAddress(this.toReachable(replica)));
+      for (const replica of report.replicas) this.noteMember(this.toReachable(replica));
       this.owner.onMasterReport(server, report, askedAtMs);
     } else if (this.isSuccessor(server, this.toReachable(report.master))) {
       this.use(this.toReachable(report.master), true);
@@ -161,6 +158,14 @@ export class MasterRoute implements Route, ServerWatcher {
     return isSure && !this.isHolding && this.members.has(formatAddress(address));
   }
 
+  private noteMember(address: HostAndPort): void {
+    const { members } = this;
+    const name = formatAddress(address);
+    members.delete(name);
+    members.add(name);
+    for (const oldest of members) if (members.size > MOST_MEMBERS) members.delete(oldest);
+  }
+
   private isNamed(): boolean {
     return this.isFollowing || this.discovery.master !== null;
   }
@@ -171,7 +176,7 @@ export class MasterRoute implements Route, ServerWatcher {
 
   private use(address: HostAndPort, isFollowing: boolean): void {
     this.isFollowing = isFollowing;
-    this.members.add(formatAddress(address));
+    this.noteMember(address);
     this.notices.update();
     if (this.server !== null && sameAddress(this.server.address, address)) {
       this.server.recheck(() => undefined);
@@ -204,8 +209,9 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   private beginHold(master: HostAndPort): void {
-    // A sentinel that has not heard of the last failover may begin one for the former master.
-    if (this.hold !== null || this.announced === null || !sameAddress(this.announced, master)) return;
+    // A sentinel that has not heard of the last failover or hand-over may begin one for the former master.
+    const isInUse = this.server !== null && sameAddress(this.server.address, this.toReachable(master));
+    if (this.hold !== null || !isInUse) return;
     this.hold = this.context.platform.timers.after(LONGEST_HOLD_MS, () => this.endHold());
     this.update();
   }

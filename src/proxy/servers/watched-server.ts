@@ -3,7 +3,7 @@
  * and interrupts blocked commands. It never carries a client's command, because it has the proxy's login.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { ClientConnection, credentialsFromText } from '../../client/connection.js';
+import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -109,10 +109,10 @@ export class WatchedServer {
   }
 
   private connect(): ClientConnection {
-    const { platform, settings } = this.context;
+    const { platform, credentials } = this.context;
     const connection = new ClientConnection(platform, {
       address: this.address,
-      ...credentialsFromText(settings.masterUsername, settings.masterPassword, settings.optionalLogin),
+      ...credentials,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       callTimeoutMs: REPLY_TIMEOUT_MS,
     });

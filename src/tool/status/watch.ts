@@ -14,7 +14,7 @@ export async function watch(
   port: number,
 ): Promise<number> {
   const monitor = new Monitor(machine, target, cli);
-  const ending = untilAskedToEnd(machine);
+  const ending = untilAskedToEnd(machine, () => undefined);
   try {
     await monitor.start();
     const site = await listenAs(machine, flags, port, routesOf(machine, monitor, null));

@@ -13,7 +13,7 @@ import {
   type SentinelTopology,
 } from '../../../src/topologies/sentinel-topology.js';
 import { exampleOf, GuideProject, shellBlocks } from '../../support/documentation.js';
-import { freePort } from '../../support/ports.js';
+import { freePort, freePorts } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';
 
@@ -70,6 +70,41 @@ describe('the examples of the page', () => {
     const replies = await new RawClient(port).pipeline('PING', 'AUTH secret', 'PING');
     expect(replies).toEqual([{ text: expect.stringMatching(/^NOAUTH/) }, 'OK', 'PONG']);
   });
+});
+
+test('a proxy outlives SIGHUP and a rotation of its password, and its health routes follow the master', async () => {
+  const group = await startSentinelTopology({
+    replicas: 1,
+    sentinels: 3,
+    directives: ['user proxy on >first +role +info +script|load +client|unblock'],
+  });
+  onTestFinished(() => group.stop());
+  const [port, httpPort] = await freePorts(2);
+  const proxy = await startCommand(
+    `vedette proxy --sentinel 127.0.0.1:${group.sentinels[0].port} --port ${port} --metrics-port ${httpPort}` +
+      ` --http-password page --user proxy --password-file ${project.write('rotated', 'first\n')}`,
+  );
+  const statusOf = async (path: string) => (await fetch(`http://127.0.0.1:${httpPort}${path}`)).status;
+  const metrics = async () =>
+    (
+      await fetch(`http://127.0.0.1:${httpPort}/metrics`, { headers: { authorization: 'Bearer page' } })
+    ).text();
+  const client = new RawClient(port);
+  expect(await client.pipeline('INCR n', 'WAIT 1 0')).toEqual([1, 1]);
+  expect(await Promise.all(['/live', '/ready', '/metrics'].map(statusOf))).toEqual([200, 200, 401]);
+  expect(await metrics()).toContain('vedette_proxy_has_master 1');
+
+  proxy.kill('SIGHUP');
+  project.write('rotated', 'second\n');
+  const [master, replica] = group.servers;
+  await new RawClient(replica.port).pipeline('ACL SETUSER proxy >second <first');
+  await master.kill();
+  expect(await client.pipeline('INCR n')).toEqual([2]);
+
+  await replica.kill();
+  await expect.poll(() => statusOf('/ready'), PATIENTLY).toBe(503);
+  expect(await statusOf('/live')).toBe(200);
+  expect(await metrics()).toContain('vedette_proxy_has_master 0');
 });
 
 test('--cluster says that clusters are not supported', async () => {

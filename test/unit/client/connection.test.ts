@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/client/address.js';
 import { ClientConnection, type ConnectionOptions } from '../../../src/client/connection.js';
+import { credentialsFromText } from '../../../src/client/credentials.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { MasterDiscoveryWorld } from './master-discovery-world.js';
 
@@ -55,6 +56,24 @@ describe('setting up a connection', () => {
     scene.advance(10);
     expect(told).toEqual(['failed WRONGPASS', 'close WRONGPASS']);
   });
+
+  test.each([
+    ['new', ['ready', '"PONG"'], ['AUTH new', 'PING']],
+    ['old', ['ready', '"PONG"'], ['AUTH new', 'AUTH old', 'PING']],
+    ['other', ['failed WRONGPASS', 'close WRONGPASS'], ['AUTH new', 'AUTH old', 'PING']],
+  ])(
+    'after a change of the password, the former one is tried second (the server has: %s)',
+    (password, events, received) => {
+      let present = 'old';
+      const credentials = credentialsFromText(undefined, () => present);
+      expect({ ...credentials }).toEqual({ password: 'old' });
+      present = 'new';
+      const { scene, told, ask } = open(credentials, ({ a }) => (a.password = password));
+      ask('PING');
+      scene.advance(20);
+      expect([told, scene.a.program.received]).toEqual([events, received]);
+    },
+  );
 
   test('a refused database closes the connection', () => {
     const { scene, told } = open({ database: 3 });

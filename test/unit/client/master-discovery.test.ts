@@ -227,7 +227,9 @@ describe('sentinels that are set up anew', () => {
     const scene = new MasterDiscoveryWorld();
     scene.b.role = 'master';
     for (const sentinel of scene.sentinels) sentinel.switchTo(scene.b, 3);
-    const discovery = scene.started({ sentinels: configured.map((index) => scene.sentinels[index]!.address) });
+    const discovery = scene.started({
+      sentinels: configured.map((index) => scene.sentinels[index]!.address),
+    });
     expect(scene.heard()).toEqual(['master server-b']);
     return { scene, discovery };
   }
@@ -260,7 +262,9 @@ describe('sentinels that are set up anew', () => {
   test('sentinels at other addresses are found through the one configured address', () => {
     const { scene, discovery } = afterFailovers([0]);
     const [first, ...gone] = scene.sentinels;
-    const added = [4, 5].map((number) => new ScriptedSentinel(scene.world.createProcess(`sentinel-${number}`), scene.a));
+    const added = [4, 5].map(
+      (number) => new ScriptedSentinel(scene.world.createProcess(`sentinel-${number}`), scene.a),
+    );
     for (const sentinel of gone) sentinel.process.kill();
     first!.setUpAnew(scene.a);
     first!.others = added;
@@ -282,16 +286,19 @@ describe('sentinels that are set up anew', () => {
     expect(discovery.master?.address).toEqual(scene.b.address);
   });
 
-  test.each([[[0, 1, 2]], [[0]]])('one of three never wins, also when it is the last one alive (configured: %j)', (configured) => {
-    const { scene, discovery } = afterFailovers(configured);
-    const [fresh, ...others] = scene.sentinels;
-    fresh!.setUpAnew(scene.a);
-    fresh!.others = [];
-    for (const member of [...others, scene.b]) member.process.kill();
-    scene.advance(60_000);
-    expect(discovery.master).toBeNull();
-    expect(scene.told).not.toContain('master server-a');
-  });
+  test.each([[[0, 1, 2]], [[0]]])(
+    'one of three never wins, also when it is the last one alive (configured: %j)',
+    (configured) => {
+      const { scene, discovery } = afterFailovers(configured);
+      const [fresh, ...others] = scene.sentinels;
+      fresh!.setUpAnew(scene.a);
+      fresh!.others = [];
+      for (const member of [...others, scene.b]) member.process.kill();
+      scene.advance(60_000);
+      expect(discovery.master).toBeNull();
+      expect(scene.told).not.toContain('master server-a');
+    },
+  );
 
   test('a sentinel that is left over from the former set-up does not win with its greater epoch', () => {
     const { scene, discovery } = afterFailovers();

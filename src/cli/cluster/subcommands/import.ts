@@ -1,6 +1,6 @@
 /** `import`: moves the keys of a standalone server into the cluster, with MIGRATE at that server. */
 import { ReplyError } from '../../../client/reply.js';
-import type { Credentials } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
 import { readPassword } from '../../password.js';
 import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';

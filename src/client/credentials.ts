@@ -1,0 +1,52 @@
+/** The login of a connection. Its password may change while the program runs. */
+import { bytesFromText } from '../resp/ascii.js';
+import type { OptionReader } from './options.js';
+
+/** Text, or a function that gives the present password. The function is called for each new connection. */
+export type Password = string | (() => string | undefined);
+
+/** Bytes. The passwords must be read anew for each connection. */
+export interface Credentials {
+  /** When absent, AUTH has one argument and authenticates the default user. */
+  readonly username?: string;
+  /** When absent, no AUTH is sent. */
+  readonly password?: string;
+  /** Tried if `password` is refused, because servers learn a new password at different times. */
+  readonly formerPassword?: string;
+  /** A server that serves this client without a login may refuse the login. */
+  readonly isOptional?: true;
+}
+
+export const passwordOption: OptionReader<Password> = {
+  expected: 'text or a function',
+  read: (given) =>
+    typeof given === 'string' || typeof given === 'function' ? (given as Password) : undefined,
+};
+
+/** Converts text to credentials in UTF-8. */
+export function credentialsFromText(
+  username: string | undefined,
+  password: Password | undefined,
+  isOptional = false,
+): Credentials {
+  if (password === undefined) return {};
+  const rest = {
+    ...(username === undefined ? {} : { username: bytesFromText(username) }),
+    ...(isOptional ? { isOptional } : {}),
+  };
+  if (typeof password === 'string') return { ...rest, password: bytesFromText(password) };
+  let present: string | undefined;
+  let former: string | undefined;
+  return {
+    ...rest,
+    get password() {
+      const text = password();
+      const bytes = text === undefined ? present : bytesFromText(text);
+      if (bytes !== present) [former, present] = [present, bytes];
+      return present;
+    },
+    get formerPassword() {
+      return former;
+    },
+  };
+}

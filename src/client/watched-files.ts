@@ -1,0 +1,42 @@
+/** Secrets and certificates in files that are replaced while a program runs. */
+import type { Logger } from '../log/logger.js';
+import type { Disk } from '../platform/platform.js';
+
+export type ChangeLog = Pick<Logger, 'notice' | 'warning'>;
+
+export interface WatchedFiles<Value> {
+  readonly paths: readonly string[];
+  /** The subject of the log's lines, such as `certificate`. */
+  readonly name: string;
+  read(): Value;
+  /** The class of the errors that {@link read} throws for files that cannot be used. */
+  readonly unusable: abstract new (...args: never[]) => Error;
+}
+
+/**
+ * Reads the files, and returns a function that gives their present value. Changed files that cannot be used leave the former
+ * value in place, because a tool may be in the middle of replacing them.
+ * @throws the error of the first reading
+ */
+export function watchFiles<Value>(
+  disk: Pick<Disk, 'versionSync'>,
+  log: ChangeLog,
+  files: WatchedFiles<Value>,
+): () => Value {
+  const versionOfFiles = (): string => files.paths.map((path) => disk.versionSync(path)).join(' ');
+  let version = versionOfFiles();
+  let value = files.read();
+  return () => {
+    const present = versionOfFiles();
+    if (present === version) return value;
+    version = present;
+    try {
+      value = files.read();
+      log.notice(`Using the changed ${files.name}: ${[...new Set(files.paths)].join(', ')}`);
+    } catch (error) {
+      if (!(error instanceof files.unusable)) throw error;
+      log.warning(`Keeping the former ${files.name}: ${error.message}`);
+    }
+    return value;
+  };
+}
