@@ -1,6 +1,7 @@
 /**
  * Writes the files of this version to test/compatibility/VERSION/, with a description of their contents: a snapshot, an
- * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs.
+ * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs and
+ * released-extensions.mjs.
  * `npm run release:record` runs it for a release. A test opens the files with every later version.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,11 +9,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startCluster, startSentinelTopology, startServer } from '../dist/index.js';
+import { FAR_FUTURE_MS, recordDialect, recordSessions } from './released-extensions.mjs';
 import { recordDurableGroup, recordImport, recordReplication, until } from './released-groups.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-/** The year 2100, so that the keys have not expired when a later version reads the files. */
-const FAR_FUTURE_MS = 4_102_444_800_000;
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const target = join(ROOT, 'test', 'compatibility', version);
@@ -27,6 +27,9 @@ try {
     replication: await recordReplication(...folders('replication')),
     durable: await recordDurableGroup(...folders('durable')),
     import: await recordImport(...folders('import')),
+    'redis-dialect': await recordDialect(...folders('redis-dialect'), 'redis'),
+    'valkey-dialect': await recordDialect(...folders('valkey-dialect'), 'valkey'),
+    sessions: await recordSessions(...folders('sessions')),
   };
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 1)}\n`);
 } finally {

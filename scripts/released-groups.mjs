@@ -132,7 +132,7 @@ function copyMembers(work, target, members) {
   }
 }
 
-async function hasCompleteLog(server) {
+export async function hasCompleteLog(server) {
   const fields = ['aof_rewrite_in_progress', 'aof_rewrite_scheduled'];
   return (await Promise.all(fields.map((field) => info(server, field)))).every((value) => value === '0');
 }

@@ -22,6 +22,10 @@ const HELP_COMMANDS = [
   ['vedette', 'up', 'cluster', '--help'],
   ['vedette', 'compare', '--help'],
   ['vedette', 'discover', '--help'],
+  ['vedette', 'proxy', '--help'],
+  ['vedette', 'status', '--help'],
+  ['vedette', 'history', '--help'],
+  ['vedette', 'watch', '--help'],
   ['vedette-cli', '--help'],
   ['vedette-cli', '--cluster', 'help'],
   ['vedette-check-rdb', '--help'],
@@ -113,10 +117,13 @@ function describeExecutables() {
 }
 
 async function describeServer() {
+  // A pattern does not match hidden directives.
+  const { DIRECTIVES } = await import('../dist/config/directives/index.js');
+  const allDirectives = `CONFIG GET * ${Object.keys(DIRECTIVES).join(' ')}`;
   return withInstance([], async (ask) => ({
     commands: describeCommands(await ask('COMMAND')),
-    directives: (await ask('CONFIG GET *')).filter((_, index) => index % 2 === 0).sort(),
-    infoFields: infoFields(await ask('INFO everything')),
+    directives: (await ask(allDirectives)).filter((_, index) => index % 2 === 0).sort(),
+    infoFields: infoFields(await ask('INFO everything sessions')),
   }));
 }
 
