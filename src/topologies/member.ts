@@ -36,6 +36,13 @@ export interface MemberOptions {
   readonly directory: string;
   /** The initial configuration. Servers and sentinels rewrite the file. */
   readonly configuration: readonly string[];
+  /**
+   * A program with its arguments, in the place of the engine and the configuration file. It has started when it accepts
+   * connections, because it may want a password or be no server.
+   */
+  readonly command?: readonly [program: string, ...args: string[]];
+  /** Further environment variables of the process. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export type MemberState = 'running' | 'paused' | 'down';
@@ -83,7 +90,8 @@ export class Member extends EventEmitter<MemberEvents> {
     this.directory = options.directory;
     this.configurationFile = `${options.directory}/${CONFIGURATION_FILE}`;
     this.logFile = `${options.directory}/${LOG_FILE}`;
-    this.writeConfiguration();
+    if (options.command === undefined) this.writeConfiguration();
+    else platform.disk.makeDirectorySync(this.directory);
   }
 
   get state(): MemberState {
@@ -110,11 +118,13 @@ export class Member extends EventEmitter<MemberEvents> {
   async start(limitMs: number): Promise<void> {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.output = '';
-    const program = programOf(this.engine, this.role);
+    const { command, environment } = this.options;
+    const [program, ...args] = command ?? [programOf(this.engine, this.role), this.configurationFile];
     this.child = this.platform.processes.spawn(
       program,
-      [this.configurationFile],
+      args,
       {
+        ...(environment === undefined ? {} : { environment }),
         workingDirectory: this.directory,
         detached: this.options.ownSession ?? false,
         ...this.options.guard?.options,
@@ -225,6 +235,10 @@ export class Member extends EventEmitter<MemberEvents> {
   /** Null once this member's process replies at its address. Another program may use the port. */
   private async answerProblem(): Promise<string | null> {
     if (this.child === null) throw this.notStarted();
+    if (this.options.command !== undefined) {
+      (await this.openConnection()).close();
+      return null;
+    }
     const processId = await this.info('process_id', 'server');
     if (this.child === null) throw this.notStarted();
     if (processId === String(this.child.pid)) return this.loadingProblem();
@@ -239,7 +253,8 @@ export class Member extends EventEmitter<MemberEvents> {
 
   private notStarted(): LabError {
     const said = `${this.output}\n${this.readLog()}`.trim().slice(-KEPT_OUTPUT_LENGTH);
-    return new LabError('NOT_STARTED', `${this.name} (${nameOfEngine(this.engine)}) ended at once:\n${said}`);
+    const program = this.options.command?.[0] ?? nameOfEngine(this.engine);
+    return new LabError('NOT_STARTED', `${this.name} (${program}) ended at once:\n${said}`);
   }
 
   private keepOutput(text: string): void {

@@ -15,44 +15,15 @@
  * `--fast` sets cluster-down-when-refused and fast elections, and prints the whole times. The defaults are then
  * `--engines vedette --faults kill --node-timeout 30000`.
  */
-import { parseArgs } from 'node:util';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
-import { createNodePlatform } from '../../dist/platform/node/index.js';
-import {
-  FAILOVER_OPTIONS,
-  inflict,
-  lostWrites,
-  printTrials,
-  runTrials,
-  withFastDefaults,
-} from './support/failover-trials.mjs';
-import { firstWrite, Writer } from './support/write-probe.mjs';
+import { inflict, lostWrites, readFailoverOptions, runTrials } from './support/failover-trials.mjs';
+import { platform } from './support/harness.mjs';
+import { firstWrite, tagOf, Writer } from './support/write-probe.mjs';
 
-const { values: options } = parseArgs({
-  options: withFastDefaults('node-timeout', {
-    ...FAILOVER_OPTIONS,
-    'node-timeout': { type: 'string', default: '1000' },
-    'election-delay': { type: 'string', default: 'standard' },
-    masters: { type: 'string', default: '3' },
-    replicas: { type: 'string', default: '1' },
-    failing: { type: 'string', default: '1' },
-  }),
-});
-const nodeTimeoutMs = Number(options['node-timeout']);
+const more = { 'election-delay': 'standard', masters: 3, replicas: 1, failing: 1 };
+const options = readFailoverOptions('node-timeout', more);
+const nodeTimeoutMs = options['node-timeout'];
 const electionDelay = options.fast ? 'fast' : options['election-delay'];
-const platform = createNodePlatform();
-
-/** A hash tag for keys in a slot of a master. */
-async function tagOf(master) {
-  const own = await master.call('CLUSTER', 'MYID');
-  const shards = await master.call('CLUSTER', 'SLOTS');
-  const [first, last] = shards.find(([, , [, , id]]) => id === own);
-  for (let number = 0; ; number++) {
-    const tag = `{${number}}`;
-    const slot = await master.call('CLUSTER', 'KEYSLOT', tag);
-    if (slot >= first && slot <= last) return tag;
-  }
-}
 
 function electionDelayMs(replica) {
   const delays = [...replica.readLog().matchAll(/Start of election delayed for (\d+) milliseconds/g)];
@@ -83,10 +54,10 @@ async function recovery({ replicas, tag, writer }, faultAtMs) {
 async function trial(engine, fault) {
   const [program, mode] = engine.split('+');
   const [masterEngine, replicaEngine] = program === 'mixed' ? ['stock', 'vedette'] : [program, program];
-  const masters = Array.from({ length: Number(options.masters) }, () => masterEngine);
+  const masters = Array.from({ length: options.masters }, () => masterEngine);
   const topology = await startClusterTopology(platform, {
     masters,
-    replicas: Array.from({ length: masters.length * Number(options.replicas) }, () => replicaEngine),
+    replicas: Array.from({ length: masters.length * options.replicas }, () => replicaEngine),
     isDurable: mode === 'durable',
     isFast: options.fast,
     nodeTimeoutMs,
@@ -95,7 +66,7 @@ async function trial(engine, fault) {
     for (const node of topology.nodes.filter((each) => each.engine === 'vedette')) {
       await node.call('CONFIG', 'SET', 'cluster-election-delay', electionDelay);
     }
-    const failing = topology.nodes.slice(0, Number(options.failing));
+    const failing = topology.nodes.slice(0, options.failing);
     const shards = await Promise.all(failing.map((master) => observe(topology, master)));
     const faultAtMs = await inflict(fault, ...failing);
     const recoveries = await Promise.all(shards.map((shard) => recovery(shard, faultAtMs)));
@@ -109,9 +80,5 @@ async function trial(engine, fault) {
   }
 }
 
-const results = await runTrials(options, 'without the election delay', trial);
-console.log(
-  `Time to the first acknowledged write on the new master, in ms ${options.fast ? 'with' : 'minus'} cluster-node-timeout (${nodeTimeoutMs}), then`,
-);
-console.log('also minus the election delay. Last: lost acknowledged writes.');
-printTrials(results);
+const title = `${options.fast ? 'with' : 'minus'} cluster-node-timeout (${nodeTimeoutMs})`;
+await runTrials(options, title, 'without the election delay', trial);

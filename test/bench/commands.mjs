@@ -7,10 +7,6 @@
  *     [--rounds 3] [--round-ms 25] [--quick] [--json | --markdown]
  *   npm run bench:commands -- --memory [--only hash,long-stream] [--values 1000000]
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { dataCommands } from '../../dist/commands/index.js';
 import { CaseRunner } from './commands/harness/case-runner.mjs';
 import { MeasuredServer, SETUPS } from './commands/harness/measured-server.mjs';
@@ -19,22 +15,17 @@ import { cpuNsOf, measureInRounds } from './commands/harness/rounds.mjs';
 import { commandCases, commandsWithoutCase } from './commands/index.mjs';
 import { jobCases } from './commands/jobs.mjs';
 import { measureMemory, memoryCases } from './commands/memory.mjs';
-import { OUR_SERVER } from './support/servers.mjs';
+import { readOptions, withPool } from './support/harness.mjs';
 
 /** Enough calls for V8 to record the types that a function sees. */
 const FIRST_USE_REQUESTS = 16;
 const SOCKET_WARM_UP_BATCHES = 15_000;
 
-const text = { type: 'string' };
-const flag = { type: 'boolean', default: false };
-const { values: options } = parseArgs({
-  options: {
-    stock: { ...text, default: 'valkey-server' },
-    ours: { ...text, default: OUR_SERVER },
-    setup: { ...text, default: 'plain' },
-    ...{ group: text, only: text, size: text, pipeline: text, clients: text, keys: text, values: text },
-    ...{ rounds: text, 'round-ms': text, quick: flag, memory: flag, json: flag, markdown: flag },
-  },
+const optional = 'group only size pipeline clients keys values rounds round-ms'.split(' ');
+const options = readOptions({
+  ...Object.fromEntries(optional.map((name) => [name, undefined])),
+  ...{ stock: 'valkey-server', ours: 'vedette', setup: 'plain' },
+  ...{ quick: false, memory: false, json: false, markdown: false },
 });
 
 function numberOption(name, standard, quick = standard) {
@@ -55,22 +46,12 @@ function select(cases, option, namesOf) {
 /** Progress goes to the standard error if the standard output is for another program. */
 const show = (line) => (options.json || options.markdown ? console.error(line) : console.log(line));
 
-async function withServers(setup, clientCount, use) {
-  const root = mkdtempSync(join(tmpdir(), 'vedette-bench-'));
-  const servers = [options.ours, options.stock].map((program) => new MeasuredServer(program, setup));
-  const cleanUp = async () => {
-    await Promise.all(servers.map((server) => server.stop()));
-    rmSync(root, { recursive: true, force: true });
-  };
-  const interrupt = () => cleanUp().then(() => process.exit(1));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  try {
-    for (const server of servers) await server.start(root, clientCount);
-    return await use(servers);
-  } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-    await cleanUp();
-  }
+function withServers(setup, clientCount, use) {
+  return withPool(async (pool) => {
+    const servers = [options.ours, options.stock].map((program) => new MeasuredServer(program, setup));
+    for (const server of servers) await server.start(pool, clientCount);
+    return use(servers);
+  });
 }
 
 async function measureJobs(servers, { open, roundCount, warmUpCount }, timing) {

@@ -11,28 +11,14 @@
  *
  * `--fast` sets down-when-refused, and prints the whole times. The defaults are then `--engines vedette --faults kill --down-after 30000`.
  */
-import { parseArgs } from 'node:util';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
-import { createNodePlatform } from '../../dist/platform/node/index.js';
-import {
-  FAILOVER_OPTIONS,
-  inflict,
-  lostWrites,
-  printTrials,
-  runTrials,
-  withFastDefaults,
-} from './support/failover-trials.mjs';
+import { inflict, lostWrites, readFailoverOptions, runTrials } from './support/failover-trials.mjs';
+import { platform } from './support/harness.mjs';
 import { firstWrite, open, Writer } from './support/write-probe.mjs';
 
-const { values: options } = parseArgs({
-  options: withFastDefaults('down-after', {
-    ...FAILOVER_OPTIONS,
-    'down-after': { type: 'string', default: '1000' },
-  }),
-});
-const downAfterMs = Number(options['down-after']);
+const options = readFailoverOptions('down-after');
+const downAfterMs = options['down-after'];
 const subtractedMs = options.fast ? 0 : downAfterMs;
-const platform = createNodePlatform();
 
 /**
  * Resolves with the time of the first write acknowledged by the server that a sentinel's +switch-master message names.
@@ -67,7 +53,6 @@ async function trial(engine, fault) {
     downAfterMs,
     hasTls: modes.includes('tls'),
     isDurable: modes.includes('durable'),
-    serverDirectives: ['repl-diskless-sync-delay 0', 'save ""'],
   });
   try {
     const [master, ...replicas] = topology.servers;
@@ -93,11 +78,5 @@ async function trial(engine, fault) {
   }
 }
 
-const results = await runTrials(options, 'after +switch-master', trial);
-console.log(
-  `Time to the first acknowledged write on the new master, in ms ${options.fast ? 'with' : 'minus'} down-after (${downAfterMs}): first for a client`,
-);
-console.log(
-  'that polls the replicas, then for one that waits for +switch-master. Last: lost acknowledged writes.',
-);
-printTrials(results);
+const title = `${options.fast ? 'with' : 'minus'} down-after (${downAfterMs})`;
+await runTrials(options, title, 'after +switch-master', trial);

@@ -10,12 +10,11 @@
  *            gigabytes of memory and some minutes
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { performance, PerformanceObserver } from 'node:perf_hooks';
-import { killServer, OUR_SERVER, startServerIn, STOCK_SERVER } from './support/servers.mjs';
+import { readFileSync } from 'node:fs';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Connection } from './support/connection.mjs';
+import { bytesOf, printTable, readOptions, using, withPool } from './support/harness.mjs';
 
 const SMALL = 10_000;
 const LARGE = 1_000_000;
@@ -25,9 +24,7 @@ const BATCH = 500;
 const STALL_BATCH = 200;
 const NOTEWORTHY_MS = 10;
 
-const isHuge = process.argv.includes('--huge');
-const only = process.argv[process.argv.indexOf('--only') + 1] ?? '';
-const wants = (part) => !process.argv.includes('--only') || only === part;
+const options = readOptions({ huge: false, only: ['costs', 'stalls', 'memory'] });
 
 /**
  * For each type: `fill` returns the commands that build a value, and `commands` are measured on this value. `i` counts
@@ -97,99 +94,44 @@ const TYPES = {
   },
 };
 
-class RunningServer {
-  static async start(program, environment = {}) {
-    const directory = mkdtempSync(join(tmpdir(), 'vedette-growth-'));
-    const { child, port } = await startServerIn(environment, program, directory);
-    const server = Object.assign(new RunningServer(), { child, directory, port });
-    server.socket = await server.connect();
-    server.socket.setNoDelay(true);
-    return server;
-  }
-
-  connect() {
-    return new Promise((resolve, reject) => {
-      const socket = connect(this.port, '127.0.0.1', () => resolve(socket));
-      socket.once('error', reject);
-    });
-  }
-
-  /** Sends all commands at once and waits for all replies. An ECHO after the commands marks the end. */
-  send(commands) {
-    const mark = `end-${Math.random()}`;
-    const text = [...commands, ['ECHO', mark]].map(encode).join('');
-    return new Promise((resolve, reject) => {
-      let tail = '';
-      const onData = (chunk) => {
-        tail = (tail + chunk.latin1Slice(Math.max(0, chunk.length - 65536))).slice(-65536);
-        if (!tail.endsWith(`${mark}\r\n`)) return;
-        this.socket.off('data', onData);
-        this.socket.off('error', reject);
-        resolve(tail);
-      };
-      this.socket.on('data', onData);
-      this.socket.once('error', reject);
-      this.socket.write(text, 'latin1');
-    });
-  }
-
-  async fill(count, command) {
-    for (let i = 0; i < count; i += BATCH) {
-      const size = Math.min(BATCH, count - i);
-      await this.send(Array.from({ length: size }, (_, j) => command(i + j, count)));
-    }
-  }
-
-  get residentBytes() {
-    return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${this.child.pid}/status`, 'utf8'))?.[1]) * 1024;
-  }
-
-  async stop() {
-    await killServer(this);
-    rmSync(this.directory, { recursive: true, force: true });
-  }
-}
-
-function encode(args) {
-  return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
+/** Calls `use` with a connection to a new server, and with that server. */
+function withServer(engine, environment, use) {
+  return withPool(async (pool) => {
+    const server = await pool.start(engine, [], { environment });
+    return using(Connection.open(server.address.port), (client) => use(client, server));
+  });
 }
 
 /**
  * Microseconds per pipelined call. The result is the minimum of several rounds, because other programs and the compiler
  * only add time.
  */
-async function cost(server, command, size) {
+async function cost(client, command, size) {
   let least = Infinity;
   for (let round = 0; round < ROUNDS; round++) {
     const began = process.hrtime.bigint();
-    await server.fill(CALLS, (i) => command(i + round * CALLS, size));
+    await client.sendEach(CALLS, BATCH, (i) => [command(i + round * CALLS, size)]);
     least = Math.min(least, Number(process.hrtime.bigint() - began) / 1000 / CALLS);
   }
   return least;
 }
 
 async function costs() {
-  console.log(`microseconds per pipelined call at ${SMALL} and at ${LARGE} elements, and their ratio\n`);
+  const rows = [];
   for (const [type, { fill, commands }] of Object.entries(TYPES)) {
-    const server = await RunningServer.start(OUR_SERVER);
     const measured = {};
-    for (const size of [SMALL, LARGE]) {
-      await server.send([['FLUSHALL']]);
-      await server.fill(type === 'string' ? 1 : size, (i) => fill(i, size));
-      for (const [name, command] of Object.entries(commands)) {
-        (measured[name] ??= []).push(await cost(server, command, size));
+    await withServer('vedette', {}, async (client) => {
+      for (const size of [SMALL, LARGE]) {
+        await client.call('FLUSHALL');
+        await client.sendEach(type === 'string' ? 1 : size, BATCH, (i) => [fill(i, size)]);
+        for (const [name, command] of Object.entries(commands))
+          (measured[name] ??= []).push(await cost(client, command, size));
       }
-    }
-    for (const [name, [small, large]] of Object.entries(measured)) {
-      const cells = [
-        small.toFixed(2).padStart(8),
-        large.toFixed(2).padStart(8),
-        (large / small).toFixed(2).padStart(6),
-      ];
-      console.log(`${type.padEnd(11)} ${name.padEnd(22)} ${cells.join(' ')}`);
-    }
-    await server.stop();
+    });
+    for (const [command, [small, large]] of Object.entries(measured))
+      rows.push({ type, command, small, large, ratio: large / small });
   }
+  printTable(`Microseconds per pipelined call at ${SMALL} and at ${LARGE} elements`, rows);
 }
 
 /** The intervals of garbage collections, in milliseconds since 1970, ascending. */
@@ -241,18 +183,9 @@ class Collections {
  * Measures how long a command can block other clients while a huge value or database is built and when it is deleted.
  */
 async function stalls() {
-  const elements = isHuge ? 10_000_000 : LARGE;
-  const keys = isHuge ? 17_000_000 : LARGE;
-  console.log('\nblocking time while a value or database grows, in milliseconds');
-  console.log(
-    `own: the longest batch of ${STALL_BATCH} commands without garbage collection (no command took longer), and the`,
-  );
-  console.log(
-    `number of batches above ${NOTEWORTHY_MS}; incremental marking is off, because Node reports only pauses`,
-  );
-  console.log(
-    `all: the longest command with garbage collection, and the number of commands above ${NOTEWORTHY_MS}\n`,
-  );
+  const elements = options.huge ? 10_000_000 : LARGE;
+  const keys = options.huge ? 17_000_000 : LARGE;
+  const rows = [];
   for (const [what, count, fill, end] of [
     ['list', elements, TYPES.list.fill, ['DEL', 'v']],
     ['set', elements, TYPES.set.fill, ['DEL', 'v']],
@@ -263,30 +196,43 @@ async function stalls() {
   ]) {
     const own = await grow(count, fill, end, { VEDETTE_MARK_AT_ONCE: 'yes' });
     const all = await grow(count, fill, end, {});
-    console.log(
-      `${what.padEnd(11)} of ${count}: own ${own.longest.toFixed(1)} (${own.long}), ${end[0]} ${own.ending.toFixed(1)}; ` +
-        `all ${all.longestSlow.toFixed(1)} (${all.slow}); ${all.seconds.toFixed(0)} s`,
-    );
+    rows.push({
+      value: `${what} of ${count}`,
+      own: `${own.longest.toFixed(1)} (${own.long})`,
+      deletion: own.ending,
+      all: `${all.longestSlow.toFixed(1)} (${all.slow})`,
+      seconds: all.seconds,
+    });
   }
+  printTable(
+    `Blocking time while a value or database grows, in ms, with the number of cases above ${NOTEWORTHY_MS}.
+own: the longest batch of ${STALL_BATCH} commands without garbage collection; no command took longer.
+all: the longest command with garbage collection.`,
+    rows,
+  );
 }
 
 /** Builds a huge value or database on a new server, deletes it, and returns how long clients waited. */
-async function grow(count, fill, end, environment) {
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-collections-'));
-  const file = join(directory, 'collections');
-  const server = await RunningServer.start(OUR_SERVER, {
-    NODE_OPTIONS: `--import ${new URL('support/collections.mjs', import.meta.url)}`,
-    VEDETTE_COLLECTIONS: file,
-    ...environment,
-  });
-  await server.send([
-    ['CONFIG', 'SET', 'slowlog-log-slower-than', String(NOTEWORTHY_MS * 1000), 'slowlog-max-len', '1000'],
-  ]);
+function grow(count, fill, end, environment) {
+  const preload = `--import ${new URL('support/collections.mjs', import.meta.url)}`;
+  const recording = { NODE_OPTIONS: preload, VEDETTE_COLLECTIONS: 'collections', ...environment };
+  return withServer('vedette', recording, (client, server) => growIn(client, server, count, fill, end));
+}
+
+async function growIn(client, server, count, fill, end) {
+  await client.call(
+    'CONFIG',
+    'SET',
+    'slowlog-log-slower-than',
+    NOTEWORTHY_MS * 1000,
+    'slowlog-max-len',
+    1000,
+  );
   const own = Collections.ofThisProcess();
   const batches = [];
   const timed = async (commands) => {
     const began = now();
-    await server.send(commands);
+    await client.sendAll(commands);
     batches.push([began, now()]);
   };
   const startedMs = now();
@@ -295,21 +241,16 @@ async function grow(count, fill, end, environment) {
   }
   const seconds = (now() - startedMs) / 1000;
   await timed([end]);
-  const slowLog = await server.send([['SLOWLOG', 'GET', '1000']]);
-  const slow = [...slowLog.matchAll(/\*6\r\n:\d+\r\n:\d+\r\n:(\d+)\r\n/g)].map(
-    (match) => Number(match[1]) / 1000,
-  );
+  const slow = (await server.call('SLOWLOG', 'GET', '1000')).map((entry) => entry[2] / 1000);
   // The observers report a collection in a later turn of their event loops.
-  await new Promise((resolve) => setTimeout(resolve, 200));
+  await sleep(200);
   own.end();
-  const withoutTheirs = Collections.ofFile(file).without(batches);
+  const withoutTheirs = Collections.ofFile(`${server.directory}/collections`).without(batches);
   const withoutOwn = own.without(batches);
   const left = batches.map(([began, ended], i) =>
     Math.max(0, withoutTheirs[i] + withoutOwn[i] - (ended - began)),
   );
   const ending = left.pop();
-  await server.stop();
-  rmSync(directory, { recursive: true, force: true });
   return {
     seconds,
     ending,
@@ -325,24 +266,17 @@ function now() {
 }
 
 async function memory() {
-  console.log(`\nresident memory of ${LARGE} keys key:<n> with values of 64 bytes\n`);
-  const taken = {};
-  for (const [name, program] of [
-    ['ours', OUR_SERVER],
-    ['stock', STOCK_SERVER],
-  ]) {
-    if (spawnSync(program, ['--version']).status !== 0) continue;
-    const server = await RunningServer.start(program);
-    const before = server.residentBytes;
-    await server.fill(LARGE, (i) => ['SET', `key:${i}`, 'x'.repeat(64)]);
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    taken[name] = server.residentBytes - before;
-    console.log(`${name.padEnd(6)} ${(taken[name] / 2 ** 20).toFixed(0).padStart(6)} MiB`);
-    await server.stop();
-  }
-  if (taken.stock !== undefined) console.log(`ratio  ${(taken.ours / taken.stock).toFixed(2).padStart(6)}`);
+  const megabytesOf = (engine) =>
+    withServer(engine, {}, async (client, server) => {
+      const before = bytesOf(server);
+      await client.sendEach(LARGE, BATCH, (i) => [['SET', `key:${i}`, 'x'.repeat(64)]]);
+      await sleep(3000);
+      return (bytesOf(server) - before) / 2 ** 20;
+    });
+  const ours = await megabytesOf('vedette');
+  const stock = spawnSync('redis-server', ['--version']).status === 0 ? await megabytesOf('stock') : NaN;
+  const title = `Resident memory of ${LARGE} keys key:<n> with values of 64 bytes, in MiB`;
+  printTable(title, [{ ours, stock, ratio: ours / stock }]);
 }
 
-if (wants('costs')) await costs();
-if (wants('stalls')) await stalls();
-if (wants('memory')) await memory();
+for (const part of options.only) await { costs, stalls, memory }[part]();

@@ -5,152 +5,64 @@
  *
  *   npm run bench:large-dataset -- [--keys 10000000] [--size 1024] [--engine vedette] [--without-replica]
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
-import { OUR_SERVER, startServer, STOCK_SERVER, killServer } from './support/servers.mjs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Connection } from './support/connection.mjs';
+import { engineOf, percentiles, printTable, readOptions, until, withPool } from './support/harness.mjs';
 
 const KEYS_AT_A_TIME = 1000;
 const PROBE_PAUSE_MS = 1;
-const LINE_FEED = 10;
 
-const { values: options } = parseArgs({
-  options: {
-    keys: { type: 'string', default: '10000000' },
-    size: { type: 'string', default: '1024' },
-    engine: { type: 'string', default: 'vedette' },
-    /** Leaves out the full synchronisation, which needs the memory a second time. */
-    'without-replica': { type: 'boolean', default: false },
-  },
-});
-const program = options.engine === 'stock' ? STOCK_SERVER : OUR_SERVER;
-const value = 'x'.repeat(Number(options.size));
+const options = readOptions({ keys: 10_000_000, size: 1024, engine: 'vedette', 'without-replica': false });
+const engine = engineOf(options.engine);
+const value = 'x'.repeat(options.size);
 
-/** Sends commands, and resolves when as many lines have arrived. */
-class LineClient {
-  #socket;
-  #missing = 0;
-  #done = null;
-  #text = '';
-
-  constructor(port) {
-    this.#socket = connect({ port, host: '127.0.0.1', noDelay: true });
-    this.#socket.on('data', (bytes) => {
-      this.#text = bytes.toString('latin1', 0, 200);
-      for (const byte of bytes) if (byte === LINE_FEED) this.#missing--;
-      if (this.#missing <= 0) this.#done?.();
-    });
-  }
-
-  /** Returns the beginning of the last bytes. */
-  async send(text, lines = 1) {
-    this.#missing = lines;
-    const replied = new Promise((done) => (this.#done = done));
-    this.#socket.write(text);
-    await replied;
-    return this.#text;
-  }
-
-  close() {
-    this.#socket.destroy();
-  }
-}
-
-/** Sends one request after another until it is stopped, and keeps the longest wait. */
-function startProbe(port, keyCount) {
-  const client = new LineClient(port);
+/** Measures how long `work` takes. Meanwhile a client of `server` sends one request after another. */
+async function step(name, keyCount, server, work) {
+  const client = server && (await Connection.open(server.address.port));
   const waitsMs = [];
-  let isStopped = false;
-  const work = (async () => {
-    while (!isStopped) {
-      const beganMs = performance.now();
-      await client.send(`SET key:${Math.floor(Math.random() * keyCount)} ${value}\r\n`);
-      waitsMs.push(performance.now() - beganMs);
-      await new Promise((done) => setTimeout(done, PROBE_PAUSE_MS));
-    }
-  })();
-  return async () => {
-    isStopped = true;
-    await work;
-    client.close();
-    waitsMs.sort((a, b) => a - b);
-    const p99 = waitsMs[Math.floor(waitsMs.length * 0.99)] ?? 0;
-    return `waits: p99 ${p99.toFixed(1)} ms, longest ${(waitsMs.at(-1) ?? 0).toFixed(1)} ms`;
-  };
-}
-
-async function step(name, port, keyCount, work) {
-  const stop = startProbe(port, keyCount);
   const beganMs = performance.now();
-  await work();
-  const tookMs = performance.now() - beganMs;
-  const perMillion = (tookMs / keyCount) * 1000;
-  console.log(
-    `  ${name.padEnd(12)} ${(tookMs / 1000).toFixed(1).padStart(6)} s  ` +
-      `${perMillion.toFixed(2)} s a million keys  ${await stop()}`,
-  );
-}
-
-async function fill(client, keyCount) {
-  for (let key = 0; key < keyCount; key += KEYS_AT_A_TIME) {
-    let text = '';
-    for (let i = key; i < key + KEYS_AT_A_TIME; i++) {
-      const name = `key:${i}`;
-      text += `*3\r\n$3\r\nSET\r\n$${name.length}\r\n${name}\r\n$${value.length}\r\n${value}\r\n`;
-    }
-    await client.send(text, KEYS_AT_A_TIME);
-  }
-}
-
-async function until(condition) {
-  while (!(await condition())) await new Promise((done) => setTimeout(done, 100));
-}
-
-async function trial(keyCount) {
-  console.log(`${keyCount} keys with ${value.length} bytes:`);
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-large-'));
-  const running = [];
-  try {
-    let server = await startServer(program, directory);
-    running.push(server);
-    const { port } = server;
-    const client = new LineClient(port);
-    await step('filling', port, keyCount, () => fill(client, keyCount));
-    await step('BGSAVE', port, keyCount, async () => {
-      const before = await client.send('LASTSAVE\r\n');
-      // The time of the last save is in whole seconds.
-      await new Promise((done) => setTimeout(done, 1000));
-      await client.send('BGSAVE\r\n');
-      await until(async () => (await client.send('LASTSAVE\r\n')) !== before);
-    });
-    if (!options['without-replica']) {
-      const replicaDirectory = mkdtempSync(join(tmpdir(), 'vedette-large-'));
-      const replica = await startServer(program, replicaDirectory);
-      running.push(replica);
-      const replicaClient = new LineClient(replica.port);
-      await step('full sync', port, keyCount, async () => {
-        await replicaClient.send(`REPLICAOF 127.0.0.1 ${port}\r\n`);
-        await until(async () => (await replicaClient.send('ROLE\r\n', 9)).includes('connected'));
-      });
-      replicaClient.close();
-      await killServer(running.pop());
-      rmSync(replicaDirectory, { recursive: true });
+  const took = { seconds: null };
+  const probe = async () => {
+    for (; took.seconds === null; await sleep(PROBE_PAUSE_MS)) {
+      const sentMs = performance.now();
+      await client.call('SET', `key:${Math.floor(Math.random() * keyCount)}`, value);
+      waitsMs.push(performance.now() - sentMs);
     }
     client.close();
-    await killServer(running.pop());
-    server = await startServer(program, directory);
-    running.push(server);
-    const perMillion = (server.startedMs / keyCount) * 1000;
-    console.log(
-      `  ${'start'.padEnd(12)} ${(server.startedMs / 1000).toFixed(1).padStart(6)} s  ${perMillion.toFixed(2)} s a million keys`,
-    );
-  } finally {
-    await Promise.all(running.map(killServer));
-    rmSync(directory, { recursive: true });
-  }
+  };
+  await Promise.all([
+    client && probe(),
+    work().then(() => (took.seconds = (performance.now() - beganMs) / 1000)),
+  ]);
+  const [p99, longest] = client ? percentiles(waitsMs, [0.99, 1]) : [];
+  const perMillion = (took.seconds / keyCount) * 1e6;
+  return { step: name, ...took, 'a million keys': perMillion, 'p99 wait, ms': p99, 'longest, ms': longest };
 }
 
-const keyCount = Number(options.keys);
-for (const count of [keyCount / 10, keyCount]) await trial(count);
+async function trial(pool, keyCount) {
+  const server = await pool.start(engine);
+  const client = await Connection.open(server.address.port);
+  const fill = () => client.sendEach(keyCount, KEYS_AT_A_TIME, (key) => [['SET', `key:${key}`, value]]);
+  const save = async () => {
+    await client.call('BGSAVE');
+    await until(async () => (await server.info('rdb_bgsave_in_progress', 'persistence')) === '0');
+  };
+  const rows = [await step('filling', keyCount, server, fill), await step('BGSAVE', keyCount, server, save)];
+  if (!options['without-replica']) {
+    const replica = await pool.start(engine);
+    const synchronise = async () => {
+      await replica.call('REPLICAOF', '127.0.0.1', String(server.address.port));
+      await until(async () => (await replica.call('ROLE')).includes('connected'));
+    };
+    rows.push(await step('full sync', keyCount, server, synchronise));
+    await replica.kill();
+  }
+  client.close();
+  await server.kill();
+  rows.push(
+    await step('start', keyCount, null, () => pool.start(engine, [], { directory: server.directory })),
+  );
+  printTable(`${keyCount} keys with ${value.length} bytes`, rows);
+}
+
+for (const count of [options.keys / 10, options.keys]) await withPool((pool) => trial(pool, count));

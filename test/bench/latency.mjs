@@ -5,52 +5,25 @@
  *
  *   npm run bench:latency -- [--rounds 5] [--seconds 5] [--keys 100000] [--size 64] [--rate N]
  */
-import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
-import { killServer, OUR_SERVER, startServer, STOCK_SERVER } from './support/servers.mjs';
-import { median } from './support/statistics.mjs';
+import { encode } from './support/connection.mjs';
+import {
+  median,
+  percentiles,
+  printTable,
+  readOptions,
+  redisBenchmark,
+  withPool,
+} from './support/harness.mjs';
 
-const run = promisify(execFile);
 const CONNECTIONS = 50;
 const LINE_FEED = 10;
 const SHARES = [0.5, 0.99, 0.999, 1];
 
-const { values: options } = parseArgs({
-  options: {
-    rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '5' },
-    keys: { type: 'string', default: '100000' },
-    size: { type: 'string', default: '64' },
-    /** Requests a second; by default half of what redis-benchmark measures. */
-    rate: { type: 'string' },
-  },
-});
-const keys = Number(options.keys);
-const durationMs = Number(options.seconds) * 1000;
-const value = 'x'.repeat(Number(options.size));
-
-async function saturationRate({ port }) {
-  const args = [
-    '-h',
-    '127.0.0.1',
-    '-p',
-    port,
-    '-c',
-    CONNECTIONS,
-    '-n',
-    200_000,
-    '-r',
-    keys,
-    '-d',
-    value.length,
-  ];
-  const { stdout } = await run('redis-benchmark', [...args, '-t', 'get', '--csv'].map(String));
-  return Number(stdout.trim().split('\n').at(-1).split('","')[1]);
-}
+const options = readOptions({ rounds: 5, seconds: 5, keys: 100_000, size: 64, rate: 0 });
+const { keys, size } = options;
+const durationMs = options.seconds * 1000;
+const value = 'x'.repeat(size);
 
 /** A connection that notes the latency of each request. Every reply is one line, because SET is the only command. */
 function openLane(port, latenciesMs) {
@@ -65,7 +38,7 @@ function openLane(port, latenciesMs) {
     send(plannedMs) {
       sentMs.push(plannedMs);
       const key = `key:${String(Math.floor(Math.random() * keys)).padStart(12, '0')}`;
-      socket.write(`*3\r\n$3\r\nSET\r\n$${key.length}\r\n${key}\r\n$${value.length}\r\n${value}\r\n`);
+      socket.write(encode(['SET', key, value]));
     },
     isIdle: () => answered === sentMs.length,
     close: () => socket.destroy(),
@@ -73,7 +46,7 @@ function openLane(port, latenciesMs) {
 }
 
 /** The latencies of one round at the given shares of all requests. */
-async function measure({ port }, rate) {
+async function measure({ address: { port } }, rate) {
   const latenciesMs = [];
   const lanes = Array.from({ length: CONNECTIONS }, () => openLane(port, latenciesMs));
   const beginMs = performance.now() + 200;
@@ -89,30 +62,24 @@ async function measure({ port }, rate) {
   while (!lanes.every((lane) => lane.isIdle())) await new Promise((done) => setImmediate(done));
   for (const lane of lanes) lane.close();
   // The first fifth is left out: the compiler works then.
-  const measured = latenciesMs.slice(latenciesMs.length / 5).sort((a, b) => a - b);
-  return SHARES.map((share) => measured[Math.ceil(measured.length * share) - 1]);
+  return percentiles(latenciesMs.slice(latenciesMs.length / 5), SHARES);
 }
 
-const directory = await mkdtemp(join(tmpdir(), 'vedette-latency-'));
-const servers = [];
-try {
-  for (const program of [STOCK_SERVER, OUR_SERVER]) servers.push(await startServer(program, directory));
-  const rate = options.rate === undefined ? (await saturationRate(servers[0])) / 2 : Number(options.rate);
-  console.log(`SET, ${Math.round(rate)} requests a second on ${CONNECTIONS} connections, milliseconds:`);
-  const rounds = [[], []];
-  for (let round = 0; round < Number(options.rounds); round++)
-    for (const [index, server] of servers.entries()) rounds[index].push(await measure(server, rate));
-  const [stock, ours] = rounds.map((each) =>
-    SHARES.map((_, i) => median(each.map((latencies) => latencies[i]))),
-  );
-  SHARES.forEach((share, i) => {
-    const name = share === 1 ? 'max' : `p${share * 100}`;
-    console.log(
-      `${name.padEnd(6)} redis-server ${stock[i].toFixed(3)}  vedette-server ${ours[i].toFixed(3)}  ` +
-        `ratio ${(ours[i] / stock[i]).toFixed(2)}`,
-    );
+await withPool(async (pool) => {
+  const servers = [await pool.start('stock'), await pool.start('vedette')];
+  const saturation = { tests: ['get'], requests: 200_000, clients: CONNECTIONS, keys, size };
+  const rate = options.rate || (await redisBenchmark([servers[0]], saturation)).perSecond / 2;
+  const rounds = [];
+  while (rounds.length < options.rounds)
+    rounds.push([await measure(servers[0], rate), await measure(servers[1], rate)]);
+  const rows = SHARES.map((share, i) => {
+    const [stock, ours] = [0, 1].map((side) => 1000 * median(rounds, (round) => round[side][i]));
+    return {
+      percentile: String(share * 100),
+      'redis-server': stock,
+      'vedette-server': ours,
+      ratio: ours / stock,
+    };
   });
-} finally {
-  await Promise.all(servers.map(killServer));
-  await rm(directory, { recursive: true });
-}
+  printTable(`SET, ${Math.round(rate)} requests a second on ${CONNECTIONS} connections, microseconds`, rows);
+});

@@ -8,57 +8,36 @@
  *
  * A sentinel is `vedette`, `stock`, or the path of a server program.
  */
-import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import Redis from 'ioredis';
+import { programOf } from '../../dist/topologies/programs.js';
+import { cpuNs, engineOf, printTable, readOptions, withPool } from './support/harness.mjs';
 import { ImitatedServer } from './support/imitated-servers.mjs';
-import { freePort, killServer, OUR_SERVER, STOCK_SERVER } from './support/servers.mjs';
 
-const { values: options } = parseArgs({
-  options: {
-    masters: { type: 'string', default: '100,500' },
-    trials: { type: 'string', default: '3' },
-    faults: { type: 'string', default: 'kill,pause' },
-    'down-after': { type: 'string', default: '3000' },
-    sentinels: { type: 'string', default: 'vedette,vedette,vedette' },
-  },
+const options = readOptions({
+  masters: [100, 500],
+  trials: 3,
+  faults: ['kill', 'pause'],
+  'down-after': 3000,
+  sentinels: ['vedette', 'vedette', 'vedette'],
 });
-const downAfterMs = Number(options['down-after']);
+const downAfterMs = options['down-after'];
 const LIMIT_MS = 60_000;
 const QUIET_MS = 3000;
-/** Linux reports CPU time in hundredths of a second. */
-const TICK_MS = 10;
+const cpuMs = (sentinels) => Math.round(cpuNs(...sentinels) / 1e6);
 
-async function startSentinel(engine, directory, masters) {
-  const port = await freePort();
-  const [file, logFile] = [join(directory, `${port}.conf`), join(directory, `${port}.log`)];
+async function startSentinel(pool, name, masters) {
+  const address = { host: '127.0.0.1', port: await pool.freePort() };
+  const file = `${pool.directory}/${address.port}.conf`;
   const lines = masters.flatMap((master, index) => [
     `sentinel monitor m${index} 127.0.0.1 ${master.port} 2`,
     `sentinel down-after-milliseconds m${index} ${downAfterMs}`,
   ]);
-  writeFileSync(file, [`port ${port}`, 'bind 127.0.0.1', `logfile ${logFile}`, ...lines, ''].join('\n'));
-  const program = { vedette: OUR_SERVER, stock: STOCK_SERVER }[engine] ?? engine;
-  const child = spawn(program, [file, '--sentinel'], { cwd: directory, stdio: 'ignore' });
-  const client = new Redis({
-    port,
-    enableReadyCheck: false,
-    retryStrategy: () => 200,
-    maxRetriesPerRequest: 100,
-  });
-  // The client connects before the sentinel listens. Commands fail if it never does.
-  client.on('error', () => undefined);
-  return { child, client, logFile };
-}
-
-function cpuMs(sentinels) {
-  return sentinels.reduce((sum, { child }) => {
-    const fields = readFileSync(`/proc/${child.pid}/stat`, 'latin1').split(') ')[1].split(' ');
-    return sum + (Number(fields[11]) + Number(fields[12])) * TICK_MS;
-  }, 0);
+  writeFileSync(
+    file,
+    [`port ${address.port}`, 'bind 127.0.0.1', 'logfile member.log', ...lines, ''].join('\n'),
+  );
+  await pool.start(name, [], { address, command: [programOf(engineOf(name), 'server'), file, '--sentinel'] });
 }
 
 /** Resolves with whether the condition held in time. */
@@ -73,7 +52,7 @@ async function until(condition, intervalMs) {
 
 /** Whether the line of INFO for each master passes a test, at every sentinel. */
 async function allLines(sentinels, test) {
-  const infos = await Promise.all(sentinels.map(({ client }) => client.info('sentinel')));
+  const infos = await Promise.all(sentinels.map((sentinel) => sentinel.call('INFO', 'sentinel')));
   return infos.every((info) =>
     [...info.matchAll(/^master\d+:name=m(\d+),(.*)$/gm)].every(([, index, line]) => test(line, index)),
   );
@@ -100,7 +79,7 @@ async function measure(sentinels, masters, fault) {
   );
   const knownAtMs = performance.now();
   const promoted = replicas.filter(({ promotions }) => promotions > 0);
-  const logs = sentinels.map(({ logFile }) => readFileSync(logFile, 'latin1')).join('');
+  const logs = sentinels.map((sentinel) => sentinel.readLog()).join('');
   return {
     promoted: promoted.length,
     'promoted, ms': Math.round(Math.max(...promoted.map(({ promotedAtMs }) => promotedAtMs)) - timeoutAtMs),
@@ -112,27 +91,21 @@ async function measure(sentinels, masters, fault) {
   };
 }
 
-async function trial(count, fault) {
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-bench-'));
+async function trial(pool, count, fault) {
   const masters = await Promise.all(Array.from({ length: count }, () => ImitatedServer.pair()));
-  const sentinels = [];
   try {
-    for (const engine of options.sentinels.split(','))
-      sentinels.push(await startSentinel(engine, directory, masters));
-    return { masters: count, fault, ...(await measure(sentinels, masters, fault)) };
+    for (const name of options.sentinels) await startSentinel(pool, name, masters);
+    return { masters: count, fault, ...(await measure(pool.members, masters, fault)) };
   } finally {
-    for (const { client } of sentinels) client.disconnect();
-    await Promise.all(sentinels.map(killServer));
     for (const master of masters) [master, master.replica].forEach((server) => server.kill());
-    rmSync(directory, { recursive: true });
   }
 }
 
 const results = [];
-for (const count of options.masters.split(',').map(Number)) {
-  for (const fault of options.faults.split(',')) {
-    for (let i = 0; i < Number(options.trials); i++) results.push(await trial(count, fault));
+for (const count of options.masters) {
+  for (const fault of options.faults) {
+    for (let i = 0; i < options.trials; i++)
+      results.push(await withPool((pool) => trial(pool, count, fault)));
   }
 }
-console.log(`Times are in ms after down-after (${downAfterMs}) has passed.`);
-console.table(results);
+printTable(`Times are in ms after down-after (${downAfterMs}) has passed.`, results);

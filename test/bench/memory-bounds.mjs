@@ -5,14 +5,9 @@
  *   npm run bench:memory-bounds -- [eviction] [deletion] [replica] [--server PROGRAM] [--maxmemory-mb 200] [--type hash]
  */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { encode } from './commands/harness/connection.mjs';
-import { MeasuredServer } from './commands/harness/measured-server.mjs';
-import { OUR_SERVER } from './support/servers.mjs';
+import { Connection } from './support/connection.mjs';
+import { bytesOf, engineOf, readOptions, until, using, withPool } from './support/harness.mjs';
 
 const MB = 1024 * 1024;
 const SIZES = [100, 4000, 20_000, 1_000_000];
@@ -29,53 +24,27 @@ const WRITES = {
   stream: (key, elements) => elements.map((element) => ['XADD', key, '*', 'field', element]),
 };
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    server: { type: 'string', default: OUR_SERVER },
-    'maxmemory-mb': { type: 'string', default: '200' },
-    type: { type: 'string', default: Object.keys(WRITES).join() },
-  },
-});
-const limitBytes = Number(values['maxmemory-mb']) * MB;
-const root = mkdtempSync(join(tmpdir(), 'vedette-bench-'));
+const options = readOptions({ server: 'vedette', 'maxmemory-mb': 200, type: Object.keys(WRITES) });
+const limitBytes = options['maxmemory-mb'] * MB;
 
-function bytesOf({ pid }, field) {
-  return (
-    1024 * Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1])
-  );
-}
-
-async function withServer(use) {
-  const server = new MeasuredServer(values.server, 'plain');
-  try {
-    await server.start(root, 0);
+/** Calls `use` with a new server, a connection to it, and its idle memory. */
+function withServer(use) {
+  return withPool(async (pool) => {
+    const server = await pool.start(engineOf(options.server));
     await sleep(500);
-    await use(server, bytesOf(server, 'VmRSS'));
-  } finally {
-    await server.stop();
-  }
-}
-
-/** Sends the commands of so many keys in batches. */
-async function send({ administrator }, keys, keysInBatch, commandsOf) {
-  for (let first = 0; first < keys; first += keysInBatch) {
-    const length = Math.min(keysInBatch, keys - first);
-    const commands = Array.from({ length }, (_, index) => commandsOf(first + index)).flat();
-    await new Promise((done) => administrator.send(commands.map(encode).join(''), commands.length, done));
-    if (administrator.error !== null) throw new Error(administrator.error);
-  }
+    await using(Connection.open(server.address.port), (client) => use(server, client, bytesOf(server)));
+  });
 }
 
 /** Returns the number of keys. */
-async function fill(server, type, sizeBytes, totalBytes) {
+async function fill(client, type, sizeBytes, totalBytes) {
   const count = sizeBytes < 1000 ? 1 : sizeBytes < 100_000 ? 10 : 1000;
   const length = sizeBytes / count;
   const elements = Array.from({ length: count }, (_, index) =>
     TEXT.slice(index * length, (index + 1) * length),
   );
   const keys = Math.floor(totalBytes / (sizeBytes + 50));
-  await send(server, keys, Math.ceil(BATCH_BYTES / (sizeBytes + 400)), (key) =>
+  await client.sendEach(keys, Math.ceil(BATCH_BYTES / (sizeBytes + 400)), (key) =>
     WRITES[type](`${sizeBytes}:${key}`, elements),
   );
   return keys;
@@ -83,19 +52,12 @@ async function fill(server, type, sizeBytes, totalBytes) {
 
 const PARTS = {
   async eviction() {
-    for (const type of values.type.split(',')) {
-      await withServer(async (server, idleBytes) => {
-        await server.administrator.call(
-          'CONFIG',
-          'SET',
-          'maxmemory',
-          limitBytes,
-          'maxmemory-policy',
-          'allkeys-lru',
-        );
+    for (const type of options.type) {
+      await withServer(async (server, client, idleBytes) => {
+        await client.call('CONFIG', 'SET', 'maxmemory', limitBytes, 'maxmemory-policy', 'allkeys-lru');
         const peaks = [];
         for (const sizeBytes of [...SIZES, SIZES[0]]) {
-          await fill(server, type, sizeBytes, 1.5 * limitBytes);
+          await fill(client, type, sizeBytes, 1.5 * limitBytes);
           peaks.push(
             `${sizeBytes} bytes ${((bytesOf(server, 'VmHWM') - idleBytes) / limitBytes).toFixed(2)}`,
           );
@@ -107,21 +69,19 @@ const PARTS = {
 
   async deletion() {
     for (const sizeBytes of SIZES) {
-      await withServer(async (server, idleBytes) => {
-        const keys = await fill(server, 'string', sizeBytes, limitBytes);
-        const fullBytes = bytesOf(server, 'VmRSS') - idleBytes;
-        await send(server, keys, 1000, (key) =>
+      await withServer(async (server, client, idleBytes) => {
+        const keys = await fill(client, 'string', sizeBytes, limitBytes);
+        const fullBytes = bytesOf(server) - idleBytes;
+        await client.sendEach(keys, 1000, (key) =>
           key % 10 === 0 ? [['PING']] : [['DEL', `${sizeBytes}:${key}`]],
         );
         let longestMs = 0;
         for (const endMs = performance.now() + 5000; performance.now() < endMs; await sleep(1)) {
           const sentMs = performance.now();
-          await server.administrator.call('PING');
+          await client.call('PING');
           longestMs = Math.max(longestMs, performance.now() - sentMs);
         }
-        const [full, left] = [fullBytes, bytesOf(server, 'VmRSS') - idleBytes].map((bytes) =>
-          Math.round(bytes / MB),
-        );
+        const [full, left] = [fullBytes, bytesOf(server) - idleBytes].map((bytes) => Math.round(bytes / MB));
         console.log(
           `${sizeBytes} bytes: ${full} MB; ${left} MB 5 s after deleting nine keys in ten; longest wait ${longestMs.toFixed(1)} ms`,
         );
@@ -130,16 +90,15 @@ const PARTS = {
   },
 
   replica: () =>
-    withServer(async (master) => {
-      await master.administrator.call('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+    withServer(async (master, client) => {
       for (const [index, type] of ['string', 'hash', 'list', 'zset'].entries())
-        await fill(master, type, [100, 2000, 20_000, 1_000_000][index], limitBytes / 4);
-      await withServer(async (replica, idleBytes) => {
+        await fill(client, type, [100, 2000, 20_000, 1_000_000][index], limitBytes / 4);
+      await withServer(async (replica, _, idleBytes) => {
         for (let round = 0; round < 4; round++) {
-          await replica.administrator.call('REPLICAOF', '127.0.0.1', master.port);
-          await replica.waitForInfo('replication', 'master_link_status:up');
-          await replica.administrator.call('REPLICAOF', 'NO', 'ONE');
-          await replica.administrator.call('SET', 'own', round);
+          await replica.call('REPLICAOF', '127.0.0.1', String(master.address.port));
+          await until(async () => (await replica.info('master_link_status', 'replication')) === 'up');
+          await replica.call('REPLICAOF', 'NO', 'ONE');
+          await replica.call('SET', 'own', String(round));
         }
         const [peak, idle] = [bytesOf(replica, 'VmHWM'), idleBytes].map((bytes) => Math.round(bytes / MB));
         console.log(`replica: peak of ${peak} MB in four full synchronisations; ${idle} MB idle`);
@@ -147,8 +106,5 @@ const PARTS = {
     }),
 };
 
-try {
-  for (const part of positionals.length > 0 ? positionals : Object.keys(PARTS)) await PARTS[part]();
-} finally {
-  rmSync(root, { recursive: true, force: true });
-}
+for (const part of options.positionals.length > 0 ? options.positionals : Object.keys(PARTS))
+  await PARTS[part]();

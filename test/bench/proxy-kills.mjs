@@ -6,26 +6,22 @@
  *   npm run bench:proxy-kills -- [--kills 50] [--modes durable,plain] [--clients 4] [--think-ms 0] [--json]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { Redis } from 'ioredis';
 import { startProxy } from '../../dist/embedding/start-proxy.js';
-import { createNodePlatform } from '../../dist/platform/node/index.js';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
-import { median } from './support/statistics.mjs';
+import { median, platform, readOptions } from './support/harness.mjs';
 
 /** Sentinels wait for their timeout if masters die more often than this. */
 const KILL_INTERVAL_MS = 3600;
 const READY_LIMIT_MS = 120_000;
 const SCRIPT = "return redis.call('INCR', KEYS[1])";
 
-const { values: options } = parseArgs({
-  options: {
-    kills: { type: 'string', default: '50' },
-    modes: { type: 'string', default: 'durable,plain' },
-    clients: { type: 'string', default: '4' },
-    'think-ms': { type: 'string', default: '0' },
-    json: { type: 'boolean', default: false },
-  },
+const options = readOptions({
+  kills: 50,
+  modes: ['durable', 'plain'],
+  clients: 4,
+  'think-ms': 0,
+  json: false,
 });
 
 /** A client with keys of its own, so that it knows the right reply to each command. */
@@ -49,7 +45,7 @@ class Client {
       await this.sendPipeline().catch((error) => this.findings.errors.push(error.message));
       this.longestWaitMs = Math.max(this.longestWaitMs, performance.now() - sentAtMs);
       this.pipelines++;
-      if (options['think-ms'] !== '0') await sleep(Number(options['think-ms']));
+      if (options['think-ms'] > 0) await sleep(options['think-ms']);
     }
     this.redis.disconnect();
   }
@@ -94,21 +90,20 @@ async function untilAllHaveWritten(clients) {
 }
 
 async function measure(mode) {
-  const topology = await startSentinelTopology(createNodePlatform(), {
+  const topology = await startSentinelTopology(platform, {
     isFast: true,
     isDurable: mode === 'durable',
     downAfterMs: 30_000,
-    serverDirectives: ['repl-diskless-sync-delay 0', 'save ""'],
   });
   const proxy = await startProxy({ sentinels: topology.sentinelAddresses, name: 'mymaster' });
   const findings = { errors: [], lost: 0, twice: 0, readsOfFuture: 0 };
   const clients = Array.from(
-    { length: Number(options.clients) },
+    { length: options.clients },
     (_, i) => new Client(proxy.port, `${i}:`, findings),
   );
   const pausesMs = [];
   try {
-    for (let left = Number(options.kills), nextKillMs = 0; left > 0; left--) {
+    for (let left = options.kills, nextKillMs = 0; left > 0; left--) {
       await sleep(Math.max(0, nextKillMs - performance.now()));
       await untilAllHaveWritten(clients);
       const master = await topology.master();
@@ -131,7 +126,7 @@ async function measure(mode) {
   return { mode, failovers, commands, ...findings, lostWrites, pausesMs };
 }
 
-for (const mode of options.modes.split(',')) {
+for (const mode of options.modes) {
   const result = await measure(mode);
   const { failovers, commands, errors, lost, lostWrites, twice, readsOfFuture, pausesMs } = result;
   console.log(

@@ -11,29 +11,29 @@
  *                               [--value-bytes 32] [--warm]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { Cluster } from 'ioredis';
 import { keySlot } from '../../dist/resp/key-slot.js';
-import { BenchCluster, HOST, manage, processorSeconds } from './bench-cluster.mjs';
+import { formCluster } from '../../dist/topologies/cluster/cluster-formation.js';
+import { clusterProblem } from '../../dist/topologies/cluster/cluster-readiness.js';
+import { executablePath } from '../../dist/topologies/programs.js';
+import * as harness from './support/harness.mjs';
 
-const { values: options } = parseArgs({
-  options: {
-    keys: { type: 'string', default: '1000000' },
-    slots: { type: 'string', default: '4096' },
-    nodes: { type: 'string', default: 'stock,vedette' },
-    managers: { type: 'string', default: 'redis-cli,vedette-cli' },
-    rounds: { type: 'string', default: '1' },
-    /** Operations of the clients per second. */
-    rate: { type: 'string', default: '1000' },
-    /** Keys per MIGRATE for all managers; without it each manager's default. */
-    pipeline: { type: 'string' },
-    'value-bytes': { type: 'string', default: '32' },
-    /** The slots move there and back before, so that the time in which V8 compiles a new process does not count. */
-    warm: { type: 'boolean', default: false },
-  },
+const { cpuNs, endedChildrenCpuNs, percentiles, platform, readOptions, run, sum, until, withPool } = harness;
+const options = readOptions({
+  keys: 1_000_000,
+  slots: 4096,
+  nodes: ['stock', 'vedette'],
+  managers: ['redis-cli', 'vedette-cli'],
+  rounds: 1,
+  /** Operations of the clients per second. */
+  rate: 1000,
+  /** Keys per MIGRATE for all managers; without it each manager's default. */
+  pipeline: undefined,
+  'value-bytes': 32,
+  /** The slots move there and back before, so that the time in which V8 compiles a new process does not count. */
+  warm: false,
 });
-const keyCount = Number(options.keys);
-const slotCount = Number(options.slots);
+const { keys: keyCount, slots: slotCount } = options;
 const MASTERS = 3;
 const SLOTS = 16384;
 const LOAD_TICK_MS = 5;
@@ -54,12 +54,11 @@ function makeKeys() {
 }
 
 function valueOf(key, version) {
-  return `${key}=${version}`.padEnd(Number(options['value-bytes']), '.');
+  return `${key}=${version}`.padEnd(options['value-bytes'], '.');
 }
 
 /** Reads and writes random keys at a steady rate and checks the values. */
 class Load {
-  operations = 0;
   latenciesMs = [];
   problems = [];
   #versions = new Map();
@@ -68,9 +67,9 @@ class Load {
   #timer = null;
   #running = new Set();
 
-  constructor(keys, port) {
+  constructor(keys, address) {
     this.#keys = keys;
-    this.#client = new Cluster([{ host: HOST, port }], {
+    this.#client = new Cluster([address], {
       scaleReads: 'master',
       // More than the migration of a slot can cause, so that long waits show in the latencies instead of as errors.
       maxRedirections: 64,
@@ -83,7 +82,7 @@ class Load {
     if (this.#keys.length === 0) return;
     let debt = 0;
     this.#timer = setInterval(() => {
-      debt += (Number(options.rate) * LOAD_TICK_MS) / 1000;
+      debt += (options.rate * LOAD_TICK_MS) / 1000;
       for (; debt >= 1; debt--) this.#operate();
     }, LOAD_TICK_MS);
   }
@@ -127,133 +126,91 @@ class Load {
     } catch (error) {
       this.problems.push(`${key}: ${error.message}`);
     }
-    this.operations++;
     this.latenciesMs.push(performance.now() - startedAt);
   }
 
-  /** Ends the first period of the measurement. */
-  beginMove() {
-    this.before = this.percentiles();
-    this.#forget();
-  }
-
-  forgetWarmUp() {
-    this.#forget();
-  }
-
-  #forget() {
-    this.latenciesMs = [];
-    this.operations = 0;
-  }
-
-  percentiles() {
-    const [p50, p99, max] = [0.5, 0.99, 1].map((share) => this.percentile(share).toFixed(1));
-    return `p50 ${p50} ms, p99 ${p99} ms, max ${max} ms`;
-  }
-
-  percentile(share) {
-    const sorted = this.latenciesMs.sort((a, b) => a - b);
-    return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
+  /** Ends a period of the measurement, and returns its figures. */
+  endPeriod() {
+    const latenciesMs = this.latenciesMs.splice(0);
+    const [p50, p99, max] = percentiles(latenciesMs, [0.5, 0.99, 1]).map((ms) => ms.toFixed(1));
+    return `${latenciesMs.length} operations, p50 ${p50} ms, p99 ${p99} ms, max ${max} ms`;
   }
 }
 
-async function fill(client, keys) {
+/** Runs a command for each key, and returns the replies. */
+async function callForEach(node, keys, commandOf) {
+  const replies = [];
   for (let i = 0; i < keys.length; i += BATCH) {
-    const pipeline = client.pipeline();
-    for (const key of keys.slice(i, i + BATCH)) pipeline.set(key, valueOf(key, 0));
-    await pipeline.exec();
+    const calls = keys.slice(i, i + BATCH).map((key) => node.call(...commandOf(key)).catch(String));
+    replies.push(...(await Promise.all(calls)));
   }
+  return replies;
 }
 
 /** Checks that every key is on its new node with its last value, and on no other node. */
-async function check({ nodes }, keys, load) {
-  const problems = [];
-  const sizes = await Promise.all(nodes.map(({ client }) => client.dbsize()));
-  const stored = sizes.reduce((sum, size) => sum + size, 0);
-  if (stored !== keys.length)
-    problems.push(`${stored} keys are stored, not ${keys.length} (${sizes.join(', ')})`);
-  const { client } = nodes.at(-1);
-  for (let i = 0; i < keys.length; i += BATCH) {
-    const batch = keys.slice(i, i + BATCH);
-    const pipeline = client.pipeline();
-    for (const key of batch) pipeline.get(key);
-    const replies = await pipeline.exec();
-    replies.forEach(([error, value], index) => {
-      const key = batch[index];
-      if (error !== null || value !== load.expected(key)) problems.push(`${key}: ${error?.message ?? value}`);
-    });
-  }
-  return problems;
+async function check(nodes, keys, load) {
+  const sizes = await Promise.all(nodes.map((node) => node.call('DBSIZE')));
+  const values = await callForEach(nodes.at(-1), keys, (key) => ['GET', key]);
+  const wrong = keys.flatMap((key, i) => (values[i] === load.expected(key) ? [] : `${key}: ${values[i]}`));
+  return sum(sizes) === keys.length ? wrong : [`The nodes have ${sizes.join(', ')} keys`].concat(wrong);
 }
 
 /** How often the nodes have replied with each error. The clients follow redirections without telling. */
-async function errorCounts({ nodes }) {
+async function errorCounts(nodes) {
+  const infos = await Promise.all(nodes.map((node) => node.call('INFO', 'errorstats')));
   const counts = new Map();
-  for (const { client } of nodes) {
-    for (const [, code, count] of (await client.info('errorstats')).matchAll(
-      /errorstat_(\w+):count=(\d+)/g,
-    )) {
-      counts.set(code, (counts.get(code) ?? 0) + Number(count));
-    }
-  }
+  for (const [, code, count] of infos.join('').matchAll(/errorstat_(\w+):count=(\d+)/g))
+    counts.set(code, (counts.get(code) ?? 0) + Number(count));
   return [...counts].map(([code, count]) => `${count} ${code}`).join(', ') || 'none';
 }
 
-function reshard(manager, source, target) {
-  const [program, pipeline = options.pipeline] = manager.split(':');
-  return manage(
-    program,
-    ...['reshard', `${HOST}:${source.port}`, '--cluster-yes', '--cluster-slots', String(slotCount)],
-    ...['--cluster-from', source.id, '--cluster-to', target.id],
-    ...(pipeline === undefined ? [] : ['--cluster-pipeline', pipeline]),
-  );
+async function reshard(manager, source, target) {
+  const [name, pipeline = options.pipeline] = manager.split(':');
+  const [from, to] = [await source.call('CLUSTER', 'MYID'), await target.call('CLUSTER', 'MYID')];
+  const args = ['--cluster-yes', '--cluster-slots', slotCount, '--cluster-from', from, '--cluster-to', to];
+  if (pipeline !== undefined) args.push('--cluster-pipeline', pipeline);
+  const program = name === 'vedette-cli' ? executablePath(name) : name;
+  await run(program, '--cluster', 'reshard', `127.0.0.1:${source.address.port}`, ...args);
 }
 
-async function trial(engine, manager, keys) {
-  const cluster = await BenchCluster.start(engine, { masters: MASTERS });
-  try {
-    const [source, bystander] = cluster.nodes;
-    const target = await cluster.addMaster();
-    if (options.warm) {
-      await reshard(manager, source, target);
-      // Otherwise the target would become a replica when it has given its last slot back.
-      await target.client.config('SET', 'cluster-allow-replica-migration', 'no');
-      await reshard(manager, target, source);
-    }
-    await fill(source.client, keys);
-    const load = new Load(keys, bystander.port);
-    load.start();
-    await sleep(WARM_UP_MS);
-    load.forgetWarmUp();
-    if (keys.length > 0) await sleep(BEFORE_MS);
-    load.beginMove();
-    const used = () => cluster.nodes.map(({ child }) => processorSeconds(child.pid));
-    const usedBefore = used();
-    const managed = await reshard(manager, source, target);
-    const busySeconds = [...used().map((after, i) => after - usedBefore[i]), managed.processorSeconds];
-    await load.stop();
-    const problems = [...load.problems, ...(await check(cluster, keys, load))];
-    return { seconds: managed.seconds, busySeconds, load, problems, errors: await errorCounts(cluster) };
-  } finally {
-    await cluster.close();
+async function trial(pool, engine, manager, keys) {
+  const nodes = pool.members;
+  while (nodes.length <= MASTERS) await pool.start(engine, ['cluster-enabled yes']);
+  const [source, bystander, , target] = nodes;
+  await formCluster(platform, { masters: nodes.slice(0, MASTERS), replicas: [] }, () => 60_000);
+  await target.call('CLUSTER', 'MEET', '127.0.0.1', String(source.address.port));
+  await until(async () => (await clusterProblem(nodes, nodes.length)) === null);
+  if (options.warm) {
+    await reshard(manager, source, target);
+    // Otherwise the target would become a replica when it has given its last slot back.
+    await target.call('CONFIG', 'SET', 'cluster-allow-replica-migration', 'no');
+    await reshard(manager, target, source);
   }
+  await callForEach(source, keys, (key) => ['SET', key, valueOf(key, 0)]);
+  const load = new Load(keys, bystander.address);
+  load.start();
+  await sleep(WARM_UP_MS);
+  load.endPeriod();
+  if (keys.length > 0) await sleep(BEFORE_MS);
+  const before = load.endPeriod();
+  // No other child process ends meanwhile, so the last figure is the manager's.
+  const used = () => [...nodes.map((node) => cpuNs(node)), endedChildrenCpuNs()];
+  const [usedBefore, beganMs] = [used(), performance.now()];
+  await reshard(manager, source, target);
+  const seconds = (performance.now() - beganMs) / 1000;
+  const busyMs = used().map((after, i) => (after - usedBefore[i]) / 1e6);
+  await load.stop();
+  const problems = [...load.problems, ...(await check(nodes, keys, load))];
+  return { seconds, busyMs, before, during: load.endPeriod(), problems, errors: await errorCounts(nodes) };
 }
 
-function report(name, { seconds, busySeconds, load, problems, errors }, first) {
-  const whole = busySeconds.reduce((sum, each) => sum + each);
-  const perSlot = busySeconds.map((each) => ((each / slotCount) * 1000).toFixed(2));
-  const perKey = ((whole / keyCount) * 1e6).toFixed(1);
-  const ratios = first === null ? '' : `  ratio: ${(first.seconds / seconds).toFixed(2)}`;
-  console.log(
-    `${name}  ${seconds.toFixed(1)} s  ${((seconds / slotCount) * 1000).toFixed(2)} ms/slot${ratios}  ` +
-      `processor: ${whole.toFixed(1)} s` +
-      (keyCount === 0 ? '' : `, ${perKey} us/key`) +
-      `; ms/slot: source ${perSlot[0]}, target ${perSlot[MASTERS]}, bystander ${perSlot[1]}, manager ${perSlot.at(-1)}` +
-      (load.operations === 0
-        ? ''
-        : `  load: ${load.operations} operations, ${load.percentiles()} (before: ${load.before})`) +
-      `  error replies: ${errors}  problems: ${problems.length}`,
-  );
+function report(name, { seconds, busyMs, before, during, problems, errors }, first) {
+  const perSlot = busyMs.map((each) => (each / slotCount).toFixed(2));
+  const perKey = keyCount === 0 ? '' : `, ${((sum(busyMs) / keyCount) * 1000).toFixed(1)} us/key`;
+  console.log(`${name}: ${seconds.toFixed(1)} s, ${((seconds / slotCount) * 1000).toFixed(2)} ms/slot, ratio ${(first.seconds / seconds).toFixed(2)}
+  CPU time: ${(sum(busyMs) / 1000).toFixed(1)} s${perKey}; ms/slot: source ${perSlot[0]}, target ${perSlot[MASTERS]}, bystander ${perSlot[1]}, manager ${perSlot.at(-1)}
+  load: ${during} (before: ${before})
+  error replies: ${errors}; problems: ${problems.length}`);
   for (const problem of problems.slice(0, 10)) console.log(`  ${problem}`);
 }
 
@@ -264,13 +221,12 @@ console.log(
   `${keyCount} keys in ${slotCount} slots, ${options.rate} operations/s; ratio: first time / this time`,
 );
 let hasProblems = false;
-for (let round = 0; round < Number(options.rounds); round++) {
+for (let round = 0; round < options.rounds; round++) {
   let first = null;
-  for (const engine of options.nodes.split(',')) {
-    for (const manager of options.managers.split(',')) {
-      const result = await trial(engine, manager, keys);
-      report(`${engine.padEnd(8)} by ${manager.padEnd(12)}`, result, first);
-      first ??= result;
+  for (const engine of options.nodes) {
+    for (const manager of options.managers) {
+      const result = await withPool((pool) => trial(pool, engine, manager, keys));
+      report(`${engine} by ${manager}`, result, (first ??= result));
       hasProblems ||= result.problems.length > 0;
     }
   }

@@ -5,22 +5,13 @@
  *
  *   node test/bench/simulator.mjs [--minutes 30] [--seeds 40] [--from 1]
  */
-import { parseArgs } from 'node:util';
+import { drawPlan } from '../../dist/simulator/plan/draw-plan.js';
+import { RUN_KINDS } from '../../dist/simulator/plan/plan.js';
+import { run } from '../../dist/simulator/run/run.js';
+import { SimulatedSentinels } from '../../dist/simulator/world/simulated-sentinels.js';
+import { readOptions } from './support/harness.mjs';
 
-const dist = new URL('../../dist/', import.meta.url);
-const load = (path) => import(new URL(path, dist));
-const { run } = await load('simulator/run/run.js');
-const { drawPlan } = await load('simulator/plan/draw-plan.js');
-const { RUN_KINDS } = await load('simulator/plan/plan.js');
-const { SimulatedSentinels } = await load('simulator/world/simulated-sentinels.js');
-
-const { values: options } = parseArgs({
-  options: {
-    minutes: { type: 'string', default: '30' },
-    seeds: { type: 'string', default: '40' },
-    from: { type: 'string', default: '1' },
-  },
-});
+const options = readOptions({ minutes: 30, seeds: 40, from: 1 });
 
 function processorSeconds() {
   const { user, system } = process.cpuUsage();
@@ -46,7 +37,7 @@ function idleTopology() {
 }
 
 const world = idleTopology();
-const halfMs = Number(options.minutes) * 30_000;
+const halfMs = options.minutes * 30_000;
 world.advance(halfMs);
 const idleSeconds = measure(() => world.advance(halfMs));
 console.log(
@@ -54,11 +45,11 @@ console.log(
 );
 
 for (const kind of RUN_KINDS) {
-  const half = Math.ceil(Number(options.seeds) / 2);
+  const half = Math.ceil(options.seeds / 2);
   const runs = (from) => {
     for (let seed = from; seed < from + half; seed++) run(drawPlan(kind, String(seed)));
   };
-  runs(Number(options.from));
-  const seconds = measure(() => runs(Number(options.from) + half));
+  runs(options.from);
+  const seconds = measure(() => runs(options.from + half));
   console.log(`${kind}: ${((1000 * seconds) / half).toFixed(0)} ms of processor time per run`);
 }

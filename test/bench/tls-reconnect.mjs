@@ -12,18 +12,16 @@
  * The clients run in a process of their own. On a machine with two cores they take half of the time.
  */
 import { fork } from 'node:child_process';
-import { performance } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createSecureContext } from 'node:tls';
-import { parseArgs } from 'node:util';
-import { createNodePlatform } from '../../dist/platform/node/index.js';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { percentiles, platform, printTable, readOptions, until } from './support/harness.mjs';
 
 const LIMIT_MS = 120_000;
 const PING_EVERY_MS = 5;
 const ASK_EVERY_MS = 50;
 const QUIET_MS = 1000;
 const PING = 'PING\r\n';
-const platform = createNodePlatform();
 
 /** In the process of the clients: connects all of them, and answers with the time that it took. */
 function serveClients() {
@@ -63,17 +61,10 @@ class Prober {
     this.socket.write(PING);
   }
 
-  /** Returns the times so far in ascending order, and begins anew. */
-  restart() {
-    const sorted = this.latenciesMs.sort((first, second) => first - second);
-    this.latenciesMs = [];
-    return sorted;
-  }
-
   end() {
     clearTimeout(this.timer);
     this.socket.removeAllListeners('data').destroy();
-    return this.restart();
+    return this.latenciesMs;
   }
 }
 
@@ -89,7 +80,7 @@ function watchAnswers(sentinel, port) {
       const fields = await sentinel.call('SENTINEL', 'MASTER', 'mymaster');
       const valueOf = (name) => Number(fields[fields.indexOf(name) + 1]);
       if (valueOf('port') === port) greatestMs = Math.max(greatestMs, valueOf('last-ok-ping-reply'));
-      await new Promise((resolve) => setTimeout(resolve, ASK_EVERY_MS));
+      await sleep(ASK_EVERY_MS);
     }
   })();
   return async () => {
@@ -113,23 +104,23 @@ async function trial(count, downAfterMs) {
     const { port } = successor.address;
     const { certificates } = topology.tls;
     const prober = new Prober(await firstReply({ host: '127.0.0.1', port, ...certificates }));
-    await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
-    const beforeMs = prober.restart().at(-1);
+    await sleep(QUIET_MS);
+    const beforeMs = Math.max(...prober.latenciesMs.splice(0));
     const endWatches = topology.sentinels.map((sentinel) => watchAnswers(sentinel, port));
     const connectedMs = await new Promise((resolve, reject) => {
       clients.once('message', resolve).once('exit', () => reject(new Error('the clients have failed')));
       clients.send({ count, port, tls: certificates });
     });
     const ages = await Promise.all(endWatches.map((end) => end()));
-    const latenciesMs = prober.end();
+    const [median, p99, longest] = percentiles(prober.end(), [0.5, 0.99, 1]);
     const suspicion = `+sdown master ${topology.masterName} 127.0.0.1 ${port}`;
     return {
-      beforeMs,
-      connectedMs,
-      medianMs: latenciesMs[latenciesMs.length >> 1],
-      p99Ms: latenciesMs[Math.floor(latenciesMs.length * 0.99)],
-      longestMs: latenciesMs.at(-1),
-      lastAnswerMs: Math.max(...ages),
+      'ping before': beforeMs,
+      'all connected': connectedMs,
+      'ping: median': median,
+      '99 %': p99,
+      longest,
+      'last answer': Math.max(...ages),
       suspicions: topology.sentinels.filter((sentinel) => sentinel.readLog().includes(suspicion)).length,
     };
   } finally {
@@ -139,40 +130,18 @@ async function trial(count, downAfterMs) {
 }
 
 async function promoted(replicas) {
-  for (;;) {
-    for (const replica of replicas) {
-      // The sentinel's order closes all connections to the new master.
-      const role = await replica.info('role', 'replication').catch(() => null);
-      if (role === 'master') return replica;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  let roles;
+  await until(async () =>
+    (roles = await Promise.all(replicas.map((each) => each.info('role', 'replication')))).includes('master'),
+  );
+  return replicas[roles.indexOf('master')];
 }
 
-const { values: options } = parseArgs({
-  options: {
-    clients: { type: 'string', default: '1000' },
-    trials: { type: 'string', default: '3' },
-    'down-after': { type: 'string', default: '1000' },
-    role: { type: 'string' },
-  },
-});
-
+const options = readOptions({ clients: 1000, trials: 3, 'down-after': 1000, role: '' });
 if (options.role === 'clients') {
   serveClients();
 } else {
-  console.log('ping before   all connected   ping: median      99 %   longest   last answer   suspicions');
-  for (let index = 0; index < Number(options.trials); index++) {
-    const result = await trial(Number(options.clients), Number(options['down-after']));
-    const ms = (value, width) => `${value.toFixed(value < 100 ? 1 : 0)} ms`.padStart(width);
-    console.log(
-      ms(result.beforeMs, 11) +
-        ms(result.connectedMs, 16) +
-        ms(result.medianMs, 15) +
-        ms(result.p99Ms, 10) +
-        ms(result.longestMs, 10) +
-        ms(result.lastAnswerMs, 14) +
-        String(result.suspicions).padStart(13),
-    );
-  }
+  const rows = [];
+  while (rows.length < options.trials) rows.push(await trial(options.clients, options['down-after']));
+  printTable('Times are in ms.', rows);
 }

@@ -6,14 +6,12 @@
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
-import { createNodePlatform } from '../../dist/platform/node/index.js';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
+import { executablePath } from '../../dist/topologies/programs.js';
+import { cpuNs, platform, using } from './support/harness.mjs';
 
-const VEDETTE = fileURLToPath(new URL('../../bin/vedette', import.meta.url));
 const MASTERS = 50;
 const COST_SECONDS = 20;
 const [part, folder] = process.argv.slice(2);
@@ -28,7 +26,7 @@ try {
 }
 
 async function withPage(args, measure) {
-  const child = spawn(VEDETTE, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(executablePath('vedette'), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
   try {
     let output = '';
@@ -39,7 +37,7 @@ async function withPage(args, measure) {
     }
     const page = await browser.newPage({ viewport: { width: 1600, height: 1000 } });
     await page.goto(/page +(\S+)/.exec(output)[1]);
-    await measure(page, child.pid);
+    await measure(page, child);
     await page.close();
   } finally {
     child.kill();
@@ -68,27 +66,17 @@ async function cost() {
   // Nodes of Redis, because a hundred of them leave CPU time for the measured process.
   const nodes = Array(MASTERS).fill('stock');
   const settings = { masters: nodes, replicas: nodes, nodeTimeoutMs: 15_000, startTimeoutMs: 180_000 };
-  const cluster = await startClusterTopology(createNodePlatform(), settings);
-  try {
-    await withPage(
-      ['watch', '--cluster', `127.0.0.1:${cluster.nodes[0].address.port}`],
-      async (page, pid) => {
-        // The user time and the system time, in hundredths of a second.
-        const ticks = () =>
-          readFileSync(`/proc/${pid}/stat`, 'utf8')
-            .split(' ')
-            .slice(13, 15)
-            .reduce((a, b) => +a + +b);
-        await sleep(10_000);
-        const before = ticks();
-        await sleep(COST_SECONDS * 1000);
-        console.log(`${2 * MASTERS} nodes: ${(ticks() - before) / COST_SECONDS} % of a core`);
-        await screenshots(page, 'cluster');
-      },
-    );
-  } finally {
-    await cluster.close();
-  }
+  await using(startClusterTopology(platform, settings), ({ nodes: [{ address }] }) =>
+    withPage(['watch', '--cluster', `127.0.0.1:${address.port}`], async (page, watch) => {
+      await sleep(10_000);
+      const beforeNs = cpuNs(watch);
+      await sleep(COST_SECONDS * 1000);
+      console.log(
+        `${2 * MASTERS} nodes: ${((cpuNs(watch) - beforeNs) / 1e7 / COST_SECONDS).toFixed(1)} % of a core`,
+      );
+      await screenshots(page, 'cluster');
+    }),
+  );
 }
 
 async function screenshots(page, name) {

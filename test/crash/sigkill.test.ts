@@ -3,15 +3,10 @@
  * acknowledged. The kills come at random moments, also during a rewrite of the log, a rename or a sync.
  * VEDETTE_CRASH_ROUNDS sets their number.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePort } from '../support/ports.js';
-import { encodeRequest, parseReply, type TestReply } from '../support/resp.js';
-import { OUR_SERVER } from '../support/running-server.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Member } from '../../src/topologies/member.js';
+import { CLOSED, RawClient } from '../support/raw-client.js';
+import { RealServers } from '../support/real-servers.js';
 
 const ROUNDS = Number(process.env.VEDETTE_CRASH_ROUNDS ?? 4);
 const START_LIMIT_MS = 60_000;
@@ -21,93 +16,22 @@ const PIPELINE = 8;
 /** The writes that `everysec` may lose when the process is killed: those that waited for a running fsync. */
 const LONGEST_LOSS_MS = 2000;
 
-let directory: string;
-let port: number;
-
-beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'vedette-crash-'));
-  port = await freePort();
-});
-
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
-
-function start(policy: string): ChildProcess {
-  const options = ['--port', port, '--dir', directory, '--save', '', '--appendonly', 'yes'];
-  const more = ['--appendfsync', policy, '--auto-aof-rewrite-min-size', '20kb', '--bind', '127.0.0.1'];
-  return spawn(OUR_SERVER, [...options, ...more].map(String), { cwd: directory, stdio: 'ignore' });
-}
-
-function kill(child: ChildProcess): Promise<void> {
-  return new Promise((resolve) => {
-    child.once('exit', () => resolve());
-    child.kill('SIGKILL');
-  });
-}
-
-/** A connection that collects replies as they arrive. */
-class Client {
-  private received: Buffer = Buffer.alloc(0);
-  private readonly waiting: ((reply: TestReply) => void)[] = [];
-
-  private constructor(
-    readonly socket: Socket,
-    private readonly onReply: (reply: TestReply) => void,
-  ) {
-    socket.on('data', (chunk: Buffer) => {
-      this.received = Buffer.concat([this.received, chunk]);
-      for (let reply = parseReply(this.received); reply !== null; reply = parseReply(this.received)) {
-        this.received = this.received.subarray(reply.end);
-        (this.waiting.shift() ?? this.onReply)(reply.value);
-      }
-    });
-    socket.on('error', () => undefined);
-  }
-
-  static async open(onReply: (reply: TestReply) => void): Promise<Client> {
-    const deadline = Date.now() + START_LIMIT_MS;
-    for (;;) {
-      const socket = await new Promise<Socket | null>((resolve) => {
-        const attempt = connect(port, '127.0.0.1', () => resolve(attempt));
-        attempt.once('error', () => resolve(null));
-      });
-      if (socket !== null) {
-        const client = new Client(socket, onReply);
-        if ((await client.call('PING')) === 'PONG') return client;
-        socket.destroy();
-      }
-      if (Date.now() > deadline) throw new Error('the server does not start');
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  }
-
-  send(...args: (string | number)[]): void {
-    this.socket.write(encodeRequest(args));
-  }
-
-  call(...args: (string | number)[]): Promise<TestReply> {
-    return new Promise((resolve) => {
-      this.waiting.push(resolve);
-      this.send(...args);
-    });
-  }
-}
-
 /** Writes numbers in order until the server is killed. */
 async function writeUntilKilled(
-  child: ChildProcess,
+  server: Member,
   from: number,
 ): Promise<{ readonly sent: number; readonly acknowledgedAtMs: readonly number[] }> {
   let sent = from;
   const acknowledgedAtMs: number[] = [];
-  const client = await Client.open((reply) => {
-    if (typeof reply !== 'number') return;
+  const client = new RawClient(server.address.port);
+  for (let i = 0; i < PIPELINE; i++) client.send(['RPUSH', 'numbers', ++sent]);
+  setTimeout(() => void server.kill(), Math.random() * LONGEST_LIFE_MS);
+  for (let reply = await client.next(); reply !== CLOSED; reply = await client.next()) {
+    if (typeof reply !== 'number') continue;
     acknowledgedAtMs[reply] = Date.now();
-    client.send('RPUSH', 'numbers', ++sent);
-  });
-  for (let i = 0; i < PIPELINE; i++) client.send('RPUSH', 'numbers', ++sent);
-  await new Promise((resolve) => setTimeout(resolve, Math.random() * LONGEST_LIFE_MS));
-  await kill(child);
-  client.socket.destroy();
+    client.send(['RPUSH', 'numbers', ++sent]);
+  }
+  await server.kill();
   return { sent, acknowledgedAtMs };
 }
 
@@ -115,16 +39,17 @@ describe.each(['always', 'everysec'])('appendfsync %s', (policy) => {
   it(
     `after ${ROUNDS} kills only writes are missing that the policy allows to lose`,
     async () => {
+      const servers = new RealServers();
+      onTestFinished(() => servers.close());
+      const logging = ['appendonly yes', `appendfsync ${policy}`, 'auto-aof-rewrite-min-size 20kb'];
+      const server = await servers.start('vedette', logging);
       let count = 0;
       for (let round = 0; round < ROUNDS; round++) {
-        const child = start(policy);
-        const { sent, acknowledgedAtMs } = await writeUntilKilled(child, count);
+        const { sent, acknowledgedAtMs } = await writeUntilKilled(server, count);
         const killedAtMs = Date.now();
-        const next = start(policy);
-        const client = await Client.open(() => undefined);
-        const numbers = (await client.call('LRANGE', 'numbers', 0, -1)) as string[];
-        client.socket.destroy();
-        await kill(next);
+        await server.restart(START_LIMIT_MS);
+        const numbers = (await server.call('LRANGE', 'numbers', '0', '-1')) as string[];
+        await server.restart(START_LIMIT_MS);
 
         const bound = policy === 'always' ? Infinity : killedAtMs - LONGEST_LOSS_MS;
         let promised = acknowledgedAtMs.length - 1;

@@ -45,7 +45,7 @@ describe.each(ORACLES)('with %s, after random commands to the master', (oracle) 
           fc.assert(
             fc.asyncProperty(sequencesFor(oracle, command), async (commands) => {
               // Each sequence begins with an empty dataset and outside a transaction.
-              await master.pipeline([['reset'], ['flushall'], ...commands, ['reset']]);
+              await master.bytesOf([['reset'], ['flushall'], ...commands, ['reset']]);
               expect(await master.call('wait', '1', String(LIMIT_MS))).toBe(1);
               const [wanted, found] = await Promise.all(
                 [master, replica].map((client) =>

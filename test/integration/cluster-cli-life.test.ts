@@ -59,7 +59,7 @@ test('six nodes become three masters with one replica each after confirmation', 
   for (const node of nodes.slice(0, 6)) {
     const lines = await nodeLines(node);
     expect(lines).toHaveLength(6);
-    expect(lines.filter(({ flags }) => flags.includes('master'))).toHaveLength(3);
+    expect(lines.filter(({ flags }) => flags.has('master'))).toHaveLength(3);
   }
 });
 

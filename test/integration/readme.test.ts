@@ -78,7 +78,7 @@ test('the example for tests writes again after the failover', { timeout: LIMIT_M
 test('the table of commands agrees with COMMAND DOCS (`npm run docs` writes it)', async () => {
   const server = await RunningServer.start(OUR_SERVER);
   const client = await server.connect();
-  const [reply] = await client.pipeline([['command', 'docs']]);
+  const [reply] = await client.bytesOf([['command', 'docs']]);
   client.close();
   await server.stop();
   const commands = groupsOf(reply.latin1Slice());

@@ -41,7 +41,7 @@ it('Redis follows a stream with marks without a complaint, and loads a log with 
   const logged = ['--appendonly', 'yes', '--appendfsync', 'always'];
   const master = await kept(RunningServer.start(OUR_SERVER, '--repl-diskless-sync-delay', '0', ...logged));
   const [proxy, observer] = [await master.connect(), master.connectRedis()];
-  await proxy.pipeline([['SESSION', 'OPEN']]);
+  await proxy.bytesOf([['SESSION', 'OPEN']]);
   const replica = await kept(
     RunningServer.start(STOCK_SERVER, '--replicaof', '127.0.0.1', String(master.port)),
   );
@@ -49,7 +49,7 @@ it('Redis follows a stream with marks without a complaint, and loads a log with 
   await expect
     .poll(() => follower.info('replication'), { timeout: 60_000 })
     .toContain('master_link_status:up');
-  await proxy.pipeline([
+  await proxy.bytesOf([
     ['GET', 'n'],
     ['INCR', 'n'],
     ['INCR', 'n'],

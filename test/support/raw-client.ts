@@ -5,35 +5,37 @@ import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
 export const CLOSED = 'the connection is closed';
 
+type Word = string | number;
+/** The words of a command, or a text in which spaces separate them. */
+type Command = string | readonly Word[];
+
 export class RawClient {
   readonly socket: Socket;
   private unparsed = Buffer.alloc(0);
-  private readonly arrived: TestReply[] = [];
-  private isClosed = false;
   private wake: () => void = () => undefined;
 
-  /** The connection ends with the test. */
-  constructor(port: number, host = '127.0.0.1') {
-    this.socket = connect(port, host)
-      .on('data', (chunk) => this.receive(chunk))
-      .on('error', () => this.socket.destroy())
-      .on('close', () => {
-        this.isClosed = true;
+  /** @param to a port, to which a connection is open until the test ends; or a socket, which the caller closes */
+  constructor(to: number | Socket, host = '127.0.0.1') {
+    this.socket = (typeof to === 'number' ? connect(to, host) : to)
+      .setNoDelay(true)
+      .on('data', (chunk) => {
+        this.unparsed = Buffer.concat([this.unparsed, chunk]);
         this.wake();
-      });
-    onTestFinished(() => void this.socket.destroy());
+      })
+      .on('error', () => this.close())
+      .on('close', () => this.wake());
+    if (typeof to === 'number') onTestFinished(() => this.close());
   }
 
-  /** Sends commands, whose words are separated by spaces, in one write. */
-  send(...commands: readonly (string | readonly string[])[]): void {
+  /** Sends commands in one write. */
+  send(...commands: readonly Command[]): void {
     const words = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
     this.socket.write(Buffer.concat(words.map(encodeRequest)));
   }
 
   /** The next reply, or {@link CLOSED}. */
   async next(): Promise<TestReply> {
-    while (this.arrived.length === 0 && !this.isClosed) await new Promise<void>((wake) => (this.wake = wake));
-    return this.arrived.length === 0 ? CLOSED : this.arrived.shift()!;
+    return (await this.read()).value;
   }
 
   async take(count: number): Promise<TestReply[]> {
@@ -42,28 +44,43 @@ export class RawClient {
     return replies;
   }
 
-  call(command: string | readonly string[]): Promise<TestReply> {
-    this.send(command);
+  /** Runs one command, which is given as a whole or word by word. */
+  call(...words: readonly Word[] | readonly [Command]): Promise<TestReply> {
+    this.send(words.length === 1 && typeof words[0] !== 'number' ? words[0] : words.flat());
     return this.next();
   }
 
-  pipeline(...commands: readonly (string | readonly string[])[]): Promise<TestReply[]> {
+  pipeline(...commands: readonly Command[]): Promise<TestReply[]> {
     this.send(...commands);
     return this.take(commands.length);
   }
 
-  private receive(chunk: Buffer): void {
-    this.unparsed = Buffer.concat([this.unparsed, chunk]);
-    let at = 0;
-    for (
-      let parsed = parseReply(this.unparsed, at);
-      parsed !== null;
-      parsed = parseReply(this.unparsed, at)
-    ) {
-      this.arrived.push(parsed.value);
-      at = parsed.end;
+  /** Like {@link pipeline}, but returns the bytes of each reply. Rejects if the connection is closed. */
+  async bytesOf(commands: readonly Command[]): Promise<Buffer[]> {
+    this.send(...commands);
+    const replies: Buffer[] = [];
+    while (replies.length < commands.length) {
+      const { bytes } = await this.read();
+      if (bytes === null) throw new Error(CLOSED);
+      replies.push(bytes);
     }
-    this.unparsed = this.unparsed.subarray(at);
-    this.wake();
+    return replies;
+  }
+
+  close(): void {
+    this.socket.destroy();
+  }
+
+  private async read(): Promise<{ value: TestReply; bytes: Buffer | null }> {
+    for (;;) {
+      const reply = parseReply(this.unparsed);
+      if (reply !== null) {
+        const bytes = this.unparsed.subarray(0, reply.end);
+        this.unparsed = this.unparsed.subarray(reply.end);
+        return { value: reply.value, bytes };
+      }
+      if (this.socket.destroyed) return { value: CLOSED, bytes: null };
+      await new Promise<void>((wake) => (this.wake = wake));
+    }
   }
 }

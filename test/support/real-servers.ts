@@ -2,56 +2,26 @@
  * Real server processes of Vedette and Redis that a test can kill, pause and restart, and helpers for tests of replication.
  * running-server.ts starts servers whose replies are compared byte for byte.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
 import type { Reply } from '../../src/client/reply.js';
-import { serverConfiguration } from '../../src/topologies/configuration.js';
-import { Member } from '../../src/topologies/member.js';
+import { MemberPool } from '../../src/topologies/member-pool.js';
+import type { Member, MemberOptions } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
-import { freePort } from './ports.js';
 import { needsEngines } from './programs.js';
 
-const HOST = '127.0.0.1';
 const TIME_LIMIT_MS = 30_000;
 const platform = createNodePlatform();
 
-export class RealServers {
-  /** Contains the servers' directories and files of the test. It is removed at the end. */
-  readonly directory = mkdtempSync(join(tmpdir(), 'vedette-servers-'));
-  private readonly members: Member[] = [];
-
-  /** Starts a server, as a master unless the directives include `replicaof`. */
-  async start(engine: Engine, directives: readonly string[] = []): Promise<Member> {
-    needsEngines(engine);
-    const port = await freePort();
-    const name = `${this.members.length}-${typeof engine === 'string' ? engine : basename(engine.server)}`;
-    const address = { host: HOST, port };
-    const directory = join(this.directory, name);
-    const member = new Member(platform, {
-      name,
-      role: 'server',
-      engine,
-      address,
-      directory,
-      configuration: serverConfiguration({
-        address,
-        directory,
-        master: null,
-        password: undefined,
-        directives: ['enable-debug-command yes', ...directives],
-      }),
-    });
-    this.members.push(member);
-    await member.start(TIME_LIMIT_MS);
-    return member;
+export class RealServers extends MemberPool {
+  constructor() {
+    super(platform);
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.kill()));
-    rmSync(this.directory, { recursive: true, force: true });
+  /** Starts a server, as a master unless the directives include `replicaof`. */
+  override start(engine: Engine, directives: readonly string[] = [], options: Partial<MemberOptions> = {}) {
+    needsEngines(engine);
+    return super.start(engine, ['enable-debug-command yes', ...directives], options);
   }
 }
 
@@ -87,10 +57,12 @@ export async function syncCounts(server: Member): Promise<{ full: number; partia
   };
 }
 
-export async function until(condition: () => Promise<boolean>, suspect: Member): Promise<void> {
+export async function until(
+  condition: () => Promise<boolean>,
+  suspect: Member,
+  what = String(condition),
+): Promise<void> {
   await waitUntil(platform, TIME_LIMIT_MS, async () =>
-    (await condition())
-      ? null
-      : `timeout while waiting for ${condition.toString()}; ${suspect.readLog().slice(-2000)}`,
+    (await condition()) ? null : `timeout while waiting for ${what}; ${suspect.readLog().slice(-2000)}`,
   );
 }

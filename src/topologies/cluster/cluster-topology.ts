@@ -41,7 +41,7 @@ export interface ClusterTopologySettings extends TopologySettings {
 }
 
 /** Difference between the ports of a node and of its cluster bus. */
-const BUS_PORT_DISTANCE = 10_000;
+export const BUS_PORT_DISTANCE = 10_000;
 const NODE_TIMEOUT_MS = 1000;
 const NODE_TIMEOUT = 'cluster-node-timeout';
 const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes', 'cluster-election-delay': 'fast' };

@@ -2,7 +2,7 @@
  * Work of several clients that is measured for each job. `open(server)` returns `run(count)`, which resolves when that
  * many jobs are done, and `close()`.
  */
-import { encode } from './harness/connection.mjs';
+import { encode } from '../support/connection.mjs';
 
 const WORKER_COUNT = 500;
 const BULLMQ_CONCURRENCY = 16;

@@ -1,6 +1,7 @@
 /** The resident memory that many small values add to a fresh server. Each command adds one value. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encode } from './harness/connection.mjs';
+import { bytesOf } from '../support/harness.mjs';
+import { encode } from '../support/connection.mjs';
 
 const VALUE = 'v'.repeat(64);
 const BATCH_COMMANDS = 2000;
@@ -32,7 +33,7 @@ export const memoryCases = [
 /** Fills fresh servers, and returns the bytes by which each has grown. */
 export async function measureMemory(servers, { command }, count) {
   await sleep(1000);
-  const before = servers.map((server) => server.residentBytes());
+  const before = servers.map((server) => bytesOf(server));
   for (let first = 0; first < count; first += BATCH_COMMANDS) {
     const length = Math.min(BATCH_COMMANDS, count - first);
     const batch = Array.from({ length }, (_, index) => encode(command(first + index))).join('');
@@ -42,5 +43,5 @@ export async function measureMemory(servers, { command }, count) {
     }
   }
   await sleep(IDLE_MS);
-  return servers.map((server, index) => server.residentBytes() - before[index]);
+  return servers.map((server, index) => bytesOf(server) - before[index]);
 }

@@ -1,23 +1,14 @@
 /**
  * Runs the trials of a failover benchmark, with the engines in turn under each fault, and prints a table of results.
  */
-import { median } from './statistics.mjs';
+import { median, printTable, readOptions, sum } from './harness.mjs';
 
-/** The common options of the failover benchmarks, for parseArgs. */
-export const FAILOVER_OPTIONS = {
-  trials: { type: 'string', default: '20' },
-  engines: { type: 'string', default: 'vedette,stock' },
-  faults: { type: 'string', default: 'kill,pause' },
-  fast: { type: 'boolean', default: false },
-  verbose: { type: 'boolean', default: false },
-};
-
-/** The options that `--fast` implies unless they are given: Vedette's killed masters, with a timeout that would be noticed. */
-export function withFastDefaults(timeoutOption, options) {
-  if (!process.argv.includes('--fast')) return options;
-  const defaults = { engines: 'vedette', faults: 'kill', [timeoutOption]: '30000' };
-  const changed = Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]);
-  return { ...options, ...Object.fromEntries(changed) };
+/** Reads the options. `--fast` changes the defaults: Vedette's killed masters, with a timeout that would be noticed. */
+export function readFailoverOptions(timeoutOption, more = {}) {
+  const defaults = process.argv.includes('--fast')
+    ? { engines: ['vedette'], faults: ['kill'], [timeoutOption]: 30_000 }
+    : { engines: ['vedette', 'stock'], faults: ['kill', 'pause'], [timeoutOption]: 1000 };
+  return readOptions({ trials: 20, fast: false, verbose: false, ...defaults, ...more });
 }
 
 /**
@@ -39,44 +30,24 @@ export async function lostWrites({ acknowledged }, promoted) {
   return Math.max(0, acknowledged - (Number(await promoted.call('DBSIZE')) - 1));
 }
 
-/**
- * Runs the trials one after the other. `trial(engine, fault)` resolves with `{ firstMs, secondMs, lost }`. `secondName`
- * describes the second figure in the verbose output. Resolves with the results by fault and engine, as a padded text.
- */
-export async function runTrials({ trials, engines, faults, verbose }, secondName, trial) {
-  const results = new Map();
-  for (const fault of faults.split(',')) {
-    for (let number = 0; number < Number(trials); number++) {
-      for (const engine of engines.split(',')) {
-        const result = await trial(engine, fault);
-        const name = `${fault.padEnd(8)} ${engine.padEnd(15)}`;
-        results.set(name, [...(results.get(name) ?? []), result]);
-        if (!verbose) continue;
-        const { firstMs, secondMs, lost } = result;
-        console.log(
-          `${name} ${firstMs.toFixed(0)} ms, ${secondName} ${secondMs.toFixed(0)} ms, ${lost} lost`,
-        );
+/** `trial(engine, fault)` resolves with `{ firstMs, secondMs, lost }`. `secondName` is the heading of the second time. */
+export async function runTrials({ trials, engines, faults, verbose }, title, secondName, trial) {
+  const rows = [];
+  for (const fault of faults) {
+    const results = engines.map(() => []);
+    for (let number = 0; number < trials; number++) {
+      for (const [index, engine] of engines.entries()) {
+        results[index].push(await trial(engine, fault));
+        if (verbose) console.log(fault, engine, results[index].at(-1));
       }
     }
+    for (const [index, own] of results.entries()) {
+      const [first, second] = ['firstMs', 'secondMs']
+        .map((field) => own.map((result) => result[field]))
+        .map((times) => `${median(times).toFixed(0)} (${Math.max(...times).toFixed(0)})`);
+      const lost = sum(own.map((result) => result.lost));
+      rows.push({ fault, engine: engines[index], trials, 'first write': first, [secondName]: second, lost });
+    }
   }
-  return results;
-}
-
-/** Prints the median and the maximum of both times, and the total number of lost writes. */
-export function printTrials(results) {
-  const figures = (values) => [median(values).toFixed(0), Math.max(...values).toFixed(0)];
-  console.log('fault    engine           trials  median   worst  |  median   worst  |  lost');
-  for (const [name, trials] of results) {
-    const columns = [
-      trials.length,
-      ...figures(trials.map(({ firstMs }) => firstMs)),
-      '|',
-      ...figures(trials.map(({ secondMs }) => secondMs)),
-      '|',
-      trials.reduce((sum, { lost }) => sum + lost, 0),
-    ];
-    console.log(
-      `${name} ${columns.map((column) => String(column).padStart(column === '|' ? 2 : 7)).join(' ')}`,
-    );
-  }
+  printTable(`Time to the first acknowledged write on the new master, in ms ${title}: median (worst)`, rows);
 }

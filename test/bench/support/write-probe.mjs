@@ -16,6 +16,18 @@ export function open(port, certificates, onConnect = () => {}) {
   return connectTls({ ...address, ...certificates }, onConnect);
 }
 
+/** A hash tag for keys in a slot of a master. */
+export async function tagOf(master) {
+  const own = await master.call('CLUSTER', 'MYID');
+  const shards = await master.call('CLUSTER', 'SLOTS');
+  const [first, last] = shards.find(([, , [, , id]]) => id === own);
+  for (let number = 0; ; number++) {
+    const tag = `{${number}}`;
+    const slot = await master.call('CLUSTER', 'KEYSLOT', tag);
+    if (slot >= first && slot <= last) return tag;
+  }
+}
+
 /** Writes numbered keys one after the other and counts the acknowledged writes. */
 export class Writer {
   acknowledged = 0;

@@ -49,7 +49,7 @@ export class ComparedServers {
     // The virtual clock follows the real one, because shrinking takes real time and expire times must stay
     // equal.
     this.ourServer.advance(Math.max(0, Date.now() - this.ourServer.nowMs));
-    const theirs = await this.stock.pipeline([...all, ending]);
+    const theirs = await this.stock.bytesOf([...all, ending]);
     const queued: RandomCommand[] = [];
     all.forEach((command, index) => {
       const mine = this.ours.callRaw(...command);

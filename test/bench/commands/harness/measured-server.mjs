@@ -1,15 +1,14 @@
 /** A server in one of the setups, with the connections that send it load. */
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { killServer, startServer } from '../../support/servers.mjs';
-import { Connection, encode } from './connection.mjs';
+import { Connection, encode } from '../../support/connection.mjs';
+import { engineOf, until } from '../../support/harness.mjs';
 
 export const SETUPS = ['plain', 'production', 'observed'];
 
 const PRODUCTION_SETTINGS = [
-  ...['--appendonly', 'yes', '--auto-aof-rewrite-percentage', '0', '--repl-diskless-sync-delay', '0'],
-  ...['--maxmemory', '4gb', '--maxmemory-policy', 'allkeys-lru'],
+  'appendonly yes',
+  'auto-aof-rewrite-percentage 0',
+  'maxmemory 4gb',
+  'maxmemory-policy allkeys-lru',
 ];
 const ACL_RULES = 'on >secret ~* &* +@all -@dangerous +keys +sort +sort_ro +restore +info'.split(' ');
 const OBSERVERS_OF_EACH_KIND = 10;
@@ -18,27 +17,23 @@ const UNMEASURED_BATCH_BYTES = 1 << 16;
 export class MeasuredServer {
   /** The user and the password of the clients, or null. */
   login = null;
-  #processes = [];
-  #connections = [];
   #clients = [];
   #observers = [];
-  #threadCpuNs = new Map();
 
   constructor(program, setup) {
     this.program = program;
     this.setup = setup;
   }
 
-  async start(root, clientCount) {
-    const start = async (...settings) => {
-      this.#processes.push(await startServer(this.program, mkdtempSync(join(root, 'server-')), ...settings));
-    };
-    await start(...(this.setup === 'production' ? PRODUCTION_SETTINGS : []));
-    this.port = this.#processes[0].port;
-    this.pid = this.#processes[0].child.pid;
+  /** The server and its connections end with the pool. */
+  async start(pool, clientCount) {
+    const engine = engineOf(this.program);
+    const server = await pool.start(engine, this.setup === 'production' ? PRODUCTION_SETTINGS : []);
+    this.port = server.address.port;
+    this.pid = server.pid;
     this.administrator = await this.connect();
     if (this.setup === 'production') {
-      await start('--replicaof', '127.0.0.1', this.port);
+      await pool.start(engine, [`replicaof 127.0.0.1 ${this.port}`]);
       await this.waitForInfo('replication', 'state=online');
       await this.administrator.call('ACL', 'SETUSER', 'app', ...ACL_RULES);
       this.login = ['app', 'secret'];
@@ -46,24 +41,12 @@ export class MeasuredServer {
     for (let index = 0; index < clientCount; index++) this.#clients.push(await this.connect());
   }
 
-  async stop() {
-    for (const connection of this.#connections) connection.close();
-    const isRunning = ({ child }) => child.exitCode === null && child.signalCode === null;
-    await Promise.all(this.#processes.filter(isRunning).map(killServer));
+  connect() {
+    return Connection.open(this.port, this.login);
   }
 
-  async connect() {
-    const connection = await Connection.open(this.port, this.login);
-    this.#connections.push(connection);
-    return connection;
-  }
-
-  async waitForInfo(section, text) {
-    const limitMs = performance.now() + 60_000;
-    while (!(await this.administrator.call('INFO', section)).includes(text)) {
-      if (performance.now() > limitMs) throw new Error(`${this.program}: INFO does not show ${text}`);
-      await sleep(10);
-    }
+  waitForInfo(section, text) {
+    return until(async () => (await this.administrator.call('INFO', section)).includes(text));
   }
 
   /** Adds a subscriber. Returns the function that removes it. */
@@ -78,23 +61,6 @@ export class MeasuredServer {
     const oldValue = (await this.administrator.call('CONFIG', 'GET', name)).split('\r\n').at(-2);
     await this.administrator.call('CONFIG', 'SET', name, value);
     return () => this.administrator.call('CONFIG', 'SET', name, oldValue);
-  }
-
-  /** The CPU time of all threads. One that has ended counts with the time that was last seen. */
-  cpuNs() {
-    const tasks = `/proc/${this.pid}/task`;
-    for (const task of readdirSync(tasks)) {
-      try {
-        this.#threadCpuNs.set(task, parseInt(readFileSync(`${tasks}/${task}/schedstat`, 'latin1')));
-      } catch (error) {
-        if (error.code !== 'ENOENT' && error.code !== 'ESRCH') throw error;
-      }
-    }
-    return [...this.#threadCpuNs.values()].reduce((sum, ns) => sum + ns);
-  }
-
-  residentBytes() {
-    return 1024 * Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${this.pid}/status`, 'latin1'))[1]);
   }
 
   /** Removes all keys. That ends each WATCH and all tracking, so the observers start again. */

@@ -1,4 +1,5 @@
 /** Summarizes and prints the results. A ratio is the stock server's cost divided by ours, so above 1 is better. */
+import { table } from '../../support/harness.mjs';
 
 const DEAREST_COUNT = 5;
 
@@ -32,30 +33,25 @@ export function summaryLines(setup, summary) {
   ];
 }
 
-function table(head, rows) {
-  const line = (cells) => `| ${cells.join(' | ')} |`;
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
-}
-
 /** The tables of docs/performance.md. Each run is `{ setup, results, summary }`. */
 export function markdownOfRuns(runs) {
   const summaries = runs
     .filter(({ summary }) => summary !== null)
-    .map(({ setup, summary }) => [
+    .map(({ setup, summary }) => ({
       setup,
-      summary.caseCount,
-      fixed(summary.geometricMean),
-      summary.quartiles.map(fixed).join(', '),
-      dearestOf(summary),
-    ]);
-  const applications = runs[0].results
-    .map((result, index) => ({ ...result, ratios: runs.map(({ results }) => fixed(results[index].ratio)) }))
-    .filter(({ group }) => group === 'jobs' || group === 'scripting')
-    .map((result) => [labelOf(result), ...result.ratios]);
-  return [
-    table(['setup', 'cases', 'geometric mean', 'quartiles', 'the five dearest'], summaries),
-    table(['case', ...runs.map(({ setup }) => setup)], applications),
-  ].join('\n\n');
+      cases: summary.caseCount,
+      'geometric mean': fixed(summary.geometricMean),
+      quartiles: summary.quartiles.map(fixed).join(', '),
+      'the five dearest': dearestOf(summary),
+    }));
+  const applications = runs[0].results.flatMap((result, index) => {
+    const ratios = Object.fromEntries(runs.map(({ setup, results }) => [setup, fixed(results[index].ratio)]));
+    return ['jobs', 'scripting'].includes(result.group) ? { case: labelOf(result), ...ratios } : [];
+  });
+  return [summaries, applications]
+    .filter((rows) => rows.length > 0)
+    .map(table)
+    .join('\n\n');
 }
 
 const megabytes = (bytes) => (bytes / 2 ** 20).toFixed(0);
@@ -67,12 +63,11 @@ export function memoryLine({ name, oursBytes, stockBytes }) {
 
 export function markdownOfMemory(results) {
   return table(
-    ['values', 'Vedette, MB', 'Valkey, MB', 'ratio'],
-    results.map(({ name, oursBytes, stockBytes }) => [
-      name,
-      megabytes(oursBytes),
-      megabytes(stockBytes),
-      fixed(oursBytes / stockBytes),
-    ]),
+    results.map(({ name, oursBytes, stockBytes }) => ({
+      values: name,
+      'Vedette, MB': megabytes(oursBytes),
+      'Valkey, MB': megabytes(stockBytes),
+      ratio: fixed(oursBytes / stockBytes),
+    })),
   );
 }

@@ -1,5 +1,5 @@
 /** Measures one piece of work on two servers in alternating rounds, after V8 has compiled it. */
-import { median } from '../../support/statistics.mjs';
+import { cpuNs, median } from '../../support/harness.mjs';
 
 const MAX_WARM_UP_NS = 3e9;
 const DEAR_WARM_UP_NS = 200e6;
@@ -10,10 +10,10 @@ const CLEARLY_CHEAPER = 0.93;
 
 /** Returns the CPU time that a server uses during `work`. */
 export async function cpuNsOf(server, work) {
-  const beforeNs = server.cpuNs();
+  const beforeNs = cpuNs(server);
   await work();
   await server.settle();
-  return server.cpuNs() - beforeNs;
+  return cpuNs(server) - beforeNs;
 }
 
 /**

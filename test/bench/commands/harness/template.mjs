@@ -10,7 +10,7 @@
  *   <count>, <middle>  the number of elements in a collection, and half of it
  *   <payload>          the DUMP of a key of the case's dataset
  */
-import { encode } from './connection.mjs';
+import { encode } from '../../support/connection.mjs';
 import { DATASETS } from './datasets.mjs';
 
 const PLACEHOLDER = /<(\w+)(?:\+(\d))?>/g;

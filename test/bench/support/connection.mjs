@@ -60,11 +60,24 @@ export class Connection {
   /** Runs one command and returns its reply as RESP text. */
   async call(...words) {
     this.#recording = '';
-    await new Promise((done) => this.send(encode(words), 1, done));
+    await this.sendAll([words]);
     const reply = this.#recording;
     this.#recording = null;
-    if (this.error !== null) throw new Error(`${words[0]}: ${this.error}`);
     return reply;
+  }
+
+  /** Sends commands at once. Rejects after an error reply. */
+  async sendAll(commands) {
+    await new Promise((done) => this.send(commands.map(encode).join(''), commands.length, done));
+    if (this.error !== null) throw new Error(this.error);
+  }
+
+  /** Sends the commands that `commandsOf` returns for each number below `count`, for `inBatch` numbers at a time. */
+  async sendEach(count, inBatch, commandsOf) {
+    for (let first = 0; first < count; first += inBatch) {
+      const length = Math.min(inBatch, count - first);
+      await this.sendAll(Array.from({ length }, (_, index) => commandsOf(first + index)).flat());
+    }
   }
 
   close() {
