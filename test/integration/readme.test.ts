@@ -1,7 +1,7 @@
 /** README.md: its first commands, its programs and its table of commands. */
 import { spawn } from 'node:child_process';
 import { afterAll, expect, test } from 'vitest';
-import { groupsOf, withCommandTable } from '../../scripts/command-table.mjs';
+import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.mjs';
 import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { exampleOf, GuideProject, ROOT, shellBlocks, textOf } from '../support/documentation.js';
@@ -83,6 +83,6 @@ test('the table of commands agrees with COMMAND DOCS (`npm run docs` writes it)'
   await server.stop();
   const commands = groupsOf(reply.latin1Slice());
   expect(commands.get('zadd')).toBe('sorted-set');
-  const readme = textOf('docs/compatibility.md');
-  expect(withCommandTable(readme, commands)).toBe(readme);
+  const page = textOf('docs/compatibility.md');
+  expect(withCommandTable(page, commands)).toBe(page);
 });

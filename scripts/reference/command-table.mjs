@@ -1,24 +1,22 @@
 /**
- * Writes the table of commands in README.md from the server's COMMAND DOCS. Run it after `npm run build` when commands
- * were added or removed. A test checks that the table is current.
+ * Writes the table of commands in docs/compatibility.md from the COMMAND DOCS of a server.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const README = fileURLToPath(new URL('../docs/compatibility.md', import.meta.url));
-const SERVER = fileURLToPath(new URL('../bin/vedette-server', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../docs/compatibility.md', import.meta.url));
+const SERVER = fileURLToPath(new URL('../../bin/vedette-server', import.meta.url));
 const TABLE = /<!-- commands -->[^]*<!-- \/commands -->/;
 
 /**
- * Returns the text of README.md with a current table.
+ * Returns the text of the page with a current table.
  * @param commands the group of each command, by its lower-case name
  */
-export function withCommandTable(readme, commands) {
+export function withCommandTable(page, commands) {
   const groups = new Map();
   for (const [name, group] of [...commands].sort(([a], [b]) => (a < b ? -1 : 1))) {
     groups.set(group, [...(groups.get(group) ?? []), `\`${name.toUpperCase()}\``]);
@@ -27,7 +25,7 @@ export function withCommandTable(readme, commands) {
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([group, names]) => `| ${group} | ${names.join(' ')} |`);
   const table = ['| group | commands |', '|---|---|', ...rows].join('\n');
-  return readme.replace(TABLE, () => `<!-- commands -->\n\n${table}\n\n<!-- /commands -->`);
+  return page.replace(TABLE, () => `<!-- commands -->\n\n${table}\n\n<!-- /commands -->`);
 }
 
 /** Reads the groups of all commands from the RESP2 reply to COMMAND DOCS. */
@@ -42,7 +40,7 @@ export function groupsOf(reply) {
   return commands;
 }
 
-async function main() {
+export async function writeCommandTable() {
   const directory = mkdtempSync(join(tmpdir(), 'vedette-commands-'));
   const socketPath = join(directory, 'socket');
   const child = spawn(SERVER, ['--port', '0', '--unixsocket', socketPath, '--save', '', '--dir', directory], {
@@ -50,7 +48,7 @@ async function main() {
   });
   try {
     const reply = await ask(socketPath);
-    writeFileSync(README, withCommandTable(readFileSync(README, 'utf8'), groupsOf(reply)));
+    writeFileSync(PAGE, withCommandTable(readFileSync(PAGE, 'utf8'), groupsOf(reply)));
   } finally {
     child.kill();
     rmSync(directory, { recursive: true, force: true });
@@ -73,5 +71,3 @@ async function ask(socketPath) {
     }
   }
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) await main();

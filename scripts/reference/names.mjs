@@ -1,0 +1,57 @@
+/**
+ * Finds the names that the code defines: directives in their tables; error codes, events and INFO fields in the source text,
+ * because they have no table. Needs the build.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { DIRECTIVES } from '../../dist/config/directives/index.js';
+import { MASTER_SETTINGS } from '../../dist/sentinel/configuration/master-settings.js';
+
+const SOURCE = fileURLToPath(new URL('../../src', import.meta.url));
+const COMMENT = /^\s*(\/\*|\*|\/\/).*$/gm;
+/** The folders whose code answers no client. */
+const OUTSIDE = /^(check|cli|client|embedding|monitoring|page|platform|simulator|tool|topologies)\//;
+
+function namesIn(isSearched, pattern) {
+  const names = readdirSync(SOURCE, { recursive: true })
+    .map((file) => file.replaceAll(sep, '/'))
+    .filter((file) => file.endsWith('.ts') && isSearched(file))
+    .flatMap((file) => [...readFileSync(join(SOURCE, file), 'utf8').replace(COMMENT, '').matchAll(pattern)])
+    .map(([, name]) => name);
+  return [...new Set(names)].sort();
+}
+
+/** All names by kind, those of Redis and Valkey included. A name with a variable end has `*` in its place. */
+export function namesInCode() {
+  const answers = (file) => !OUTSIDE.test(file);
+  const publishes = (file) => /^(cluster|failover|sentinel)\//.test(file);
+  return {
+    directives: Object.keys(DIRECTIVES),
+    sentinelSettings: MASTER_SETTINGS.map(({ name }) => name),
+    errors: namesIn(answers, /[`'"]-?([A-Z]{4,}) [A-Za-z$]/g),
+    events: namesIn(publishes, /[`']([+-][a-z]+(?:-[a-z]+)*)[`' ]/g),
+    fields: namesIn(answers, /\.field\(\s*[`']([a-z_\d]+\$?)/g).map((name) => name.replace('$', '*')),
+  };
+}
+
+/** The default of a directive, as CONFIG GET shows it. */
+export function defaultOf(name) {
+  const { type, defaultValue } = DIRECTIVES[name];
+  return type.format(defaultValue);
+}
+
+/**
+ * The members of the union `type` of error codes, each with its line in the comment of the union.
+ * @throws Error if a code has no line
+ */
+export function documentedCodes(file, type) {
+  const text = readFileSync(join(SOURCE, file), 'utf8');
+  const [, union] = new RegExp(`export type ${type} =([^;]+);`).exec(text);
+  const comments = text.replaceAll(/\n \* {3}(?=\S)/g, ' ');
+  return [...union.matchAll(/'(\w+)'/g)].map(([, code]) => {
+    const line = new RegExp(`^ \\* - \`${code}\`: (.*)$`, 'm').exec(comments);
+    if (line === null) throw new Error(`The comment of ${type} in src/${file} lacks a line for ${code}`);
+    return [code, line[1].replace(/\.$/, '')];
+  });
+}

@@ -1,0 +1,4 @@
+import type { Names } from './names.mjs';
+
+export function mismatchesOf(names: Names): string[];
+export function settingsPage(): string;
