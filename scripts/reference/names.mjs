@@ -22,12 +22,13 @@ function namesIn(isSearched, pattern) {
   return [...new Set(names)].sort();
 }
 
-/** All names by kind, those of Redis and Valkey included. A name with a variable end has `*` in its place. */
+/** The names by kind, those of Redis 7.2 included. A name with a variable end has `*` in its place. */
 export function namesInCode() {
   const answers = (file) => !OUTSIDE.test(file);
   const publishes = (file) => /^(cluster|failover|sentinel)\//.test(file);
   return {
-    directives: Object.keys(DIRECTIVES),
+    // The table itself marks the directives of newer stock servers.
+    directives: Object.keys(DIRECTIVES).filter((name) => DIRECTIVES[name].isRecent !== true),
     sentinelSettings: MASTER_SETTINGS.map(({ name }) => name),
     errors: namesIn(answers, /[`'"]-?([A-Z]{4,}) [A-Za-z$]/g),
     events: namesIn(publishes, /[`']([+-][a-z]+(?:-[a-z]+)*)[`' ]/g),

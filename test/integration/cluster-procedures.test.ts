@@ -1,4 +1,4 @@
-/** Follows the procedures of docs/cluster.md that have no block of commands, with real processes, while a client writes. */
+/** Follows the procedures for clusters that have no block of commands, with real processes, while a client writes. */
 import { Cluster } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
@@ -10,6 +10,7 @@ import { SteadyWriter } from '../support/steady-writer.js';
 
 const LIMIT_MS = 180_000;
 const quote = quotesOf('docs/cluster.md');
+const quoteOfDurability = quotesOf('docs/durability.md');
 
 /** Starts a node on each of these hosts. */
 async function startNodes(hosts: readonly string[]): Promise<Member[]> {
@@ -82,16 +83,16 @@ test('a replica of a durable shard takes over alone with ACCEPT-LOSS', { timeout
     expect(output).toContain('[OK] New node added correctly.');
   }
   for (const node of [lost, survivor, master])
-    await send(node, `CONFIG SET ${quote('min-replicas-to-acknowledge 1')}`);
+    await send(node, `CONFIG SET ${quoteOfDurability('min-replicas-to-acknowledge 1')}`);
   await waitFor(() => shows(master, 'INFO replication', 'durable_survives_failure:1'));
   for (const node of nodes.slice(1, 3))
     await waitFor(async () => String(await send(node, 'CLUSTER NODES')).match(/slave/g)?.length === 2);
   const writer = await writeTo(nodes);
 
   await Promise.all([master.kill(), lost.kill()]);
-  const refusal = `${quote('cluster_not_failing_over_reason')}:The durable group does not agree`;
+  const refusal = `${quoteOfDurability('cluster_not_failing_over_reason')}:The durable group does not agree`;
   await waitFor(() => shows(survivor, 'CLUSTER INFO', refusal));
-  expect(await send(survivor, quote('CLUSTER FAILOVER FORCE ACCEPT-LOSS'))).toBe('OK');
+  expect(await send(survivor, quoteOfDurability('CLUSTER FAILOVER FORCE ACCEPT-LOSS'))).toBe('OK');
   await waitFor(() => shows(survivor, 'INFO replication', 'durable_state:leading'));
   await lost.start(LIMIT_MS);
   expect(await send(lost, 'CONFIG SET min-replicas-to-acknowledge 1')).toBe('OK');

@@ -27,9 +27,8 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const PAGES = ['docs/programs.md#vedette-compare', 'docs/failover.md'];
-/** The commands of the pages, without the name of the program. */
-const SHOWN = PAGES.flatMap(shellBlocks)
+/** The commands of the page, without the name of the program. */
+const SHOWN = shellBlocks('docs/programs.md#vedette-compare')
   .flatMap((block) => block.trim().split('\n'))
   .map((line) => line.replace(/^vedette compare /, '').split(' '));
 

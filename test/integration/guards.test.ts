@@ -148,7 +148,7 @@ test(
 
     for (const [line, fullSyncs] of [
       ['', '0'],
-      [quote('aof-resume-replication no'), '1'],
+      [quotesOf('docs/persistence.md')('aof-resume-replication no'), '1'],
     ]) {
       await writer.progress();
       await waitFor(async () => {

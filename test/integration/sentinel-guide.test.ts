@@ -25,6 +25,7 @@ import { RealServers } from '../support/real-servers.js';
 
 const PAGE = 'docs/sentinel.md';
 const quote = quotesOf(PAGE);
+const quoteOfDurability = quotesOf('docs/durability.md');
 const quoteOfMove = quotesOf('docs/upgrade.md#with-new-servers');
 const platform = createNodePlatform();
 const project = new GuideProject();
@@ -169,8 +170,8 @@ test('a durable group whose missing members do not come back accepts the loss', 
   await waitFor(async () => (await check()).startsWith('OK'));
   const writer = await writeThrough(group.sentinels);
   await Promise.all([master.kill(), lost.kill()]);
-  await waitFor(async () => (await check()).includes(quote('NOTSAFE')));
-  expect(await send(sentinel, quote('SENTINEL FAILOVER mymaster ACCEPT-LOSS'))).toMatch(/^OK/);
+  await waitFor(async () => (await check()).includes(quoteOfDurability('NOTSAFE')));
+  expect(await send(sentinel, quoteOfDurability('SENTINEL FAILOVER mymaster ACCEPT-LOSS'))).toMatch(/^OK/);
   await waitFor(async () => (await left.info('role', 'replication')) === 'master');
   await group.startServer('vedette', left, durable);
   await writer.progress();

@@ -93,7 +93,7 @@ test('a sentinel notifies systemd, and `--supervised auto` detects systemd', asy
 });
 
 test('docs/production.md: the health check fails unless the server answers', async () => {
-  const [check] = shellBlocks('docs/production.md') as [string];
+  const [check] = shellBlocks('docs/production.md#health-checks') as [string];
   const run = promisify(execFile);
   const options = { cwd: project.directory, env: project.environment({ REDISCLI_AUTH: 'secret' }) };
   const server = await RunningServer.start(OUR_SERVER, '--requirepass', 'secret');

@@ -43,7 +43,7 @@ describe('the examples of the page', () => {
     onTestFinished(() => group.stop());
     const port = String(await freePort());
     const local = (text: string): string =>
-      text.replace('26379', String(group.sentinels[0].port)).replaceAll('6380', port);
+      text.replace('26379', String(group.sentinels[0].port)).replaceAll('6378', port);
     const [start, use] = local(shellBlocks(PAGE)[0]).split('\n');
     const proxy = await startCommand(start);
     expect(await run('sh', '-c', use)).toBe('1\n');
