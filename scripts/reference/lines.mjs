@@ -5,43 +5,62 @@
 
 export const LINES = {
   directives: {
-    'min-replicas-to-acknowledge': 'replicas that must have a write before its reply; above 0 is [durable mode](durability.md)',
+    'min-replicas-to-acknowledge':
+      'replicas that must have a write before its reply; above 0 is [durable mode](durability.md)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
     'durable-group-file': 'the [state of a member](durability.md#the-group-file), in `dir`',
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
-    'replica-refuse-empty-master': 'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
-    'aof-resume-replication': '[resynchronise partially](persistence.md#after-a-restart) after loading the AOF',
+    'replica-refuse-empty-master':
+      'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
+    'aof-resume-replication':
+      '[resynchronise partially](persistence.md#after-a-restart) after loading the AOF',
     'cluster-down-when-refused': '[replace a dead master at once](failover.md#replace-a-dead-master-at-once)',
     'cluster-election-delay': '`fast`: [elect without a delay](cluster.md#elect-without-a-delay)',
-    'cluster-forget-timeout': 'milliseconds until [a failed node is forgotten](failover.md#addresses-that-are-gone); 0 is never',
+    'cluster-forget-timeout':
+      'milliseconds until [a failed node is forgotten](failover.md#addresses-that-are-gone); 0 is never',
     'cluster-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
-    'cluster-replace-unwritable-master': 'replace [a master that cannot write](failover.md#a-master-that-cannot-write)',
+    'cluster-replace-unwritable-master':
+      'replace [a master that cannot write](failover.md#a-master-that-cannot-write)',
     'session-max-reply-bytes': 'unconfirmed replies that one [session](clients.md#each-command-once) keeps',
-    'session-max-memory': 'bytes for all sessions; those without a connection go first; 0 switches sessions off',
-    'session-timeout': "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
-    'rdb-version': '10 (Redis 7.0) or 11 (7.2): the [format](compatibility.md#which-format-is-written) of snapshots',
+    'session-max-memory':
+      'bytes for all sessions; those without a connection go first; 0 switches sessions off',
+    'session-timeout':
+      "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
+    'rdb-version':
+      '10 (Redis 7.0) or 11 (7.2): the [format](compatibility.md#which-format-is-written) of snapshots',
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {
     'down-when-refused': '`yes`: [replace a dead master at once](failover.md#replace-a-dead-master-at-once)',
-    'forget-after-milliseconds': 'when [lost replicas and sentinels are forgotten](failover.md#addresses-that-are-gone)',
+    'forget-after-milliseconds':
+      'when [lost replicas and sentinels are forgotten](failover.md#addresses-that-are-gone)',
     'preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
   },
   /** Whether the command was executed, and the cause. Codes of Redis are here if Vedette has a further cause for them. */
   errors: {
     NOREPLICAS: ['no', 'too few replicas of a durable master respond; try again later'],
     NOTLEADING: ['no', 'the server is not the master of its durable group; ask for the master again'],
-    UNCONFIRMED: ['unknown', 'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](clients.md#each-command-once)'],
+    UNCONFIRMED: [
+      'unknown',
+      'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](clients.md#each-command-once)',
+    ],
     NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
-    MASTERDOWN: ['no', 'proxy: no master took the command within `--max-wait`, or the waiting commands exceed a limit of bytes'],
-    TRYAGAIN: ['no effect', 'proxy: the link broke, and the command was too large to keep; a transaction gets `EXECABORT`'],
+    MASTERDOWN: [
+      'no',
+      'proxy: no master took the command within `--max-wait`, or the waiting commands exceed a limit of bytes',
+    ],
+    TRYAGAIN: [
+      'no effect',
+      'proxy: the link broke, and the command was too large to keep; a transaction gets `EXECABORT`',
+    ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
   },
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
-    '-down-when-refused': 'the timeout applies, to stop a [chain of failovers](failover.md#replace-a-dead-master-at-once)',
+    '-down-when-refused':
+      'the timeout applies, to stop a [chain of failovers](failover.md#replace-a-dead-master-at-once)',
     '+empty-master': 'a replica refuses a master that has returned empty',
     '-failover-refused': 'no failover begins; the reason follows `#`',
     '-slave -sentinel -master': 'a lost member was forgotten',
@@ -53,10 +72,12 @@ export const LINES = {
     vedette_version: "Vedette's version; `redis_version` names the compatible Redis",
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',
-    durable_state: '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
+    durable_state:
+      '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
     min_replicas_to_acknowledge: 'the setting',
     'durable_group durable_member': 'the ids of the group and of this server',
-    'durable_term durable_history_term': 'the latest term that the server has promised, and the term of its data',
+    'durable_term durable_history_term':
+      'the latest term that the server has promised, and the term of its data',
     durable_is_member: '1: this server counts',
     durable_members: 'the servers that count, with absent ones that are still needed',
     durable_replicas: 'the addresses of the replicas among them',
@@ -67,10 +88,13 @@ export const LINES = {
     durable_isolated: '1: the master reaches too few replicas',
     durable_refusal: 'why the last promotion was refused',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
-    'master_link_problem master_link_problem_reason': '`snapshot-refused` or `command-failed`, and the place and error',
-    replica_dataset: '`lost`, `missing` or `partial`: the replica has [no whole dataset](troubleshooting.md#a-replica-cannot-follow-its-master)',
+    'master_link_problem master_link_problem_reason':
+      '`snapshot-refused` or `command-failed`, and the place and error',
+    replica_dataset:
+      '`lost`, `missing` or `partial`: the replica has [no whole dataset](troubleshooting.md#a-replica-cannot-follow-its-master)',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',
-    'sessions sessions_connected sessions_memory': '`INFO sessions`: all sessions, those with a connection, and their bytes',
+    'sessions sessions_connected sessions_memory':
+      '`INFO sessions`: all sessions, those with a connection, and their bytes',
     'sessions_*': 'counts of sessions: `opened`, `resumed`, `unknown`, `expired`, `evicted`',
     sessions_dropped_replies: 'replies that were dropped at a limit',
   },
