@@ -18,7 +18,7 @@ import {
   type StartedSentinelTopology,
   type StartedServer,
 } from '../../src/index.js';
-import { GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
+import { GuideProject, ROOT, shellBlocks, textOf } from '../support/documentation.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
 const run = promisify(execFile);
@@ -61,9 +61,7 @@ test('docs/sentinel.md: a sentinel starts from the sample configuration and repl
 describe('docs/testing.md: the options of every client', () => {
   /** The rows of the table: a client, and its options for a topology, a cluster and a server. */
   const rows = [
-    ...readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
-      .split('## Connecting')[1]!
-      .matchAll(/^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm),
+    ...textOf('docs/testing.md#connecting').matchAll(/^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm),
   ]
     .map(([row]) => row.split('|').map((cell) => cell.trim().replaceAll('`', '')))
     .map(([, name, ...cells]) => ({ name: name!, expressions: cells.slice(0, 3) }));
