@@ -6,12 +6,12 @@ import type { Keyspace } from './keyspace.js';
 import { KeyTable } from './store/key-table.js';
 
 const KEYS_AT_ONCE = 64;
+/** Active expiry returns after this time to a key that is being moved. */
+export const MOVE_WAIT_MS = 100;
 
 export class Database {
   /** The keys. Another dataset replaces the whole table. */
   table: KeyTable;
-  /** The position at which the active expiry cycle continues. */
-  private expiryCursor = 0;
 
   constructor(
     readonly keyspace: Keyspace,
@@ -88,19 +88,27 @@ export class Database {
     return address === 0 ? undefined : new Entry(this).locateRecord(this.table, address);
   }
 
-  /** Looks at the next `count` keys with an expire time, and returns those that have expired. */
-  findExpired(count: number): Entry[] {
-    const { table, expiryCursor } = this;
-    const { expiring, records } = table;
-    const found: Entry[] = [];
-    let position = expiryCursor === 0 || expiryCursor > expiring.size ? expiring.size : expiryCursor;
-    for (let looks = 0; looks < count && position > 0; looks++) {
-      const address = expiring.at(--position);
-      if (records.expiresAtMs(address) <= this.keyspace.nowMs)
-        found.push(new Entry(this).locateRecord(table, address));
+  /**
+   * A part of active expiry, on a master whose writes are not paused. A step is an expired key, or a look at a group of keys.
+   * @returns the number of steps; less than `mostSteps` if no expired key is left
+   */
+  expireDue(mostSteps: number): number {
+    const { table } = this;
+    const { nowMs, hiddenSlots } = this.keyspace;
+    let entry: Entry | undefined;
+    let steps = 0;
+    while (steps < mostSteps) {
+      const due = table.expiring.takeDue(nowMs);
+      if (due === null) break;
+      steps += 1 + due.length;
+      entry ??= new Entry(this);
+      for (const address of due) {
+        if (hiddenSlots?.has(table.records.slot(address)) === true)
+          table.expiring.lookAgain(address, nowMs + MOVE_WAIT_MS);
+        else entry.locateRecord(table, address).expire();
+      }
     }
-    this.expiryCursor = position;
-    return found;
+    return steps;
   }
 
   /** Deletes all keys and returns their number. A running snapshot continues to read the old table. */
@@ -115,7 +123,6 @@ export class Database {
   replaceTable(table: KeyTable): void {
     const before = this.table;
     this.table = table;
-    this.expiryCursor = 0;
     if (table.size > 0) this.keyspace.noteUsed(this);
     this.keyspace.hooks.tableReplaced(this, before);
   }

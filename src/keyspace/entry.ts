@@ -242,7 +242,7 @@ export class Entry extends Value {
     this.address = this.createRecord(this.length, this.expires);
     this.showInline();
     this.take(source);
-    if (expiresAtMs !== null) this.table.records.setExpiresAtMs(this.address, expiresAtMs);
+    if (expiresAtMs !== null) this.table.expiring.setTime(this.address, expiresAtMs);
     this.access = access;
   }
 
@@ -266,15 +266,15 @@ export class Entry extends Value {
       this.place(inlineBytes, inlineBytes, atMs !== null);
     }
     if (atMs === null) return;
-    this.table.records.setExpiresAtMs(this.address, atMs);
-    this.noteLocalExpiry();
+    this.table.expiring.setTime(this.address, atMs);
+    this.noteLocalExpiry(atMs);
   }
 
   /** Called when the key or a part of its value has got an expire time. */
-  noteLocalExpiry(): void {
+  noteLocalExpiry(atMs: number): void {
     // The mode `hide` applies to the clients of a replica. The master deletes the keys that its stream sets.
     const { onLocalExpiry, expiryMode } = this.keyspace;
-    if (onLocalExpiry !== null && expiryMode === 'hide') onLocalExpiry(this.database, this.key);
+    if (onLocalExpiry !== null && expiryMode === 'hide') onLocalExpiry(this.database, this.key, atMs);
   }
 
   override get expiredUpToMs(): number {

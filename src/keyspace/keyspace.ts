@@ -91,7 +91,7 @@ export class Keyspace {
    * Called on a writable replica when a client sets the expire time of a key. The master may not have this
    * key, so the replica must delete it itself.
    */
-  onLocalExpiry: ((database: Database, key: string) => void) | null = null;
+  onLocalExpiry: ((database: Database, key: string, atMs: number) => void) | null = null;
 
   /** The number of changes since the server started; INFO subtracts its value at the last save. */
   dirty = 0;

@@ -82,8 +82,8 @@ export interface ServerParts {
   readonly mode: 'standalone' | 'sentinel' | 'cluster';
 }
 
-/** Pause between two slices of active expiry while many keys have expired. Expiry then takes a fifth of the time. */
-const EXPIRY_PAUSE_MS = 5;
+/** Pause between two slices of active expiry while expired keys are left. Clients are served in it. */
+const EXPIRY_PAUSE_MS = 1;
 
 /** Output above this size is compared with the client's output limit before it is written. */
 const LARGE_OUTPUT_BYTES = 16 * 1024;

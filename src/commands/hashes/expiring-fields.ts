@@ -130,7 +130,7 @@ function endTimeChanges(
   const { dispatcher } = client.server;
   const isDeleted = hasPassed(entry, atMs);
   entry.changed(isDeleted ? HDEL : atMs === NEVER ? HPERSIST : HEXPIRE, changedCount);
-  if (atMs !== NEVER && !isDeleted) entry.noteLocalExpiry();
+  if (atMs !== NEVER && !isDeleted) entry.noteLocalExpiry(atMs);
   if (isDeleted) {
     for (let i = 0; i < changedCount; i++)
       dispatcher.propagateAs(client, 3)?.text('HDEL').copy(request, 1).copy(request, changedFields[i]);
@@ -267,7 +267,7 @@ function hsetex(client: Client, request: Request): void {
   entry.changed(HSET, (to - from) / 2);
   if (atMs !== NEVER) {
     entry.notify(HEXPIRE);
-    entry.noteLocalExpiry();
+    entry.noteLocalExpiry(atMs);
   }
   const writer = client.server.dispatcher.propagateAs(
     client,

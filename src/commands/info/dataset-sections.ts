@@ -190,7 +190,8 @@ function meanTtlMs({ table, expiringSize }: Database, nowMs: number): number {
   const samples = Math.min(expiringSize, TTL_SAMPLES);
   if (samples === 0) return 0;
   let sum = 0;
-  for (let position = 0; position < samples; position++)
-    sum += Math.max(0, table.expireTimeAt(position) - nowMs);
+  // Neighbours were written at the same time, so the samples are spread over all keys.
+  for (let i = 0; i < samples; i++)
+    sum += Math.max(0, table.expireTimeAt(Math.floor(((i + 0.5) * expiringSize) / samples)) - nowMs);
   return Math.floor(sum / samples);
 }

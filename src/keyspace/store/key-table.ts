@@ -26,7 +26,7 @@ export class KeyTable implements Prefetchable {
   /** The keys by hash slot; null outside of cluster mode. */
   readonly slots: SlotLists | null;
   readonly index = new HashIndex();
-  readonly expiring = new ExpiringRecords();
+  readonly expiring: ExpiringRecords;
   size = 0;
   private readonly extended: (ExtendedKeys | undefined)[] = [];
 
@@ -35,6 +35,7 @@ export class KeyTable implements Prefetchable {
     hasSlots: boolean,
   ) {
     this.records = new Records(hasSlots);
+    this.expiring = new ExpiringRecords(this.records);
     this.slots = hasSlots ? new SlotLists(this.records) : null;
   }
 
@@ -95,14 +96,14 @@ export class KeyTable implements Prefetchable {
   add(hash: number, address: number): void {
     this.index.insert(hash, address);
     this.size++;
-    if (this.records.hasExpiry(address)) this.startExpiring(address);
+    if (this.records.hasExpiry(address)) this.expiring.add(address);
     this.slots?.added(address);
   }
 
   /** Removes a record, but not its large value. */
   remove(hash: number, address: number): void {
     this.size--;
-    if (this.records.hasExpiry(address)) this.stopExpiring(address);
+    if (this.records.hasExpiry(address)) this.expiring.remove(address);
     this.slots?.removed(address);
     this.index.remove(hash, address);
     this.records.memory.free(address);
@@ -129,14 +130,9 @@ export class KeyTable implements Prefetchable {
     if (((marks >> Shift.Variant) & HAS_EXTENSION) !== 0)
       this.extendedKeys((marks >> Shift.Type) & 7).moved(hash, from, to);
     if (marks !== oldMarks) {
-      if (expires) this.startExpiring(to);
-      else this.stopExpiring(from);
-    } else if (expires) {
-      const position = records.expiryPosition(from);
-      this.expiring.set(position, to);
-      records.setExpiryPosition(to, position);
-      records.setExpiresAtMs(to, records.expiresAtMs(from));
-    }
+      if (expires) this.expiring.add(to);
+      else this.expiring.remove(from);
+    } else if (expires) this.expiring.moved(from, to);
     records.memory.free(from);
     return to;
   }
@@ -184,15 +180,5 @@ export class KeyTable implements Prefetchable {
   /** The expire time of one of the keys that have one; `position` is below the size of {@link expiring}. */
   expireTimeAt(position: number): number {
     return this.records.expiresAtMs(this.expiring.at(position));
-  }
-
-  private startExpiring(address: number): void {
-    this.records.setExpiryPosition(address, this.expiring.add(address));
-  }
-
-  private stopExpiring(address: number): void {
-    const position = this.records.expiryPosition(address);
-    const moved = this.expiring.remove(position);
-    if (moved !== 0) this.records.setExpiryPosition(moved, position);
   }
 }

@@ -3,15 +3,51 @@
  * for them. All other keys of a replica are deleted by the master's DEL.
  */
 import type { Database } from '../../keyspace/database.js';
-import { BytesSet } from '../../resp/bytes-map.js';
+import { NEVER, TimeQueue } from '../../keyspace/store/time-queue.js';
+import { BytesMap } from '../../resp/bytes-map.js';
 import type { Server } from '../../server/server.js';
-import { expireEarliest, hasExpiringFields } from '../../value-types/hash/expiry.js';
+import { earliestFieldMs, expireEarliest, hasExpiringFields } from '../../value-types/hash/expiry.js';
 
-/** The most keys that are checked per database and tick, so that a tick is short. */
-const CHECKS_PER_TICK = 1000;
+/** The most keys and fields that are checked per database and tick, so that a tick is short. */
+const CHECKS_PER_TICK = 5000;
+/** A deleted key is forgotten after this time at the latest. */
+const LONGEST_WAIT_MS = 60_000;
+
+/** The recorded keys of a database, each with the time of its next check. */
+class LocalKeys {
+  private readonly keys: string[] = [];
+  private readonly positions = new BytesMap<number>();
+  private readonly times = new TimeQueue();
+
+  due(nowMs: number): string | undefined {
+    return this.times.earliestMs <= nowMs ? this.keys[this.times.earliestPosition] : undefined;
+  }
+
+  /** The time of a key's next check. */
+  timeOf(key: string): number {
+    const position = this.positions.get(key);
+    return position === undefined ? NEVER : this.times.timeOf(position);
+  }
+
+  schedule(key: string, atMs: number): void {
+    const position = this.positions.get(key) ?? this.keys.push(key) - 1;
+    this.positions.set(key, position);
+    this.times.set(position, atMs);
+  }
+
+  forget(key: string): void {
+    const position = this.positions.get(key) as number;
+    const last = this.keys.pop() as string;
+    this.times.remove(position, this.keys.length);
+    this.positions.delete(key);
+    if (last === key) return;
+    this.keys[position] = last;
+    this.positions.set(last, position);
+  }
+}
 
 export class LocalExpiry {
-  private readonly keys = new Map<Database, BytesSet>();
+  private readonly keys = new Map<Database, LocalKeys>();
 
   constructor(private readonly server: Server) {}
 
@@ -28,24 +64,24 @@ export class LocalExpiry {
 
   /** Deletes recorded keys that have expired. */
   tick(): void {
+    const { nowMs } = this.server.keyspace;
     for (const [database, keys] of this.keys) {
-      let checks = Math.min(keys.size, CHECKS_PER_TICK);
-      for (const key of keys) {
-        if (checks-- <= 0) break;
-        keys.delete(key);
-        const entry = database.get(key);
-        if (entry === undefined) continue;
+      for (let checks = CHECKS_PER_TICK; checks > 0; checks--) {
+        const key = keys.due(nowMs);
+        if (key === undefined) break;
+        const entry = database.named(key);
         if (entry.isExpired) entry.expire();
-        else if (hasExpiringFields(entry)) checks -= expireEarliest(entry, CHECKS_PER_TICK);
-        // A Set keeps the order of insertion, so this key is checked again after all others.
-        if (entry.expiresAtMs !== null || hasExpiringFields(entry)) keys.add(key);
+        else if (hasExpiringFields(entry)) checks -= expireEarliest(entry, checks);
+        const nextMs = Math.min(entry.expiresAtMs ?? NEVER, earliestFieldMs(entry));
+        if (nextMs === NEVER) keys.forget(key);
+        else keys.schedule(key, Math.min(nextMs, nowMs + LONGEST_WAIT_MS));
       }
     }
   }
 
-  private readonly note = (database: Database, key: string): void => {
-    const keys = this.keys.get(database);
-    if (keys === undefined) this.keys.set(database, new BytesSet([key]));
-    else keys.add(key);
+  private readonly note = (database: Database, key: string, atMs: number): void => {
+    const keys = this.keys.get(database) ?? new LocalKeys();
+    this.keys.set(database, keys);
+    keys.schedule(key, Math.max(0, Math.min(atMs, keys.timeOf(key), database.keyspace.nowMs + LONGEST_WAIT_MS)));
   };
 }

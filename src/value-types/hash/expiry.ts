@@ -2,9 +2,10 @@
  * Deletes the fields of hashes that have expired: those that a command names, and all others in the order of their times. As
  * with keys, only a master decides this, and its replicas and its log receive an HDEL for each field.
  */
-import type { Database } from '../../keyspace/database.js';
+import { MOVE_WAIT_MS, type Database } from '../../keyspace/database.js';
 import { Entry } from '../../keyspace/entry.js';
 import { keyEvent } from '../../keyspace/key-events.js';
+import { NEVER } from '../../keyspace/store/time-queue.js';
 import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import { handleOf } from '../value-type.js';
@@ -12,11 +13,14 @@ import type { Hash } from './hash.js';
 import { HASH } from './type.js';
 
 const HEXPIRED = keyEvent('Hash', 'hexpired');
-/** Active expiry returns after this time to a hash that is being moved. */
-const MOVE_WAIT_MS = 100;
 
 export function hasExpiringFields(entry: Entry): boolean {
   return entry.type === TypeCode.Hash && handleOf(entry, HASH).hasTimes;
+}
+
+/** The earliest expire time of a key's fields. */
+export function earliestFieldMs(entry: Entry): number {
+  return hasExpiringFields(entry) ? handleOf(entry, HASH).earliestMs : NEVER;
 }
 
 /** MIGRATE sends a key again if it has changed, so it would never finish with a hash whose fields expire all the time. */

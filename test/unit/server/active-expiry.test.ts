@@ -1,5 +1,6 @@
 /** Active expiry: deleted keys, the size of a slice, and the conditions under which it stops. */
 import { beforeEach, expect, test } from 'vitest';
+import { SeededRandom } from '../../../src/platform/virtual/seeded-random.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 
 let server: TestServer;
@@ -54,11 +55,50 @@ test('the deletion of many expired keys stops while writes are paused', () => {
   expect(client.client.database.size).toBe(0);
 });
 
-test('keys with a distant expiry are not all checked for a few expired ones', () => {
-  storeMany(5000, 1_000_000, 'live');
-  storeMany(50, 100, 'short');
-  server.advance(60_000);
-  expect(client.call('dbsize')).toBe(5000);
+test.each(['before', 'after', 'among'])('a few keys that are written %s many lasting ones expire in time', (place) => {
+  if (place === 'before') storeMany(20, 100, 'short');
+  storeMany(20_000, 1_000_000, 'live');
+  if (place === 'after') storeMany(20, 100, 'short');
+  if (place === 'among') for (let i = 0; i < 20; i++) client.call('pexpire', `live:${i * 997}`, 100);
+  expect(server.propagatedBy(() => server.advance(200))).toHaveLength(20);
+});
+
+test('no key outlives its time by more than a tick, whichever commands have set, moved and removed the times', () => {
+  const random = new SeededRandom(7);
+  const { databases } = server.server.keyspace;
+  for (let round = 0; round < 40; round++) {
+    // The number of keys rises above three blocks of the list, and falls again.
+    for (let i = 0; i < (round < 8 ? 4000 : 100); i++) {
+      const [key, other] = [0, 1].map(() => `k${random.integer(40_000)}`);
+      const lifetimeMs = 1 + random.integer(random.integer(10) === 0 ? 100_000 : 5000);
+      const rare = [
+        `PEXPIRE ${key} ${lifetimeMs}`,
+        `PERSIST ${key}`,
+        `DEL ${key}`,
+        `APPEND ${key} ${'x'.repeat(100)}`,
+        `RENAME ${key} ${other}`,
+        `COPY ${key} ${other} DB 1`,
+      ];
+      client.deliver(`${rare[random.integer(20)] ?? `SET ${key} v PX ${lifetimeMs}`}\r\n`);
+    }
+    server.endTurn();
+    client.takeBytes();
+    server.advance(200);
+    let earliestMs = Infinity;
+    for (const database of databases)
+      database.forEach(({ expiresAtMs }) => (earliestMs = Math.min(earliestMs, expiresAtMs ?? Infinity)));
+    expect(earliestMs).toBeGreaterThan(server.server.nowMs - 110);
+  }
+  server.advance(100_000);
+  expect(databases.map(({ expiringSize }) => expiringSize).slice(0, 2)).toEqual([0, 0]);
+});
+
+test('slices grow with the writes between them, so that long pipelines do not outrun expiry', () => {
+  storeMany(20_000, 50);
+  while (client.client.database.size === 20_000) server.advance(1);
+  storeMany(10_000, 60_000, 'later');
+  server.advance(1);
+  expect(client.client.database.size).toBeLessThan(10_100);
 });
 
 test('no key is deleted while active expiry is switched off', () => {
