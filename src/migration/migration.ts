@@ -6,6 +6,7 @@
  * cannot block there.
  */
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
+import { configuredBackLengths } from '../persistence/snapshot/version-choice.js';
 import { BytesSet } from '../resp/bytes-map.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
@@ -31,9 +32,10 @@ export class Migration {
     this.links = new LinkCache(server.tls.clusterNetwork, () => platform.clock.monotonicMs());
     const dumpOptions = (): DumpOptions => ({
       compression: config.values.rdbcompression,
+      backLengths: configuredBackLengths(config),
     });
     let dumps: DumpEncoder;
-    config.follow(['rdbcompression'], () => (dumps = new DumpEncoder(dumpOptions())));
+    config.follow(['rdbcompression', 'rdb-dialect', 'rdb-back-lengths'], () => (dumps = new DumpEncoder(dumpOptions())));
     this.context = {
       server,
       links: this.links,

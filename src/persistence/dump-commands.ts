@@ -11,7 +11,7 @@ import { LargePayloads } from './large-payloads.js';
 import type { Persistence } from './persistence.js';
 import { decodeDumpPayload, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
-import { configuredReader, UnwritableData, versionOfKey } from './snapshot/version-choice.js';
+import { configuredBackLengths, configuredReader, UnwritableData, versionOfKey } from './snapshot/version-choice.js';
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
@@ -28,7 +28,7 @@ const reads = commandsWith({
 
 export function dumpCommands(persistence: Persistence): CommandSpec[] {
   const largePayloads = new LargePayloads(persistence);
-  const encoders = new Map<number, DumpEncoder>();
+  const encoders = new Map<string, DumpEncoder>();
   const handler: CommandHandler = (client, request) => restore(persistence, largePayloads, client, request);
   const restores = commandsWith({
     group: 'generic',
@@ -69,7 +69,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
 /** @param encoders by their options */
 function dump(
   { snapshots }: Persistence,
-  encoders: Map<number, DumpEncoder>,
+  encoders: Map<string, DumpEncoder>,
   client: Client,
   request: Request,
 ): void {
@@ -84,11 +84,12 @@ function dump(
   }
   const options = {
     version: snapshots.classicVersion,
+    backLengths: configuredBackLengths(client.server.config),
     compression: client.server.config.values.rdbcompression,
   };
   // A shared encoder would keep the buffer of a large payload.
   if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
-  const name = options.compression ? options.version : -options.version;
+  const name = `${options.version} ${options.backLengths} ${options.compression}`;
   const encoder = encoders.get(name) ?? new DumpEncoder(options);
   encoders.set(name, encoder);
   encoder.reply(entry, dialect, client.reply);

@@ -4,11 +4,12 @@
  */
 
 import type { WritableRdbVersion } from '../rdb/format.js';
+import type { BackLengthForm } from '../rdb/listpack-size.js';
 import type { Server } from '../server/server.js';
 import type { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot/snapshot-walk.js';
-import type { Reader, UnwritableData } from './snapshot/version-choice.js';
+import { configuredBackLengths, type Reader, type SnapshotFormat, type UnwritableData } from './snapshot/version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
 /** The parts of the dataset that a replica asked for. */
@@ -60,6 +61,11 @@ export class ReplicaSnapshots {
     return this.snapshots.versionFor(reader);
   }
 
+  /** As {@link configuredBackLengths}. */
+  backLengths(isRecent?: boolean): BackLengthForm {
+    return configuredBackLengths(this.server.config, isRecent);
+  }
+
   /** Whether the snapshot file is to have this version. */
   isFileVersion(version: WritableRdbVersion): boolean {
     return version === this.snapshots.fileVersion;
@@ -78,7 +84,7 @@ export class ReplicaSnapshots {
 
   /** Saves the current dataset to the snapshot file. */
   saveFile(
-    version: WritableRdbVersion,
+    format: SnapshotFormat,
     position: StreamPosition | null,
     done: (error: Error | null) => void,
   ): SnapshotJob {
@@ -89,7 +95,7 @@ export class ReplicaSnapshots {
         isWanted = false;
       },
       position,
-      version,
+      format,
     );
     return {
       abort: () => {
@@ -104,7 +110,7 @@ export class ReplicaSnapshots {
 
   /** Streams the current dataset. */
   stream(
-    version: WritableRdbVersion,
+    { version, backLengths }: SnapshotFormat,
     position: StreamPosition | null,
     contents: SnapshotContents,
     receiver: RdbReceiver,
@@ -142,7 +148,7 @@ export class ReplicaSnapshots {
     server.statistics.totalForks++;
     status.backgroundSaveInProgress = true;
     let walk: SnapshotWalk | null = null;
-    if (contents.data) walk = snapshots.begin(body, version);
+    if (contents.data) walk = snapshots.begin(body, version, backLengths);
     else server.platform.timers.endOfTurn(() => body.onComplete());
     return {
       abort: () => {

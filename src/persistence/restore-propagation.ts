@@ -6,7 +6,7 @@ import type { Entry } from '../keyspace/entry.js';
 import { FOOTER_BYTES, ValueTypeCode, type WritableRdbVersion } from '../rdb/format.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { commandsOfKey, extensionOf } from '../value-types/index.js';
+import { commandsOfKey, extensionOf, typeOf } from '../value-types/index.js';
 import { DumpEncoder, withFooter } from './rdb/dump-payload.js';
 
 /**
@@ -23,8 +23,8 @@ export function propagateRestore(
   const { dispatcher, propagation } = client.server;
   if (!propagation.isActive) return;
   const version = request.buffer.readUInt16LE(request.endOf(3) - FOOTER_BYTES);
-  // No payload with such fields is read by both Redis and Valkey.
-  if (extensionOf(entry) === 'field-expiry') return propagateCommands(client, entry);
+  // No payload with such fields is read by both Redis and Valkey, and no listpack with such an element by all their releases.
+  if (extensionOf(entry) === 'field-expiry' || (hasListpacks(request) && typeOf(entry).hasBorderElement(entry))) return propagateCommands(client, entry);
   if (version <= classicVersion && !isRelative) return;
   const writer = dispatcher.propagateAs(client, request.count + (isRelative ? 1 : 0));
   if (writer === null) return;
@@ -40,6 +40,10 @@ export function propagateRestore(
   }
   if (request.count > 4) writer.copy(request, 4, request.count);
   if (isRelative) writer.text('ABSTTL');
+}
+
+function hasListpacks(request: Request): boolean {
+  return (request.buffer[request.startOf(3)] as ValueTypeCode) >= ValueTypeCode.Stream;
 }
 
 function oldestPayload(

@@ -3,7 +3,6 @@
  * from the file. Keeps the figures for INFO, and refuses writes (MISCONF) while saving fails.
  */
 
-import type { WritableRdbVersion } from '../rdb/format.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { GateRank, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
@@ -14,7 +13,7 @@ import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
-import { UnwritableData } from './snapshot/version-choice.js';
+import { UnwritableData, type SnapshotFormat } from './snapshot/version-choice.js';
 import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
@@ -109,22 +108,22 @@ export class Saving {
   /**
    * Begins a background save. The caller makes sure that no snapshot is running.
    * @param listener called when the new file is in its place, or when the save has failed
-   * @param replicaVersion the version that replicas need, in place of that of `rdb-dialect`
+   * @param forReplicas the format that replicas need, in place of that of `rdb-dialect`
    */
   begin(
     listener: BackgroundSaveListener = () => undefined,
     position: StreamPosition | null = this.snapshots.streamPosition(),
-    replicaVersion: WritableRdbVersion | null = null,
+    forReplicas: SnapshotFormat | null = null,
   ): SnapshotWalk {
     const { server, snapshots } = this;
-    const version = replicaVersion ?? snapshots.ownVersion;
+    const version = forReplicas?.version ?? snapshots.ownVersion;
     const { log, persistenceStatus: status, keyspace } = server;
     this.isScheduled = false;
     const startedAtMs = server.steadyClock.nowMs();
     this.lastAttemptAtMs = startedAtMs;
     const file: SnapshotFile = new SnapshotFile(
       server.platform,
-      this.target(replicaVersion === null ? this.obstacle : null),
+      this.target(forReplicas === null ? this.obstacle : null),
       snapshots.newFrame(version, position),
       server.config.values['rdb-save-incremental-fsync'],
       {
@@ -135,7 +134,7 @@ export class Saving {
         },
       },
     );
-    const walk = snapshots.begin(file, version);
+    const walk = snapshots.begin(file, version, forReplicas?.backLengths);
     this.running = { walk, file, listener, startedAtMs, dirtyAtStart: keyspace.dirty };
     status.backgroundSaveInProgress = true;
     status.backgroundSaveStartedAtMs = server.nowMs;

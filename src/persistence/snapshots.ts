@@ -9,9 +9,11 @@ import type { Server } from '../server/server.js';
 import { accessReader } from './access-marks.js';
 import { NEWEST_REDIS_VERSION } from '../rdb/dialect.js';
 import type { WritableRdbVersion } from '../rdb/format.js';
+import type { BackLengthForm } from '../rdb/listpack-size.js';
 import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
 import {
+  configuredBackLengths,
   configuredReader,
   newestExtendedKey,
   UnwritableData,
@@ -132,9 +134,9 @@ export class Snapshots {
    * Begins a snapshot of the current dataset. The caller does this between two execution units, and only if no snapshot
    * is running. The receiver gets the first bytes in the next turn of the event loop.
    */
-  begin(receiver: SnapshotReceiver, version: WritableRdbVersion): SnapshotWalk {
+  begin(receiver: SnapshotReceiver, version: WritableRdbVersion, backLengths = configuredBackLengths(this.server.config)): SnapshotWalk {
     const { keyspace, platform } = this.server;
-    const walk = new SnapshotWalk(keyspace, platform.timers, this.options(version), receiver, () => {
+    const walk = new SnapshotWalk(keyspace, platform.timers, this.options(version, backLengths), receiver, () => {
       this.server.persistenceStatus.lastSaveCopiedBytes = walk.copiedBytes;
       this.walk = null;
       this.reportProgress();
@@ -151,10 +153,11 @@ export class Snapshots {
     this.walk?.abort(reason);
   }
 
-  private options(version: WritableRdbVersion): SnapshotOptions {
+  private options(version: WritableRdbVersion, backLengths: BackLengthForm): SnapshotOptions {
     const { values } = this.server.config;
     return {
       version,
+      backLengths,
       compression: values.rdbcompression,
       keyDelayMicroseconds: values['rdb-key-save-delay'],
       accessOf: accessReader(values['maxmemory-policy'], this.server.keyspace.accessMark),

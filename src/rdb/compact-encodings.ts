@@ -54,8 +54,9 @@ export function readListpack(blob: Buffer, name = 'Listpack'): CompactElements {
       at += 1 + width;
     }
     const sizeBytes = at - start;
-    at += backLengthSize(sizeBytes);
-    if (at > end || !isBackLength(blob, at, sizeBytes)) broken();
+    const backBytes = backLengthSize(sizeBytes, blob[at] === 0 ? 'long' : 'short');
+    at += backBytes;
+    if (at > end || !isBackLength(blob, at, backBytes, sizeBytes)) broken();
   }
   const storedCount = blob.readUInt16LE(4);
   if (storedCount !== 65535 && storedCount !== elements.length) broken();
@@ -63,8 +64,7 @@ export function readListpack(blob: Buffer, name = 'Listpack'): CompactElements {
 }
 
 /** Whether the size of an element is stored behind it, seven bits a byte. */
-function isBackLength(blob: Buffer, end: number, sizeBytes: number): boolean {
-  const size = backLengthSize(sizeBytes);
+function isBackLength(blob: Buffer, end: number, size: number, sizeBytes: number): boolean {
   let rest = sizeBytes;
   for (let i = 1; i <= size; i++) {
     if (blob[end - i] !== ((rest & 0x7f) | (i < size ? 0x80 : 0))) return false;

@@ -1,6 +1,6 @@
 /** Writes listpacks. Canonical integers are stored in their smallest form, other elements as strings. */
 
-import { backLengthSize, LISTPACK_OVERHEAD_BYTES } from './listpack-size.js';
+import { backLengthSize, LISTPACK_OVERHEAD_BYTES, type BackLengthForm } from './listpack-size.js';
 import { copyBytes } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { formatDouble, parseInt64, parseSafeInteger, SAFE_DIGITS } from '../resp/numbers.js';
@@ -20,6 +20,8 @@ export class ListpackBuilder {
   private bytes = Buffer.allocUnsafe(1024);
   private used = HEADER_BYTES;
   private count = 0;
+
+  constructor(private readonly form: BackLengthForm) {}
 
   /** The size of the listpack with its present elements. */
   get sizeBytes(): number {
@@ -122,7 +124,7 @@ export class ListpackBuilder {
   /** Writes the element's size behind it, seven bits a byte, so that the listpack can be read backwards. */
   private finishElement(sizeBytes: number): void {
     this.count++;
-    const size = backLengthSize(sizeBytes);
+    const size = backLengthSize(sizeBytes, this.form);
     for (let i = 0; i < size; i++) {
       const group = (sizeBytes >>> (7 * (size - 1 - i))) & 0x7f;
       this.bytes[this.used++] = i === 0 ? group : group | 0x80;

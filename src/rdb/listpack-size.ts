@@ -1,7 +1,7 @@
 /**
  * The size of elements in a listpack. Redis uses these sizes to decide when a list becomes a quicklist and
  * when a stream starts a new node. Both are visible to clients, so the sizes must be exact. The bytes
- * themselves are written in persistence/rdb/.
+ * themselves are written in listpack-builder.ts.
  */
 
 import { integerIn } from '../resp/number-bytes.js';
@@ -53,13 +53,27 @@ export function packedIntegerSize(integer: number): number {
   return 10;
 }
 
-/** The size of the field that makes it possible to read a listpack backwards. */
-export function backLengthSize(sizeBytes: number): number {
+/**
+ * The forms of the field behind an element that makes it possible to read a listpack backwards. They differ for an element whose
+ * size fills all bits of two, three or four bytes. Redis 8.8 and Valkey 9.1 write that `short`. Older servers write it `long`,
+ * with a zero byte in front. Each of them aborts on the other form, and no version number tells the form.
+ */
+export type BackLengthForm = 'long' | 'short';
+
+/** The length of the shortest string whose back length has two forms. */
+export const SHORTEST_BORDER_BYTES = 16_378;
+
+/** Whether the back length of a string of this length has two forms. */
+export function isBorderLength(length: number): boolean {
+  return length === SHORTEST_BORDER_BYTES || length === 2_097_146 || length === 268_435_450;
+}
+
+export function backLengthSize(sizeBytes: number, form: BackLengthForm = 'long'): number {
   if (sizeBytes <= 127) return 1;
-  if (sizeBytes < 16383) return 2;
-  if (sizeBytes < 2097151) return 3;
-  if (sizeBytes < 268435455) return 4;
-  return 5;
+  const size = form === 'long' ? sizeBytes + 1 : sizeBytes;
+  if (size < 2 ** 14) return 2;
+  if (size < 2 ** 21) return 3;
+  return size < 2 ** 28 ? 4 : 5;
 }
 
 function looksNumeric(element: string): boolean {

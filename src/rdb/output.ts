@@ -6,6 +6,7 @@
 import { copyBytes, scratchBytesOf } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
+import type { BackLengthForm } from './listpack-size.js';
 import { LONGEST_BUFFER_BYTES } from '../resp/string-limits.js';
 import { LzfCompressor } from './lzf.js';
 import { dialectOf, type Dialect } from './dialect.js';
@@ -26,7 +27,7 @@ const MOST_SPARE_BUFFERS = 4;
 
 export class RdbOutput {
   /** For a value that is written as a listpack. It must be finished within one step. */
-  readonly listpack = new ListpackBuilder();
+  readonly listpack: ListpackBuilder;
   private bytes: Buffer = Buffer.allocUnsafeSlow(FIRST_CAPACITY);
   private readonly spare: Buffer[] = [];
   private used = 0;
@@ -36,7 +37,9 @@ export class RdbOutput {
   constructor(
     compression: boolean,
     public version: WritableRdbVersion = DEFAULT_RDB_VERSION,
+    backLengths: BackLengthForm = 'long',
   ) {
+    this.listpack = new ListpackBuilder(backLengths);
     this.compressor = compression ? new LzfCompressor() : null;
   }
 

@@ -33,6 +33,8 @@ export interface ValueType<Handle = unknown> {
   readonly digest: (value: Value, digest: Digest) => void;
   /** The newest extension of the RDB format that a value with the variant HAS_EXTENSION needs. */
   readonly extension: (value: Value) => Extension | null;
+  /** Whether stock servers disagree on the listpack form of one of the elements; see `isBorderLength`. */
+  readonly hasBorderElement: (value: Value) => boolean;
   /** The type byte of {@link encode}. */
   readonly rdbType: (value: Value, output: RdbOutput) => ValueTypeCode;
   /** Writes the value without type and key. A value that can change between the steps must be frozen. */

@@ -29,6 +29,8 @@ export const persistenceDirectives = {
   'rdb-version': integer({ default: 10, min: 10, max: 11 }),
   // Not in Redis: the format of files and of DUMP for data that the versions above cannot hold.
   'rdb-dialect': choice(['redis', 'valkey'], 'redis'),
+  // Not in Redis: how stream elements of three certain lengths are written, on which stock servers disagree.
+  'rdb-back-lengths': choice(['auto', 'long', 'short'], 'auto'),
   // Of Valkey, which reads versions of Redis only when this is relaxed. This server always reads those that it knows.
   'rdb-version-check': choice(['strict', 'relaxed'], 'strict', { effect: 'none', isRecent: true }),
   'rdb-del-sync-files': yesNo(false),

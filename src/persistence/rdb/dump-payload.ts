@@ -16,6 +16,7 @@ import {
 import { MalformedPart } from '../../rdb/errors.js';
 import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
+import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { extensionOf } from '../../value-types/index.js';
@@ -44,6 +45,7 @@ export const WRONG_FOOTER = {
 export interface DumpOptions {
   /** The version for values without an extension. */
   readonly version?: WritableRdbVersion;
+  readonly backLengths?: BackLengthForm;
   /** `rdbcompression`. */
   readonly compression: boolean;
 }
@@ -56,8 +58,8 @@ export class DumpEncoder {
   private readonly output: RdbOutput;
   private readonly classicVersion: WritableRdbVersion;
 
-  constructor({ compression, version = DEFAULT_RDB_VERSION }: DumpOptions) {
-    this.output = new RdbOutput(compression);
+  constructor({ compression, backLengths, version = DEFAULT_RDB_VERSION }: DumpOptions) {
+    this.output = new RdbOutput(compression, version, backLengths);
     this.classicVersion = version;
   }
 

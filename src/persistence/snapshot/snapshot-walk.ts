@@ -24,6 +24,7 @@ import type { DetachedValue } from '../../keyspace/value.js';
 import type { Timer, Timers } from '../../platform/platform.js';
 import type { Access } from '../access-marks.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
+import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { needsSteps } from '../../value-types/index.js';
 import type { Steps } from '../../value-types/value-type.js';
@@ -46,6 +47,7 @@ export interface SnapshotReceiver {
 
 export interface SnapshotOptions {
   readonly version: WritableRdbVersion;
+  readonly backLengths?: BackLengthForm;
   /** `rdbcompression`. */
   readonly compression: boolean;
   /** `rdb-key-save-delay`. */
@@ -123,9 +125,9 @@ export class SnapshotWalk implements SnapshotObserver {
     private readonly onDone: (isComplete: boolean) => void,
   ) {
     if (keyspace.snapshot !== null) throw new Error('a snapshot of this keyspace is already running');
-    this.output = new RdbOutput(options.compression, options.version);
+    this.output = new RdbOutput(options.compression, options.version, options.backLengths);
     this.writer = new RdbWriter(this.output);
-    this.earlyOutput = new RdbOutput(options.compression, options.version);
+    this.earlyOutput = new RdbOutput(options.compression, options.version, options.backLengths);
     this.earlyWriter = new RdbWriter(this.earlyOutput);
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     for (const database of keyspace.databases) {

@@ -1,4 +1,5 @@
 /** Chooses the oldest version of a dialect that holds a value or a dataset, or tells which key it cannot hold. */
+import type { ServerConfig } from '../../config/server-config.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { TypeCode } from '../../keyspace/value.js';
 import {
@@ -9,6 +10,7 @@ import {
   type Extension,
 } from '../../rdb/dialect.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
+import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { quoteBytes } from '../../resp/ascii.js';
 import { extensionOf } from '../../value-types/index.js';
 
@@ -26,6 +28,12 @@ export interface Reader {
   readonly dialect: Dialect;
   /** Its name in errors. */
   readonly name: string;
+}
+
+/** The form in which a replica gets its snapshot. */
+export interface SnapshotFormat {
+  readonly version: WritableRdbVersion;
+  readonly backLengths: BackLengthForm;
 }
 
 /** Data that their reader cannot hold. The message has the key and the reason. */
@@ -56,6 +64,19 @@ export function versionOfKey(found: ExtendedKey, reader: Reader): WritableRdbVer
 export function cannotHold({ databaseIndex, key, extension }: ExtendedKey, readerName: string): string {
   const shown = quoteBytes(key.slice(0, LONGEST_SHOWN_KEY));
   return `the key ${shown} of database ${databaseIndex} ${describeExtension(extension)}, which ${readerName} cannot hold`;
+}
+
+/**
+ * The back lengths for a reader whose release is not known.
+ * @param isRecent the reader is taken for Redis 8.8 or Valkey 9.1, unless `rdb-back-lengths` says otherwise
+ */
+export function configuredBackLengths(
+  { values }: ServerConfig,
+  isRecent = values['rdb-dialect'] === 'valkey',
+): BackLengthForm {
+  const setting = values['rdb-back-lengths'];
+  if (setting !== 'auto') return setting;
+  return isRecent ? 'short' : 'long';
 }
 
 /** The reader of files and of the replies of DUMP. @param dialect `rdb-dialect` */

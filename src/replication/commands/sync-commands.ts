@@ -10,7 +10,7 @@ import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js'
 import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
 import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';
-import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY } from '../master/replica-kind.js';
+import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY, valkeyVersionOf } from '../master/replica-kind.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 
@@ -170,12 +170,12 @@ function setOption(
       options.isRedis8 = true;
       return true;
     case 'version': {
-      const major = /^([0-9]{1,3})\.[0-9]{1,3}\.[0-9]{1,3}$/.exec(value)?.[1];
-      if (major === undefined) {
+      const numbers = /^([0-9]{1,3})\.([0-9]{1,3})\.[0-9]{1,3}$/.exec(value);
+      if (numbers === null) {
         reply.error(`ERR Unrecognized version format: ${value}`);
         return false;
       }
-      options.valkeyVersion = Number(major);
+      options.valkeyVersion = valkeyVersionOf(Number(numbers[1]), Number(numbers[2]));
       return true;
     }
     case 'rdb-only': {

@@ -223,7 +223,7 @@ export class FullSync {
     const { offset } = history;
     const snapshot: CurrentSnapshot = { kind: 'file', offset, plan, job: null };
     this.snapshot = snapshot;
-    snapshot.job = this.context.source.saveFile(plan.version, position, (error) =>
+    snapshot.job = this.context.source.saveFile(plan, position, (error) =>
       this.onSaved(snapshot, error),
     );
     for (const session of group) this.announce(session, history, offset, openCursor(session, history));
@@ -231,7 +231,7 @@ export class FullSync {
 
   private streamTo(
     group: readonly ReplicaSession[],
-    { version }: SnapshotPlan,
+    plan: SnapshotPlan,
     position: StreamPosition | null,
     history: History,
   ): void {
@@ -241,7 +241,7 @@ export class FullSync {
     const snapshot: CurrentSnapshot = { kind: 'sockets', senders, job: null, complete: false, paused: false };
     this.snapshot = snapshot;
     const { filter } = group[0].options;
-    snapshot.job = source.stream(version, position, filter, {
+    snapshot.job = source.stream(plan, position, filter, {
       onBytes: (bytes) => {
         for (const sender of [...senders.values()]) sender.send(bytes);
         this.applyBackpressure(snapshot);

@@ -18,7 +18,7 @@ export interface Announcements {
   readonly listeningPort: number;
   readonly readsAllDialects: boolean;
   readonly isRedis8: boolean;
-  /** The major number of `REPLCONF version`, which only Valkey sends; null without it. */
+  /** `REPLCONF version`, which only Valkey sends, from {@link valkeyVersionOf}; null without it. */
   readonly valkeyVersion: number | null;
 }
 
@@ -28,6 +28,11 @@ const READERS: Readonly<Record<LimitedKind, Reader>> = {
   valkey8: { name: 'Valkey 8', dialect: 'classic' },
   valkey9: { name: 'Valkey 9', dialect: 'valkey' },
 };
+
+/** A number that orders releases. Its whole part is the major number. */
+export function valkeyVersionOf(major: number, minor: number): number {
+  return major + minor / 1000;
+}
 
 export function kindOf({
   listeningPort,

@@ -1,14 +1,13 @@
 /** Decides in which form a replica gets its snapshot, or that it can get none. */
 import type { ReplicaSnapshots } from '../../persistence/replica-snapshots.js';
-import { UnwritableData } from '../../persistence/snapshot/version-choice.js';
-import type { WritableRdbVersion } from '../../rdb/format.js';
+import { UnwritableData, type SnapshotFormat } from '../../persistence/snapshot/version-choice.js';
+import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import type { History } from '../history.js';
 import { needsValkey } from '../newer-commands.js';
-import { readerOfKind } from './replica-kind.js';
+import { readerOfKind, valkeyVersionOf, type Announcements } from './replica-kind.js';
 import type { ReplicaSession } from './replica-session.js';
 
-export interface SnapshotPlan {
-  readonly version: WritableRdbVersion;
+export interface SnapshotPlan extends SnapshotFormat {
   /** The stream that follows is that of translated-history.ts. */
   readonly isTranslated: boolean;
 }
@@ -19,7 +18,8 @@ export function planSnapshot(
   source: ReplicaSnapshots,
   followed: History | null,
 ): SnapshotPlan | UnwritableData {
-  if (kind === 'any') return { version: source.ownVersion, isTranslated: false };
+  const backLengths = backLengthsFor(options, source);
+  if (kind === 'any') return { version: source.ownVersion, backLengths, isTranslated: false };
   const reader = readerOfKind(kind);
   const version = source.versionFor(reader);
   if (version instanceof UnwritableData) return version;
@@ -32,13 +32,23 @@ export function planSnapshot(
   }
   // The snapshot file must have the position in the master's stream, so a translated snapshot needs an end mark.
   const isTranslated = options.supportsEof && followed?.stream.barriers.hasStopped(kind) === true;
-  return { version, isTranslated };
+  return { version, backLengths, isTranslated };
+}
+
+/** Older releases of Vedette read only the long form. */
+function backLengthsFor(replica: Announcements, source: ReplicaSnapshots): BackLengthForm {
+  if (replica.readsAllDialects) return 'long';
+  if (replica.valkeyVersion !== null) return replica.valkeyVersion >= valkeyVersionOf(9, 1) ? 'short' : 'long';
+  if (replica.isRedis8) return source.backLengths(true);
+  // A client without a port is a tool that saves the snapshot.
+  return replica.listeningPort === 0 ? source.backLengths() : 'long';
 }
 
 export function isSamePlan(plan: SnapshotPlan, other: SnapshotPlan | UnwritableData): boolean {
   return (
     !(other instanceof UnwritableData) &&
     plan.version === other.version &&
+    plan.backLengths === other.backLengths &&
     plan.isTranslated === other.isTranslated
   );
 }

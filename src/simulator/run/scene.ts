@@ -116,9 +116,9 @@ export class Scene extends EventEmitter<SceneEvents> {
       // Snapshots have no event for their begin, so the method is wrapped.
       const { snapshots } = service.persistence;
       const begin = snapshots.begin.bind(snapshots);
-      snapshots.begin = (receiver, version) => {
+      snapshots.begin = (receiver, version, backLengths) => {
         this.emit('snapshot', member, service);
-        return begin(receiver, version);
+        return begin(receiver, version, backLengths);
       };
     });
     world.onExit.push((member) => this.emit('ending', member, member.hasShutDown ? 'shutdown' : 'exit'));

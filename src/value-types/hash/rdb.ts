@@ -6,6 +6,7 @@ import type { PackedElement } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
+import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
@@ -18,8 +19,17 @@ const VALKEY_NEVER = -1;
 const loadedField = new ByteRange();
 const loadedValue = new ByteRange();
 
-export function rdbType({ variant }: Value, output: RdbOutput): ValueTypeCode {
-  const isTable = (variant & IS_TABLE) !== 0;
+export function hasBorderElement(value: Value): boolean {
+  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  for (const hash = new Hash(value); hash.next();) {
+    if (isBorderLength(hash.fieldEnd - hash.fieldStart) || isBorderLength(hash.valueEnd - hash.valueStart)) return true;
+  }
+  return false;
+}
+
+export function rdbType(value: Value, output: RdbOutput): ValueTypeCode {
+  const { variant } = value;
+  const isTable = (variant & IS_TABLE) !== 0 || hasBorderElement(value);
   if ((variant & HAS_EXTENSION) === 0) return isTable ? ValueTypeCode.Hash : ValueTypeCode.HashListpack;
   if (output.dialect === 'valkey') return ValueTypeCode.ValkeyHashWithExpiry;
   return isTable ? ValueTypeCode.HashMetadata : ValueTypeCode.HashListpackEx;

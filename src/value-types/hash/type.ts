@@ -3,7 +3,7 @@ import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import { inGroups, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE } from './hash.js';
-import { encode, loaders, rdbType } from './rdb.js';
+import { encode, hasBorderElement, loaders, rdbType } from './rdb.js';
 
 export const HASH: ValueType<Hash> = {
   code: TypeCode.Hash,
@@ -19,6 +19,7 @@ export const HASH: ValueType<Hash> = {
       digest.foldGroup(textsOf(hash), hash.expiresAtMs === NEVER ? null : '!!hexpire!!');
   },
   extension: ({ variant }) => ((variant & HAS_EXTENSION) === 0 ? null : 'field-expiry'),
+  hasBorderElement,
   rdbType,
   encode,
   loaders,

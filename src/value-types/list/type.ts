@@ -5,7 +5,7 @@ import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ListContainer, ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
-import { LISTPACK_OVERHEAD_BYTES, packedSizeOfBytes } from '../../rdb/listpack-size.js';
+import { isBorderLength, LISTPACK_OVERHEAD_BYTES, packedSizeOfBytes, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { counted } from '../loading.js';
@@ -30,6 +30,7 @@ export const LIST: ValueType<List> = {
     for (const list = new List(value); list.next();) digest.mix(textOf(list));
   },
   extension: () => null,
+  hasBorderElement,
   rdbType: ({ size }) => (size > MOST_GROUPED_ELEMENTS ? ValueTypeCode.List : ValueTypeCode.ListQuicklist2),
   encode: (value, output) =>
     (value.size > MOST_GROUPED_ELEMENTS ? encodeElements : encodeNodes)(new List(value), output),
@@ -52,6 +53,12 @@ export const LIST: ValueType<List> = {
 
 function textOf({ bytes, start, end }: List): string {
   return bytes.latin1Slice(start, end);
+}
+
+function hasBorderElement(value: Value): boolean {
+  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  for (const list = new List(value); list.next();) if (isBorderLength(list.end - list.start)) return true;
+  return false;
 }
 
 function* encodeElements(list: List, output: RdbOutput): Steps {
@@ -87,7 +94,8 @@ function nodeCounts(list: List): number[] {
   const counts: number[] = [];
   let sizeBytes = Infinity;
   while (list.next()) {
-    const elementBytes = packedSizeOfBytes(list.bytes, list.start, list.end);
+    // A border element gets a plain node, which all servers read.
+    const elementBytes = isBorderLength(list.end - list.start) ? Infinity : packedSizeOfBytes(list.bytes, list.start, list.end);
     sizeBytes += elementBytes;
     const last = counts.length - 1;
     if (sizeBytes <= listpackLimitBytes(setting) && counts[last] < listpackLimitCount(setting))

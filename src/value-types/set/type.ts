@@ -3,6 +3,7 @@ import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
+import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
@@ -26,6 +27,7 @@ export const SET: ValueType<MemberSet> = {
     for (const set = new MemberSet(value); set.next();) digest.fold(textOf(set));
   },
   extension: () => null,
+  hasBorderElement,
   rdbType,
   encode,
   loaders: {
@@ -46,10 +48,17 @@ function textOf({ bytes, start, end }: MemberSet): string {
   return bytes.latin1Slice(start, end);
 }
 
-function rdbType({ variant }: Value, { version }: RdbOutput): ValueTypeCode {
+function hasBorderElement(value: Value): boolean {
+  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  for (const set = new MemberSet(value); set.next();) if (isBorderLength(set.end - set.start)) return true;
+  return false;
+}
+
+function rdbType(value: Value, { version }: RdbOutput): ValueTypeCode {
+  const { variant } = value;
   if (variant === IS_INTSET) return ValueTypeCode.SetIntset;
   const isListpack = variant === IS_LISTPACK && version >= FIRST_VERSION_WITH_LISTPACKS;
-  return isListpack ? ValueTypeCode.SetListpack : ValueTypeCode.Set;
+  return isListpack && !hasBorderElement(value) ? ValueTypeCode.SetListpack : ValueTypeCode.Set;
 }
 
 function* encode(value: Value, output: RdbOutput): Steps {

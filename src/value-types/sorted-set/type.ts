@@ -4,6 +4,7 @@ import { readListpack, readZiplist } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
+import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { formatDouble, formatSeventeenDigits, parseDouble } from '../../resp/numbers.js';
@@ -28,8 +29,8 @@ export const SORTED_SET: ValueType<SortedSet> = {
       digest.foldGroup([textAt(set, rank), formatSeventeenDigits(set.score)]);
   },
   extension: () => null,
-  rdbType: ({ variant }) =>
-    variant === IS_SKIP_LIST ? ValueTypeCode.SortedSet2 : ValueTypeCode.SortedSetListpack,
+  hasBorderElement,
+  rdbType,
   encode,
   loaders: {
     [ValueTypeCode.SortedSet]: (value) => loadPairs(value, readTextScore),
@@ -53,10 +54,25 @@ function textAt(set: SortedSet, rank: number): string {
   return set.bytes.latin1Slice(set.start, set.end);
 }
 
+function hasBorderElement(value: Value): boolean {
+  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  const set = new SortedSet(value);
+  for (let rank = 0; rank < set.size; rank++) {
+    set.seek(rank);
+    if (isBorderLength(set.end - set.start)) return true;
+  }
+  return false;
+}
+
+function rdbType(value: Value): ValueTypeCode {
+  const isListpack = value.variant !== IS_SKIP_LIST && !hasBorderElement(value);
+  return isListpack ? ValueTypeCode.SortedSetListpack : ValueTypeCode.SortedSet2;
+}
+
 function* encode(value: Value, output: RdbOutput): Steps {
   const set = new SortedSet(value);
   const { size } = set;
-  if (value.variant !== IS_SKIP_LIST) {
+  if (rdbType(value) === ValueTypeCode.SortedSetListpack) {
     const { listpack } = output;
     for (let rank = 0; rank < size; rank++) {
       set.seek(rank);

@@ -99,9 +99,10 @@ function addNode(stream: Stream, key: string, blob: Buffer): void {
   };
   const [live, deleted, nodeFields] = [count(), count(), count()];
   const nodeFieldsAt = at;
-  stream.beginNode(baseId, entryOf(nodeFields, at, at, 1), 1);
+  // XTRIM of a stock server can leave a node whose entries are all deleted. It is checked, and left out.
+  if (live > 0) stream.beginNode(baseId, entryOf(nodeFields, at, at, 1), 1);
   at += nodeFields;
-  if (wide() !== 0 || live === 0) corrupt(BROKEN_NODE);
+  if (wide() !== 0 || live + deleted === 0) corrupt(BROKEN_NODE);
   const sizeBefore = stream.size;
   const id = new StreamId();
   for (let i = 0; i < live + deleted; i++) {
@@ -116,7 +117,8 @@ function addNode(stream: Stream, key: string, blob: Buffer): void {
     const isDeleted = (flags & StreamEntryFlag.Deleted) !== 0;
     if (id.compare(baseId) < 0 || (!isDeleted && stream.size > 0 && id.compare(stream.lastId) <= 0))
       corrupt(NOT_IN_ORDER);
-    stream.appendToNode(id, request, 1, isDeleted);
+    if (live > 0) stream.appendToNode(id, request, 1, isDeleted);
+    else if (!isDeleted) corrupt(BROKEN_NODE);
   }
   entry.clear();
   element.clear();

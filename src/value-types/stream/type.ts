@@ -1,6 +1,7 @@
 /** The entry of the stream type. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
+import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { ValueType } from '../value-type.js';
 import { exactCounter } from './counter.js';
 import { encode, rdbType } from './encode.js';
@@ -36,11 +37,24 @@ export const STREAM: ValueType<Stream> = {
     }
   },
   extension: (value) => new Stream(value).extension,
+  hasBorderElement,
   rdbType,
   encode,
   loaders: Object.fromEntries(RDB_TYPES.map((type) => [type, (value: Value) => load(value, type)])),
   commands,
 };
+
+function hasBorderElement(value: Value): boolean {
+  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  const { cursor } = new Stream(value);
+  for (let has = cursor.first(); has; has = cursor.next()) {
+    for (let i = 0; i < cursor.fieldCount; i++) {
+      cursor.nextField();
+      if (isBorderLength(cursor.fieldEnd - cursor.fieldStart) || isBorderLength(cursor.valueEnd - cursor.valueStart)) return true;
+    }
+  }
+  return false;
+}
 
 function counterText(counter: number): string {
   return String(exactCounter(counter));

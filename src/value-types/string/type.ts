@@ -29,6 +29,7 @@ export const STRING: ValueType<Value> = {
   freeEffort: () => 1,
   digest: ({ bytes, start, end }, digest) => digest.mix(bytes.subarray(start, end)),
   extension: () => null,
+  hasBorderElement: () => false,
   rdbType: () => ValueTypeCode.String,
   encode,
   loaders: { [ValueTypeCode.String]: load },
