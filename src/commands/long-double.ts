@@ -4,6 +4,7 @@
  * and every result is rounded once to 64 bits, half to even, as the processor does.
  */
 import type { ByteRange } from '../resp/byte-range.js';
+import { parseHexadecimalFloat, shiftedToNearest } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { addPlainDecimals, isPlainDecimal } from './plain-decimals.js';
 
@@ -16,6 +17,8 @@ export type LongDouble = { readonly mantissa: bigint; readonly exponent: number 
 const MANTISSA_BITS = 64;
 /** Values from 2 ** 16384 on are infinite. */
 const OVERFLOW_EXPONENT = 16384;
+/** Values below 2 ** -16445 are out of range. */
+const UNDERFLOW_EXPONENT = -16444;
 /**
  * A number with a decimal exponent beyond this is out of range for any digits, of which there are at most
  * 5120.
@@ -26,7 +29,6 @@ export const LONGEST_FLOAT = 5119;
 const SHOWN_DECIMALS = 17;
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
-const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]+)$/;
 const INFINITE = /^[+-]?[iI][nN][fF](?:[iI][nN][iI][tT][yY])?$/;
 
 export type FloatKind = 'finite' | 'infinite' | 'invalid';
@@ -60,9 +62,12 @@ function longDoubleIn({ bytes, start, length }: ByteRange): LongDouble | null {
 export function parseLongDouble(text: string): LongDouble | null {
   if (text.length > LONGEST_FLOAT) return null;
   if (INFINITE.test(text)) return 'infinite';
-  const hexadecimal = HEXADECIMAL.exec(text);
+  const hexadecimal = parseHexadecimalFloat(text);
   if (hexadecimal !== null) {
-    return rounded(signed(hexadecimal[1], BigInt(`0x${hexadecimal[2]}`)), 0);
+    const { digits, exponent } = hexadecimal;
+    if (digits !== 0n && bitLength(digits) + exponent < UNDERFLOW_EXPONENT) return null;
+    const value = rounded(signed(text[0], digits), exponent);
+    return value === 'infinite' ? null : value;
   }
   const match = DECIMAL.exec(text);
   if (match === null) return null;
@@ -130,14 +135,4 @@ function quotient(numerator: bigint, denominator: bigint): LongDouble {
   const isExact = dividend % denominator === 0n;
   const bits = ((dividend / denominator) << 1n) | (isExact ? 0n : 1n);
   return rounded(numerator < 0n ? -bits : bits, -shift - 1);
-}
-
-/** `value / 2 ** bits`, rounded half to even. */
-function shiftedToNearest(value: bigint, bits: number): bigint {
-  if (bits === 0) return value;
-  const shift = BigInt(bits);
-  const floor = value >> shift;
-  const rest = value - (floor << shift);
-  const half = 1n << (shift - 1n);
-  return rest > half || (rest === half && (floor & 1n) === 1n) ? floor + 1n : floor;
 }

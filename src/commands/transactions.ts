@@ -6,7 +6,7 @@
  */
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { keyRange, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
+import { keyRange, type Command, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
 import { Transaction } from '../server/dispatch/transaction.js';
 
 function multi(client: Client): void {
@@ -48,11 +48,16 @@ function exec(client: Client): void {
     return;
   }
   reply.arrayHeader(transaction.commands.length);
-  executeFrom(client, transaction, 0);
+  executeFrom(client, transaction, 0, client.command);
 }
 
 /** Executes the queue from a position on. When a command is suspended, the rest of the queue waits for it. */
-function executeFrom(client: Client, transaction: Transaction, from: number): void {
+function executeFrom(
+  client: Client,
+  transaction: Transaction,
+  from: number,
+  execCommand: Command | null,
+): void {
   const { server, reply } = client;
   for (let i = from; i < transaction.commands.length; i++) {
     if (client.replay !== null && client.replay.failure !== null) return;
@@ -67,10 +72,12 @@ function executeFrom(client: Client, transaction: Transaction, from: number): vo
     // The replies may exceed the client's output limit. Further replies are then dropped.
     server.checkLargeOutput(client);
     if (server.suspension.isActive) {
-      server.suspension.continueWith(() => executeFrom(client, transaction, i + 1));
+      server.suspension.continueWith(() => executeFrom(client, transaction, i + 1, execCommand));
       return;
     }
   }
+  // CLIENT LIST shows the last command that the client has sent.
+  client.command = execCommand;
   transaction.release();
 }
 

@@ -35,7 +35,10 @@ export class Migration {
       backLengths: configuredBackLengths(config),
     });
     let dumps: DumpEncoder;
-    config.follow(['rdbcompression', 'rdb-dialect', 'rdb-back-lengths'], () => (dumps = new DumpEncoder(dumpOptions())));
+    config.follow(
+      ['rdbcompression', 'rdb-dialect', 'rdb-back-lengths'],
+      () => (dumps = new DumpEncoder(dumpOptions())),
+    );
     this.context = {
       server,
       links: this.links,

@@ -11,7 +11,12 @@ import { LargePayloads } from './large-payloads.js';
 import type { Persistence } from './persistence.js';
 import { decodeDumpPayload, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
-import { configuredBackLengths, configuredReader, UnwritableData, versionOfKey } from './snapshot/version-choice.js';
+import {
+  configuredBackLengths,
+  configuredReader,
+  UnwritableData,
+  versionOfKey,
+} from './snapshot/version-choice.js';
 
 export const RESTORED = keyEvent('Generic', 'restore');
 

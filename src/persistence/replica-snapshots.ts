@@ -9,7 +9,12 @@ import type { Server } from '../server/server.js';
 import type { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot/snapshot-walk.js';
-import { configuredBackLengths, type Reader, type SnapshotFormat, type UnwritableData } from './snapshot/version-choice.js';
+import {
+  configuredBackLengths,
+  type Reader,
+  type SnapshotFormat,
+  type UnwritableData,
+} from './snapshot/version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
 /** The parts of the dataset that a replica asked for. */

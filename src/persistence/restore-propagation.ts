@@ -24,7 +24,11 @@ export function propagateRestore(
   if (!propagation.isActive) return;
   const version = request.buffer.readUInt16LE(request.endOf(3) - FOOTER_BYTES);
   // No payload with such fields is read by both Redis and Valkey, and no listpack with such an element by all their releases.
-  if (extensionOf(entry) === 'field-expiry' || (hasListpacks(request) && typeOf(entry).hasBorderElement(entry))) return propagateCommands(client, entry);
+  if (
+    extensionOf(entry) === 'field-expiry' ||
+    (hasListpacks(request) && typeOf(entry).hasBorderElement(entry))
+  )
+    return propagateCommands(client, entry);
   if (version <= classicVersion && !isRelative) return;
   const writer = dispatcher.propagateAs(client, request.count + (isRelative ? 1 : 0));
   if (writer === null) return;

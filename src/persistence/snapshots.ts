@@ -134,14 +134,24 @@ export class Snapshots {
    * Begins a snapshot of the current dataset. The caller does this between two execution units, and only if no snapshot
    * is running. The receiver gets the first bytes in the next turn of the event loop.
    */
-  begin(receiver: SnapshotReceiver, version: WritableRdbVersion, backLengths = configuredBackLengths(this.server.config)): SnapshotWalk {
+  begin(
+    receiver: SnapshotReceiver,
+    version: WritableRdbVersion,
+    backLengths = configuredBackLengths(this.server.config),
+  ): SnapshotWalk {
     const { keyspace, platform } = this.server;
-    const walk = new SnapshotWalk(keyspace, platform.timers, this.options(version, backLengths), receiver, () => {
-      this.server.persistenceStatus.lastSaveCopiedBytes = walk.copiedBytes;
-      this.walk = null;
-      this.reportProgress();
-      for (const listener of this.idleListeners) listener();
-    });
+    const walk = new SnapshotWalk(
+      keyspace,
+      platform.timers,
+      this.options(version, backLengths),
+      receiver,
+      () => {
+        this.server.persistenceStatus.lastSaveCopiedBytes = walk.copiedBytes;
+        this.walk = null;
+        this.reportProgress();
+        for (const listener of this.idleListeners) listener();
+      },
+    );
     this.walk = walk;
     this.reportProgress();
     for (const listener of this.beginListeners) listener();

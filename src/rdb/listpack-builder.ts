@@ -21,7 +21,7 @@ export class ListpackBuilder {
   private used = HEADER_BYTES;
   private count = 0;
 
-  constructor(private readonly form: BackLengthForm) {}
+  constructor(private readonly form: BackLengthForm = 'long') {}
 
   /** The size of the listpack with its present elements. */
   get sizeBytes(): number {

@@ -71,7 +71,7 @@ export function parseUint64(text: string): bigint | null {
 }
 
 /**
- * Parses a double as Redis does with strtod: decimal numbers, hexadecimal integers, and `inf` or `infinity` with an
+ * Parses a double as Redis does with strtod: decimal numbers, hexadecimal ones, and `inf` or `infinity` with an
  * optional sign, in any case, without blanks. Returns NaN for other text, for `nan`, and for values out of range.
  */
 export function parseDouble(text: string): number {
@@ -98,11 +98,27 @@ function hasNonZeroMantissa(text: string): boolean {
 }
 
 function parseUnusualDouble(text: string): number {
-  const match = /^([+-]?)([iI][nN][fF]([iI][nN][iI][tT][yY])?|0[xX][0-9a-fA-F]+)$/.exec(text);
-  if (match === null) return NaN;
-  const sign = match[1] === '-' ? -1 : 1;
-  const body = match[2] ?? '';
-  return body.charCodeAt(1) === 120 || body.charCodeAt(1) === 88 ? sign * Number(body) : sign * Infinity;
+  const sign = text.startsWith('-') ? -1 : 1;
+  if (/^[+-]?inf(inity)?$/i.test(text)) return sign * Infinity;
+  const number = parseHexadecimalFloat(text);
+  if (number === null) return NaN;
+  if (number.digits === 0n) return sign * 0;
+  const { digits, exponent } = number;
+  const highestBit = digits.toString(2).length + exponent;
+  if (Math.abs(highestBit) > 1100) return NaN;
+  // The digits are rounded once, to the 53 bits of a double or to the fewer ones of a subnormal number.
+  const scale = Math.max(exponent, highestBit - 53, -1074);
+  const value = Number(shiftedToNearest(digits, scale - exponent)) * 2 ** scale;
+  return value === 0 || value === Infinity ? NaN : sign * value;
+}
+
+/** The magnitude of a number in the form of C's `%a`, as `digits * 2 ** exponent`; null for any other text. */
+export function parseHexadecimalFloat(text: string): { digits: bigint; exponent: number } | null {
+  const match = /^[+-]?0x([0-9a-f]*)(?:\.([0-9a-f]*))?(?:p([+-]?\d+))?$/i.exec(text);
+  if (match === null) return null;
+  const [, whole, fraction = '', exponent = '0'] = match;
+  if (whole.length + fraction.length === 0) return null;
+  return { digits: BigInt(`0x${whole}${fraction}`), exponent: Number(exponent) - 4 * fraction.length };
 }
 
 /** Integers up to this magnitude are written with all digits, as in Redis's double2ll. */
@@ -139,19 +155,14 @@ function formatShortest(value: number): string {
   return `${sign}${mantissa}e${exponent < 0 ? '-' : '+'}${magnitude}`;
 }
 
-/** Formats a double with 17 significant digits, like C's `%.17g`: exact, but not the shortest form. */
-export function formatSeventeenDigits(value: number): string {
-  if (!Number.isFinite(value)) return formatDouble(value);
-  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
-  const [mantissa = '', exponentText = ''] = value.toExponential(16).split('e');
-  const exponent = Number(exponentText);
-  if (exponent >= -4 && exponent < 17) return withoutTrailingZeros(value.toFixed(16 - exponent));
-  const sign = exponent < 0 ? '-' : '+';
-  return `${withoutTrailingZeros(mantissa)}e${sign}${String(Math.abs(exponent)).padStart(2, '0')}`;
-}
-
-function withoutTrailingZeros(digits: string): string {
-  return digits.includes('.') ? digits.replace(/\.?0+$/, '') : digits;
+/** `value / 2 ** bits`, rounded half to even. */
+export function shiftedToNearest(value: bigint, bits: number): bigint {
+  if (bits === 0) return value;
+  const shift = BigInt(bits);
+  const floor = value >> shift;
+  const rest = value - (floor << shift);
+  const half = 1n << (shift - 1n);
+  return rest > half || (rest === half && (floor & 1n) === 1n) ? floor + 1n : floor;
 }
 
 /** Converts a 64-bit integer into a number when it is safe, so that equal values are identical. */

@@ -112,6 +112,8 @@ function evaluate(
     reply.error(found);
     return;
   }
+  // An old master, or its log, sends a script once and then only its SHA-1.
+  if (client.isTrusted) scripting.cache.keep(found);
   const { engine } = scripting.cache;
   engine.setGlobal('KEYS', keysOf(engine, request, keyCount));
   engine.setGlobal('ARGV', valuesOf(engine, request, keyCount));

@@ -27,8 +27,9 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         handler: ({ reply }, request) => {
           const script = scripting.cache.load(request, 2);
-          if (typeof script === 'string') reply.error(script);
-          else reply.bulk(script.sha);
+          if (typeof script === 'string') return reply.error(script);
+          scripting.cache.keep(script);
+          reply.bulk(script.sha);
         },
       },
       {

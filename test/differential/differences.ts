@@ -3,8 +3,8 @@
  * a request such as `client kill id x`, or a part of a reply such as `INFO Server run_id`. Whatever is not listed here
  * must be equal.
  *
- * This server follows Redis 7.2, and has the commands and options that Redis 8.8 and Valkey 9.1 have added. Where those
- * two differ, it follows Redis.
+ * This server follows Redis 7.2, and has the commands, options and corrections that Redis 8.8 and Valkey 9.1 have added.
+ * Where those two differ, it follows Redis.
  */
 import { expect } from 'vitest';
 import { CURRENT_ORACLES, ORACLES, type Oracle } from '../support/oracles.js';
@@ -54,9 +54,9 @@ const DATA_COMMANDS: readonly Difference[] = [
     subjects: [/^xread .*\+/i],
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ['valkey9'],
     reason:
-      'They correct an ENTRIESREAD that is too high, Valkey at the next read. Redis 7.2 keeps the given number.',
+      'It keeps an ENTRIESREAD that is too high, and shows a negative lag. Redis 8.8 lowers the number.',
     subjects: [/^xgroup .* entriesread [1-9]/i],
     changesState: true,
   },
@@ -116,6 +116,14 @@ const INFO_FIELDS: readonly Difference[] = [
     oracles: ['redis', 'valkey9'],
     reason: 'It is the name in Redis 7.4 and later.',
     subjects: ['INFO expired_subkeys'],
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Redis 8.8 and Valkey 9.1 have them.',
+    subjects: [
+      /^INFO client_(query|output)_buffer_limit_disconnections$/,
+      ...named('INFO', 'pubsub_clients watching_clients total_watched_keys evicted_scripts'),
+    ],
   },
   { oracles: ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
   {
@@ -252,8 +260,8 @@ const DECLARATIONS: readonly Difference[] = [
 
 const OTHER_COMMANDS: readonly Difference[] = [
   {
-    oracles: CURRENT_ORACLES,
-    reason: 'They digest a score with the fewest digits. This server takes 17, as Redis 7.0 does.',
+    oracles: ['redis'],
+    reason: 'It digests a score with 17 digits, later releases with the fewest.',
     subjects: ['debug digest'],
   },
   {

@@ -37,8 +37,8 @@ class FileServer {
     return new FileServer(server, server.connectRedis());
   }
 
-  dataset(oracle: Oracle): Promise<unknown> {
-    return comparableDataset(oracle, (name, ...args) => this.client.callBuffer(name, ...args));
+  dataset(): Promise<unknown> {
+    return comparableDataset((name, ...args) => this.client.callBuffer(name, ...args));
   }
 
   async until(field: string): Promise<void> {
@@ -94,16 +94,16 @@ describe.each(ORACLES)('an append-only directory and %s', (oracle) => {
     await first.client.bgrewriteaof();
     await first.until('aof_rewrite_in_progress:0');
     await change(first.client);
-    const dataset = await first.dataset(oracle);
+    const dataset = await first.dataset();
     await first.shutDown();
     const second = await FileServer.start(programs[reader], ...options);
-    expect(await second.dataset(oracle)).toEqual(dataset);
+    expect(await second.dataset()).toEqual(dataset);
     // The reader continues the writer's log, and the writer can read it again.
     await second.client.set('of the other', 1);
-    const together = await second.dataset(oracle);
+    const together = await second.dataset();
     await second.shutDown();
     const third = await FileServer.start(programs[writer], ...options);
-    expect(await third.dataset(oracle)).toEqual(together);
+    expect(await third.dataset()).toEqual(together);
     await third.shutDown();
     expect(readdirSync(join(directory, 'appendonlydir')).sort()).toEqual([
       `appendonly.aof.2.base.${preamble === 'yes' ? 'rdb' : 'aof'}`,
@@ -139,11 +139,11 @@ describe.each(ORACLES)('a snapshot file and %s', (oracle) => {
   it.each(DIRECTIONS)('a snapshot file of %s is loaded by %s', async (writer, reader) => {
     const first = await FileServer.start(programs[writer]);
     await fill(first.client, 'snapshot', KEYS);
-    const dataset = await first.dataset(oracle);
+    const dataset = await first.dataset();
     await first.client.save();
     await first.shutDown();
     const second = await FileServer.start(programs[reader]);
-    expect(await second.dataset(oracle)).toEqual(dataset);
+    expect(await second.dataset()).toEqual(dataset);
     await second.shutDown();
   });
 });
@@ -152,11 +152,11 @@ describe('a snapshot file', () => {
   it('a file of version 11 is loaded by Vedette and has more data about consumers', async () => {
     const first = await FileServer.start(OUR_SERVER, '--rdb-version', '11');
     await fill(first.client, 'newer', 6);
-    const dataset = await first.dataset('redis');
+    const dataset = await first.dataset();
     await first.client.save();
     await first.shutDown();
     const second = await FileServer.start(OUR_SERVER);
-    expect(await second.dataset('redis')).toEqual(dataset);
+    expect(await second.dataset()).toEqual(dataset);
     await second.shutDown();
   });
 });

@@ -48,9 +48,7 @@ describe.each(ORACLES)('with %s, after random commands to the master', (oracle) 
               await master.bytesOf([['reset'], ['flushall'], ...commands, ['reset']]);
               expect(await master.call('wait', '1', String(LIMIT_MS))).toBe(1);
               const [wanted, found] = await Promise.all(
-                [master, replica].map((client) =>
-                  comparableDataset(oracle, (...request) => client.call(...request)),
-                ),
+                [master, replica].map((client) => comparableDataset((...request) => client.call(...request))),
               );
               expect(found).toEqual(wanted);
             }),

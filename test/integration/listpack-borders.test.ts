@@ -9,7 +9,9 @@ import { follow, RealServers, settle, until } from '../support/real-servers.js';
 /** The last lengths before a longer header, a longer back length, a plain node and a longer length of the RDB format. */
 const BORDERS = [63, 125, 4095, 8192, 16_378, 16_383];
 const LENGTHS = [...BORDERS.flatMap((length) => [length - 1, length, length + 1]), 2_097_146];
-const KEYS = LENGTHS.flatMap((length) => ['list', 'hash', 'set', 'zset', 'stream'].map((type) => `${type}:${length}`));
+const KEYS = LENGTHS.flatMap((length) =>
+  ['list', 'hash', 'set', 'zset', 'stream'].map((type) => `${type}:${length}`),
+);
 const ROOMY = [
   'enable-debug-command yes',
   'sanitize-dump-payload yes',
@@ -29,7 +31,18 @@ const WRITE = `for _, length in ipairs(ARGV) do
 end`;
 /** Payloads are bytes, so they stay inside the servers' own MIGRATE. */
 const migrate = (source: Member, { address }: Member): Promise<unknown> =>
-  source.call('MIGRATE', address.host, String(address.port), '', '0', '20000', 'COPY', 'REPLACE', 'KEYS', ...KEYS);
+  source.call(
+    'MIGRATE',
+    address.host,
+    String(address.port),
+    '',
+    '0',
+    '20000',
+    'COPY',
+    'REPLACE',
+    'KEYS',
+    ...KEYS,
+  );
 
 let servers: RealServers;
 beforeEach(() => void (servers = new RealServers()));
@@ -54,7 +67,11 @@ describe.each(ORACLES)('this server and %s', (oracle) => {
   test.each(['theirs', 'ours'])(
     'exchange elements at every border of a length from %s, by payloads, files and replication',
     async (from) => {
-      const ours = await servers.start('vedette', [...ROOMY, ...sets, `rdb-version ${oracle === 'redis' ? 10 : 11}`]);
+      const ours = await servers.start('vedette', [
+        ...ROOMY,
+        ...sets,
+        `rdb-version ${oracle === 'redis' ? 10 : 11}`,
+      ]);
       const theirs = await servers.start(oracleEngine(oracle), [...ROOMY, ...sets]);
       const [writer, reader] = from === 'ours' ? [ours, theirs] : [theirs, ours];
       await writer.call('EVAL', WRITE, '0', ...LENGTHS.map(String));
@@ -72,7 +89,8 @@ describe.each(ORACLES)('this server and %s', (oracle) => {
 
       await send(writer, 'CONFIG SET appendonly yes');
       await until(
-        async () => !/aof_rewrite_(in_progress|scheduled):1/.test(String(await send(writer, 'INFO persistence'))),
+        async () =>
+          !/aof_rewrite_(in_progress|scheduled):1/.test(String(await send(writer, 'INFO persistence'))),
         writer,
       );
       await load(reader, writer, 'appendonlydir', 'appendonly yes');
@@ -81,8 +99,14 @@ describe.each(ORACLES)('this server and %s', (oracle) => {
   );
 
   test('a restored payload reaches a replica that reads the other form', async () => {
-    const source = await servers.start('vedette', [...ROOMY, `rdb-back-lengths ${oracle === 'redis' ? 'short' : 'long'}`]);
-    const [master, replica] = [await servers.start('vedette', ROOMY), await servers.start(oracleEngine(oracle), ROOMY)];
+    const source = await servers.start('vedette', [
+      ...ROOMY,
+      `rdb-back-lengths ${oracle === 'redis' ? 'short' : 'long'}`,
+    ]);
+    const [master, replica] = [
+      await servers.start('vedette', ROOMY),
+      await servers.start(oracleEngine(oracle), ROOMY),
+    ];
     await follow(replica, master);
     await source.call('EVAL', WRITE, '0', '16378');
     expect(await migrate(source, master)).toBe('OK');
@@ -91,9 +115,13 @@ describe.each(ORACLES)('this server and %s', (oracle) => {
   });
 
   test('a stream with a node of deleted entries is loaded, and takes further entries', async () => {
-    const [theirs, ours] = [await servers.start(oracleEngine(oracle), ROOMY), await servers.start('vedette', ROOMY)];
+    const [theirs, ours] = [
+      await servers.start(oracleEngine(oracle), ROOMY),
+      await servers.start('vedette', ROOMY),
+    ];
     await sendAll(theirs, 'CONFIG SET stream-node-max-entries 2');
-    for (const key of ['empty', 'longer']) await sendAll(theirs, `XADD ${key} 1-0 f v`, `XADD ${key} 2-0 f v`);
+    for (const key of ['empty', 'longer'])
+      await sendAll(theirs, `XADD ${key} 1-0 f v`, `XADD ${key} 2-0 f v`);
     await send(theirs, 'XADD longer 3-0 f v');
     for (const key of ['empty', 'longer']) await sendAll(theirs, `XDEL ${key} 2-0`, `XTRIM ${key} MINID 2-0`);
     await follow(ours, theirs);

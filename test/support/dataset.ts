@@ -1,8 +1,7 @@
 /**
- * Describes a server's dataset in a form that is equal on all oracles. DEBUG DIGEST is not: Redis 7.0 and this server
- * digest a score with 17 digits, later servers with the fewest, and each server treats the expiry of fields in its own way.
+ * Describes a server's dataset in a form that is equal on all oracles. DEBUG DIGEST is not: Redis 7.0
+ * digests a score with 17 digits, later servers with the fewest, and each server treats the expiry of fields in its own way.
  */
-import type { Oracle } from './oracles.js';
 import type { TestReply } from './resp.js';
 
 const SCRIPT = `#!lua flags=no-writes,allow-cross-slot-keys
@@ -70,15 +69,13 @@ export function datasetOf(reply: unknown, times: 'exact' | 'presence' = 'exact')
 }
 
 /**
- * The dataset of a server that is compared with an oracle, or of the oracle itself. With Redis 7.0 it is the digest.
+ * The dataset of a server that is compared with an oracle, or of the oracle itself.
  * @param call sends a request, and returns its reply with texts as Buffers or as byte strings
  */
 export async function comparableDataset(
-  oracle: Oracle,
   call: (name: string, ...args: string[]) => Promise<unknown>,
 ): Promise<unknown> {
   const asText = (reply: unknown): unknown =>
     Array.isArray(reply) ? reply.map(asText) : Buffer.isBuffer(reply) ? reply.latin1Slice() : reply;
-  if (oracle === 'redis') return asText(await call('debug', 'digest'));
   return datasetOf(asText(await call(...DATASET_REQUEST)));
 }

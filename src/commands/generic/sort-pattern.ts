@@ -19,6 +19,8 @@ const SPECIAL = /[*?[\\]/;
 const key = new ByteRange();
 
 export class SortPattern {
+  /** A look-up has found a field that has expired. A replica would see that field. */
+  hasHiddenField = false;
   private readonly isElement: boolean;
   /** Positions in the buffer: of the pattern, of its asterisk (or -1), and of the end of its key. */
   private readonly start: number;
@@ -65,7 +67,11 @@ export class SortPattern {
       return entry.type === TypeCode.String;
     }
     const hash = entry.type === TypeCode.Hash ? handleOf(entry, HASH) : null;
-    if (hash === null || !hash.find(buffer, keyEnd + 2, end)) return false;
+    if (hash === null || !hash.findStored(buffer, keyEnd + 2, end)) return false;
+    if (hash.isExpired) {
+      this.hasHiddenField = true;
+      return false;
+    }
     element.set(hash.bytes, hash.valueStart, hash.valueEnd);
     return true;
   }

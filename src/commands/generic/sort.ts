@@ -84,8 +84,9 @@ function sort(client: Client, request: Request, mayStore: boolean): void {
   const options = readOptions(client, request, mayStore);
   if (options === null) return;
   const entry = client.database.at(request, 1).forRead();
+  const isSet = entry.type === TypeCode.Set;
   // A set has no defined order, but a result that is stored or returned to a script must be the same on every server.
-  if (entry.type === TypeCode.Set && options.keepsOrder && (options.storeIndex !== 0 || client.isScript)) {
+  if (isSet && options.keepsOrder && (options.storeIndex !== 0 || client.isScript)) {
     options.keepsOrder = false;
     options.alpha = true;
     options.by = null;
@@ -94,7 +95,7 @@ function sort(client: Client, request: Request, mayStore: boolean): void {
   if (!options.keepsOrder && !order(client, options))
     client.reply.error("ERR One or more scores can't be converted into double");
   else if (options.storeIndex === 0) writeOutput(client, options);
-  else storeOutput(client, request, options);
+  else storeOutput(client, request, options, isSet);
   collected.clear();
   auxiliary.clear();
   current.clear();
@@ -214,7 +215,7 @@ function writeOutput(client: Client, options: SortOptions): void {
   }
 }
 
-function storeOutput(client: Client, request: Request, options: SortOptions): void {
+function storeOutput(client: Client, request: Request, options: SortOptions, isSet: boolean): void {
   const result = new DetachedValue(TypeCode.List, client.server.keyspace.limits);
   const list = LIST.open(result);
   const count = countOf(collected.size, options);
@@ -230,8 +231,6 @@ function storeOutput(client: Client, request: Request, options: SortOptions): vo
       list.push(false, current.bytes, current.start, current.end);
     }
   }
-  // Redis 7 refuses patterns in a cluster.
-  const hasPatterns = options.get.length > 0 || options.by?.hasAsterisk === true;
   storeResult(
     client,
     request,
@@ -239,8 +238,18 @@ function storeOutput(client: Client, request: Request, options: SortOptions): vo
     result,
     SORTSTORE,
     result.size,
-    hasPatterns && client.server.mode === 'cluster',
+    !isRepeatable(client, options, isSet),
   );
+}
+
+/** Whether every replica would store the same list if it executed the command. */
+function isRepeatable({ server }: Client, { get, by, alpha }: SortOptions, isSet: boolean): boolean {
+  const hasWeights = by?.hasAsterisk === true;
+  // Redis 7 refuses patterns in a cluster.
+  if (server.mode === 'cluster' && (hasWeights || get.length > 0)) return false;
+  // Members with equal texts stay in the order of the set, which differs between servers.
+  if (isSet && alpha && hasWeights) return false;
+  return by?.hasHiddenField !== true && !get.some(({ hasHiddenField }) => hasHiddenField);
 }
 
 /** The positions of the sorted key and, with STORE, of the destination key; the last STORE counts. */

@@ -85,10 +85,13 @@ export function clientsSection(server: Server): InfoSection {
         server.blocking.blockedClients + server.pause.postponedCount + server.keyHolds.waitingCount,
       );
       info.field('tracking_clients', server.tracking.clientCount);
+      info.field('pubsub_clients', clients.filter(({ subscriptions }) => subscriptions !== null).length);
+      info.field('watching_clients', clients.filter(({ watched }) => watched !== null).length);
       info.field(
         'clients_in_timeout_table',
         waiting.filter(({ blocked }) => (blocked?.timer ?? null) !== null).length,
       );
+      info.field('total_watched_keys', server.watching.keyCount);
       info.field('total_blocking_keys', server.blocking.waitedKeyCount);
       info.field('total_blocking_keys_on_nokey', server.blocking.waitedForDeletionCount);
     },

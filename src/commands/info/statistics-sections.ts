@@ -38,6 +38,7 @@ function writeStats(server: Server, info: InfoWriter): void {
   info.field('expire_cycle_cpu_milliseconds', Math.floor(statistics.expireCycleMilliseconds));
   info.field('evicted_keys', statistics.evictedKeys);
   info.field('evicted_clients', statistics.evictedClients);
+  info.field('evicted_scripts', statistics.evictedScripts);
   info.field('total_eviction_exceeded_time', 0);
   info.field('current_eviction_exceeded_time', 0);
   info.field('keyspace_hits', keyspace.hits);
@@ -65,6 +66,8 @@ function writeStats(server: Server, info: InfoWriter): void {
   info.field('total_writes_processed', statistics.totalWritesProcessed);
   info.field('io_threaded_reads_processed', 0);
   info.field('io_threaded_writes_processed', 0);
+  info.field('client_query_buffer_limit_disconnections', statistics.queryLimitDisconnections);
+  info.field('client_output_buffer_limit_disconnections', statistics.outputLimitDisconnections);
   info.field('reply_buffer_shrinks', 0);
   info.field('reply_buffer_expands', 0);
   info.field('eventloop_cycles', statistics.turns);

@@ -5,6 +5,7 @@ import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { StreamId, WORD } from '../../value-types/stream/stream-id.js';
 import { LARGEST_NODE_BYTES, type Stream } from '../../value-types/stream/stream.js';
+import { possibleEntriesRead } from '../../value-types/stream/groups/reading-position.js';
 import { STREAM } from '../../value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
@@ -177,6 +178,9 @@ function xsetid(client: Client, request: Request): void {
     maxDeletedId.isMin ? stream.maxDeletedId : maxDeletedId,
     entriesAdded === -1 ? stream.entriesAdded : entriesAdded,
   );
+  if (entriesAdded !== -1)
+    for (const group of stream.groups.values())
+      group.entriesRead = possibleEntriesRead(stream, group.entriesRead);
   reply.ok();
   entry.keyspace.dirty++;
   entry.notify(XSETID);

@@ -14,6 +14,7 @@ import { writeCounter, writeEntry, writeId } from './replies.js';
 const NO_MARKS: readonly number[] = [];
 
 const start = new StreamId();
+const before = new StreamId();
 
 /** The time at which CLAIM can take the first pending entry of a group. Deleted entries are passed over, as in Redis. */
 export function claimableAtMs({ cursor }: Stream, { pending }: Group, minIdleMs: number): number {
@@ -49,6 +50,7 @@ export function writeNew(
   const count =
     most > 0 && start.set(lastDeliveredId).step(1) && cursor.seek(start) ? cursor.countTo(MAX_ID, most) : 0;
   start.set(cursor.id);
+  before.set(lastDeliveredId);
   reply.arrayHeader(idle.length / MARK_LENGTH + count);
   for (let at = 0; at < idle.length; at += MARK_LENGTH) {
     cursor.returnTo(idle, at);
@@ -73,8 +75,9 @@ export function writeNew(
   }
   stream.updateVariant();
   if (count === 0) return;
-  group.entriesRead = entriesReadAfter(stream, group, start, count);
-  if (options.noAck) propagatePosition(client, entry, group);
+  group.entriesRead = entriesReadAfter(stream, group, before, start, count);
+  // XCLAIM carries the position, but not the count of read entries.
+  propagatePosition(client, entry, group);
 }
 
 /** Marks the entries that were delivered up to a time, the oldest first. */

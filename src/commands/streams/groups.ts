@@ -5,6 +5,7 @@ import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
 import type { Consumer, Group } from '../../value-types/stream/groups/group.js';
+import { possibleEntriesRead } from '../../value-types/stream/groups/reading-position.js';
 import { StreamId } from '../../value-types/stream/stream-id.js';
 import type { Stream } from '../../value-types/stream/stream.js';
 import { STREAM } from '../../value-types/stream/type.js';
@@ -149,7 +150,7 @@ function create(client: Client, request: Request): void {
     stream.create();
     entry.touch();
   }
-  stream.addGroup(name, id, options.entriesRead);
+  stream.addGroup(name, id, possibleEntriesRead(stream, options.entriesRead));
   client.reply.ok();
   recordChange(entry, CREATED);
 }
@@ -163,7 +164,7 @@ function setId(client: Client, request: Request): void {
   if (request.is(4, '$')) id.set(stream.lastId);
   else if (!parseEdge(request, 4, id) && !idAt(client, request, 4, id)) return;
   group.lastDeliveredId.set(id);
-  group.entriesRead = options.entriesRead;
+  group.entriesRead = possibleEntriesRead(stream, options.entriesRead);
   client.reply.ok();
   recordChange(entry, MOVED);
 }

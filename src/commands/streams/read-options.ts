@@ -55,8 +55,6 @@ export class ReadOptions {
       return !Number.isNaN(count) && 2;
     }
     if (left >= 1 && request.isWord(index, 'block')) {
-      if (client.isScript)
-        return refuse(client, `ERR ${request.text(0)} command is not allowed with BLOCK option from scripts`);
       this.timeoutMs = timeoutMsArgument(client, request.text(index + 1));
       return !Number.isNaN(this.timeoutMs) && 2;
     }

@@ -37,7 +37,7 @@ export function waitCommands(replication: Replication): CommandSpec[] {
       group: 'generic',
       complexity: 'O(1)',
       arity: 4,
-      flags: ['noscript'],
+      flags: [],
       groupCategory: null,
       categories: ['connection'],
       tips: ['request_policy:all_shards', 'response_policy:agg_min'],

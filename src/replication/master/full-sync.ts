@@ -223,9 +223,7 @@ export class FullSync {
     const { offset } = history;
     const snapshot: CurrentSnapshot = { kind: 'file', offset, plan, job: null };
     this.snapshot = snapshot;
-    snapshot.job = this.context.source.saveFile(plan, position, (error) =>
-      this.onSaved(snapshot, error),
-    );
+    snapshot.job = this.context.source.saveFile(plan, position, (error) => this.onSaved(snapshot, error));
     for (const session of group) this.announce(session, history, offset, openCursor(session, history));
   }
 

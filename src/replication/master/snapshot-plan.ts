@@ -38,7 +38,8 @@ export function planSnapshot(
 /** Older releases of Vedette read only the long form. */
 function backLengthsFor(replica: Announcements, source: ReplicaSnapshots): BackLengthForm {
   if (replica.readsAllDialects) return 'long';
-  if (replica.valkeyVersion !== null) return replica.valkeyVersion >= valkeyVersionOf(9, 1) ? 'short' : 'long';
+  if (replica.valkeyVersion !== null)
+    return replica.valkeyVersion >= valkeyVersionOf(9, 1) ? 'short' : 'long';
   if (replica.isRedis8) return source.backLengths(true);
   // A client without a port is a tool that saves the snapshot.
   return replica.listeningPort === 0 ? source.backLengths() : 'long';

@@ -82,6 +82,9 @@ export class LocalExpiry {
   private readonly note = (database: Database, key: string, atMs: number): void => {
     const keys = this.keys.get(database) ?? new LocalKeys();
     this.keys.set(database, keys);
-    keys.schedule(key, Math.max(0, Math.min(atMs, keys.timeOf(key), database.keyspace.nowMs + LONGEST_WAIT_MS)));
+    keys.schedule(
+      key,
+      Math.max(0, Math.min(atMs, keys.timeOf(key), database.keyspace.nowMs + LONGEST_WAIT_MS)),
+    );
   };
 }

@@ -24,6 +24,7 @@ function library(machine: Machine, nullValue: Userdata): LuaTable {
     keepsBuffer: true,
     encodesInvalidNumbers: false,
     decodesInvalidNumbers: true,
+    marksArrays: false,
   };
   const table = new LuaTable(machine.heap);
   table.set('null', nullValue);
@@ -52,6 +53,10 @@ function library(machine: Machine, nullValue: Userdata): LuaTable {
     decode_max_depth: (args) => {
       if (args.length > 0) settings.decodeMaxDepth = checkWithin(args, 0, 1, 0x7fffffff);
       return [settings.decodeMaxDepth];
+    },
+    decode_array_with_array_mt: (args) => {
+      if (args.length > 0) settings.marksArrays = checkBoolean(args, 0);
+      return [settings.marksArrays];
     },
     encode_number_precision: (args) => {
       if (args.length > 0) settings.numberPrecision = checkWithin(args, 0, 1, 14);

@@ -7,7 +7,7 @@ import { isStackOverflow } from '../lua/stack-overflow.js';
 import { STRING_BYTES, builderFor, finishFor, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue, Userdata } from '../lua/value.js';
-import type { JsonSettings } from './json-settings.js';
+import { ARRAY_MARK, type JsonSettings } from './json-settings.js';
 
 const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
@@ -113,6 +113,11 @@ export class JsonDecoder {
   private readArray(): LuaTable {
     this.descend();
     const table = new LuaTable(this.machine.heap);
+    if (this.settings.marksArrays) {
+      table.metatable = new LuaTable(this.machine.heap);
+      table.metatable.set(ARRAY_MARK, true);
+      table.metatable.isReadOnly = true;
+    }
     this.next();
     if (!this.isAt('T_ARR_END')) {
       for (;;) {

@@ -7,7 +7,7 @@ import type { StringBuilder } from '../../resp/string-builder.js';
 import { builderFor, finishFor } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import { typeName, Userdata, type LuaValue } from '../lua/value.js';
-import type { JsonSettings } from './json-settings.js';
+import { ARRAY_MARK, type JsonSettings } from './json-settings.js';
 
 const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
 const ESCAPED = /[\0-\x1f"\\/\x7f]/g;
@@ -89,8 +89,10 @@ export class JsonEncoder {
 
   private table(prefix: string, table: LuaTable): void {
     if (++this.depth > this.settings.encodeMaxDepth) throw this.depthError();
-    const length = this.arrayLength(table);
-    if (length > 0) this.array(prefix, table, length);
+    const mark = table.metatable?.get(ARRAY_MARK);
+    const isMarked = mark !== undefined && mark !== false;
+    const length = isMarked ? table.length : this.arrayLength(table);
+    if (isMarked || length > 0) this.array(prefix, table, length);
     else this.object(prefix, table);
     this.depth--;
   }

@@ -12,4 +12,9 @@ export interface JsonSettings {
   keepsBuffer: boolean;
   encodesInvalidNumbers: boolean | 'null';
   decodesInvalidNumbers: boolean;
+  /** Whether a decoded array gets a metatable with {@link ARRAY_MARK}. */
+  marksArrays: boolean;
 }
+
+/** A table whose metatable has this field is encoded as an array, even if it is empty. */
+export const ARRAY_MARK = '__is_cjson_array';

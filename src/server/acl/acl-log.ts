@@ -47,15 +47,11 @@ export class AclLog {
       createdAtMs: earlier?.createdAtMs ?? nowMs,
       updatedAtMs: nowMs,
     });
-    this.trim(maxLength);
+    if (this.entries.length > maxLength) this.entries.length = maxLength;
   }
 
   latest(count: number): readonly AclLogEntry[] {
     return this.entries.slice(0, count);
-  }
-
-  trim(maxLength: number): void {
-    if (this.entries.length > maxLength) this.entries.length = maxLength;
   }
 
   reset(): void {

@@ -41,7 +41,6 @@ export class Acl {
   constructor(private readonly server: Server) {
     const { config } = server;
     config.follow(['requirepass'], ({ requirepass }) => this.setDefaultPassword(requirepass));
-    config.follow(['acllog-max-len'], (values) => this.log.trim(values['acllog-max-len']));
     config.addRewriteSource(() => [{ option: 'user', lines: this.rewriteLines() }]);
   }
 
@@ -101,12 +100,7 @@ export class Acl {
         return `ERR Error in ACL SETUSER modifier '${rule}': ${ruleProblemText(problem)}`;
       }
     }
-    if (existing === undefined) {
-      this.users.set(name, changed);
-      return null;
-    }
-    this.disconnectRevokedSubscribers(existing, changed);
-    existing.copyFrom(changed);
+    this.store(changed);
     return null;
   }
 
@@ -257,13 +251,21 @@ export class Acl {
     this.defaultUser.apply(password === '' ? 'nopass' : `>${password}`, context);
   }
 
+  /** Users that stay keep their clients, as after ACL SETUSER. */
   private replaceUsers(users: BytesMap<User>, requester: Client | null): void {
-    const replaced = [...this.users.values()].filter((user) => user !== this.defaultUser);
-    this.users.clear();
-    this.defaultUser.copyFrom(users.get(DEFAULT_USER) ?? User.createOpen(DEFAULT_USER));
-    for (const user of users.values()) this.users.set(user.name, user);
-    this.users.set(DEFAULT_USER, this.defaultUser);
-    this.disconnectClientsOf(new Set(replaced), requester);
+    if (!users.has(DEFAULT_USER)) users.set(DEFAULT_USER, User.createOpen(DEFAULT_USER));
+    const deleted = [...this.users.values()].filter(({ name }) => !users.has(name));
+    for (const { name } of deleted) this.users.delete(name);
+    for (const user of users.values()) this.store(user);
+    this.disconnectClientsOf(new Set(deleted), requester);
+  }
+
+  /** Adds a user, or gives its rules to the existing one of that name, to which clients refer. */
+  private store(user: User): void {
+    const existing = this.users.get(user.name);
+    if (existing === undefined) return void this.users.set(user.name, user);
+    this.disconnectRevokedSubscribers(existing, user);
+    existing.copyFrom(user);
   }
 
   private disconnectClientsOf(users: ReadonlySet<User>, requester: Client | null): void {

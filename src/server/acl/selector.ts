@@ -184,8 +184,8 @@ export class Selector {
   }
 
   private addPartialKeyPattern(rule: string): RuleProblem | null {
-    const tilde = rule.indexOf('~');
-    if (tilde === -1) return 'syntax';
+    // Without a tilde the pattern is empty.
+    const tilde = rule.includes('~') ? rule.indexOf('~') : rule.length;
     const letters = rule.slice(1, tilde);
     let read = false;
     let write = false;

@@ -269,6 +269,7 @@ export class Client implements ConnectionHandler {
     // Queued commands of a transaction count as unexecuted input.
     const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
     if (unexecutedBytes > this.server.queryBufferLimitBytes) {
+      this.server.statistics.queryLimitDisconnections++;
       this.server.log.warning(
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );

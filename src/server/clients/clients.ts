@@ -163,7 +163,8 @@ export class Clients {
       return;
     }
     this.slowReaders.add(client);
-    if (this.exceedsLimit(client, bytes)) {
+    if (!client.closed && this.exceedsLimit(client, bytes)) {
+      this.server.statistics.outputLimitDisconnections++;
       this.server.log.warning(
         `Client ${this.describe(client)} scheduled to be closed ASAP for overcoming of output buffer limits.`,
       );

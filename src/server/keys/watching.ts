@@ -56,6 +56,12 @@ export class Watching {
   /** The first watcher of each key. */
   private readonly byKey = new Map<Database, BytesMap<WatchedKey>>();
 
+  get keyCount(): number {
+    let count = 0;
+    for (const keys of this.byKey.values()) count += keys.size;
+    return count;
+  }
+
   watch(client: Client, entry: Entry): void {
     const { database, key } = entry;
     const keys = this.keysOf(database);

@@ -26,7 +26,10 @@ interface Kind {
 export class ActiveExpiry {
   /** DEBUG SET-ACTIVE-EXPIRE. */
   enabled = true;
-  private readonly keys: Kind = { expireDue: (database, steps) => database.expireDue(steps), nextDatabase: 0 };
+  private readonly keys: Kind = {
+    expireDue: (database, steps) => database.expireDue(steps),
+    nextDatabase: 0,
+  };
   private readonly fields: Kind = { expireDue: expireDueFields, nextDatabase: 0 };
   private readonly producers: Kind = { expireDue: expireDueProducers, nextDatabase: 0 };
   /** The keyspace's count of changes after the last slice; null if that slice has left no work. */

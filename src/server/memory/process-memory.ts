@@ -23,9 +23,9 @@ const PEAK_FACTOR = 1.3;
 export class ProcessMemory {
   /** No command that needs memory may run. */
   isFull = false;
+  limitBytes = Infinity;
   /** The memory that the process may still take, at the last reading. */
   private freeBytes = Infinity;
-  private limitBytes = Infinity;
   /** The server's own count at the last reading. */
   private countedBytes = 0;
   private checksSinceReading = 0;

@@ -58,6 +58,10 @@ export class Statistics {
   syncPartialError = 0;
   evictedKeys = 0;
   evictedClients = 0;
+  evictedScripts = 0;
+  /** Clients that were closed at the limit of a buffer. */
+  queryLimitDisconnections = 0;
+  outputLimitDisconnections = 0;
   /** Values and keys that Redis would free in a background thread. */
   lazilyFreedObjects = 0;
   totalErrorReplies = 0;

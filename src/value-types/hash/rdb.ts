@@ -22,7 +22,8 @@ const loadedValue = new ByteRange();
 export function hasBorderElement(value: Value): boolean {
   if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
   for (const hash = new Hash(value); hash.next();) {
-    if (isBorderLength(hash.fieldEnd - hash.fieldStart) || isBorderLength(hash.valueEnd - hash.valueStart)) return true;
+    if (isBorderLength(hash.fieldEnd - hash.fieldStart) || isBorderLength(hash.valueEnd - hash.valueStart))
+      return true;
   }
   return false;
 }

@@ -5,7 +5,12 @@ import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ListContainer, ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
-import { isBorderLength, LISTPACK_OVERHEAD_BYTES, packedSizeOfBytes, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import {
+  isBorderLength,
+  LISTPACK_OVERHEAD_BYTES,
+  packedSizeOfBytes,
+  SHORTEST_BORDER_BYTES,
+} from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { counted } from '../loading.js';
@@ -95,7 +100,9 @@ function nodeCounts(list: List): number[] {
   let sizeBytes = Infinity;
   while (list.next()) {
     // A border element gets a plain node, which all servers read.
-    const elementBytes = isBorderLength(list.end - list.start) ? Infinity : packedSizeOfBytes(list.bytes, list.start, list.end);
+    const elementBytes = isBorderLength(list.end - list.start)
+      ? Infinity
+      : packedSizeOfBytes(list.bytes, list.start, list.end);
     sizeBytes += elementBytes;
     const last = counts.length - 1;
     if (sizeBytes <= listpackLimitBytes(setting) && counts[last] < listpackLimitCount(setting))

@@ -7,7 +7,7 @@ import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { formatDouble, formatSeventeenDigits, parseDouble } from '../../resp/numbers.js';
+import { formatDouble, parseDouble } from '../../resp/numbers.js';
 import { announcing, compact, counted } from '../loading.js';
 import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { IS_SKIP_LIST, SortedSet } from './sorted-set.js';
@@ -26,7 +26,7 @@ export const SORTED_SET: ValueType<SortedSet> = {
   digest(value, digest) {
     const set = new SortedSet(value);
     for (let rank = 0; rank < set.size; rank++)
-      digest.foldGroup([textAt(set, rank), formatSeventeenDigits(set.score)]);
+      digest.foldGroup([textAt(set, rank), formatDouble(set.score)]);
   },
   extension: () => null,
   hasBorderElement,

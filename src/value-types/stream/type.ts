@@ -50,7 +50,11 @@ function hasBorderElement(value: Value): boolean {
   for (let has = cursor.first(); has; has = cursor.next()) {
     for (let i = 0; i < cursor.fieldCount; i++) {
       cursor.nextField();
-      if (isBorderLength(cursor.fieldEnd - cursor.fieldStart) || isBorderLength(cursor.valueEnd - cursor.valueStart)) return true;
+      if (
+        isBorderLength(cursor.fieldEnd - cursor.fieldStart) ||
+        isBorderLength(cursor.valueEnd - cursor.valueStart)
+      )
+        return true;
     }
   }
   return false;

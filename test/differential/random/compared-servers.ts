@@ -45,11 +45,10 @@ export class ComparedServers {
   async compare(protocol: 2 | 3, commands: readonly RandomCommand[]): Promise<void> {
     const preparation = [['reset'], ['hello', String(protocol)], ['flushall']];
     const all = [...preparation, ...commands, ['reset']];
-    const ending = this.oracle === 'redis' ? ['debug', 'digest'] : DATASET_REQUEST;
     // The virtual clock follows the real one, because shrinking takes real time and expire times must stay
     // equal.
     this.ourServer.advance(Math.max(0, Date.now() - this.ourServer.nowMs));
-    const theirs = await this.stock.bytesOf([...all, ending]);
+    const theirs = await this.stock.bytesOf([...all, DATASET_REQUEST]);
     const queued: RandomCommand[] = [];
     all.forEach((command, index) => {
       const mine = this.ours.callRaw(...command);
@@ -63,15 +62,14 @@ export class ComparedServers {
       if (mine.latin1Slice() === '+QUEUED\r\n') queued.push(command);
       else if (isExec || /^(discard|reset)$/i.test(command[0])) queued.length = 0;
     });
-    const [found, wanted] = [this.ours.callRaw(...ending), theirs[all.length]].map(valueOf);
-    if (this.oracle === 'redis') expect(found).toBe(wanted);
-    else expect(datasetOf(found, 'presence')).toEqual(datasetOf(wanted, 'presence'));
+    const [found, wanted] = [this.ours.callRaw(...DATASET_REQUEST), theirs[all.length]].map(valueOf);
+    expect(datasetOf(found, 'presence')).toEqual(datasetOf(wanted, 'presence'));
     this.comparedCommands += commands.length;
   }
 
   private expectSameReply(index: number, command: RandomCommand, ours: TestReply, theirs: TestReply): void {
     if (isDeliberate(this.oracle, command.join(' '), theirs)) return;
-    const rule = ruleFor(command);
+    const rule = ruleFor(command, this.oracle);
     expect({ index, command, reply: rule(ours) }).toEqual({ index, command, reply: rule(theirs) });
   }
 }

@@ -2,6 +2,7 @@
  * For some commands, the replies of this server and of an oracle are converted into values that must be equal, for the
  * reasons given here. All other replies must be equal to the byte, unless ../differences.ts lists them.
  */
+import type { Oracle } from '../../support/oracles.js';
 import { DoubleReply, ErrorReply, type TestReply } from '../../support/resp.js';
 import type { RandomCommand } from './arguments.js';
 
@@ -81,21 +82,31 @@ const withoutClaimedIdleTimes: Rule = (reply) => {
  * Fields that differ: this server has no radix tree, and 7.2 also creates a consumer when it finds no entries
  * to read. Redis 8 has the fields about producers for every stream, this server only for those that use them.
  */
-const FIELDS_OF_THEIR_OWN: ReadonlySet<unknown> = new Set([
+const FIELDS_OF_THEIR_OWN = [
   'radix-tree-keys',
   'radix-tree-nodes',
   'consumers',
   ...['idmp-duration', 'idmp-maxsize', 'pids-tracked', 'iids-tracked', 'iids-added', 'iids-duplicates'],
-]);
+];
 
-const streamInfo: Rule = (reply) => {
-  if (typeof reply === 'object' && reply !== null && !Array.isArray(reply) && 'map' in reply) {
-    return { map: reply.map.filter(([field]) => !FIELDS_OF_THEIR_OWN.has(field)) };
-  }
-  if (!Array.isArray(reply)) return reply;
-  if (typeof reply[0] !== 'string') return reply.map(streamInfo);
-  return reply.filter((_, index) => !FIELDS_OF_THEIR_OWN.has(reply[index - (index % 2)]));
+/** Redis 7.0 miscounts the entries of a group after trimming and deleting. */
+const MISCOUNTED: Readonly<Record<Oracle, readonly string[]>> = {
+  redis: ['entries-read', 'lag'],
+  redis8: [],
+  valkey9: [],
 };
+
+function streamInfoWithout(fields: readonly unknown[]): Rule {
+  const rule: Rule = (reply) => {
+    if (typeof reply === 'object' && reply !== null && !Array.isArray(reply) && 'map' in reply) {
+      return { map: reply.map.filter(([field]) => !fields.includes(field)) };
+    }
+    if (!Array.isArray(reply)) return reply;
+    if (typeof reply[0] !== 'string') return reply.map(rule);
+    return reply.filter((_, index) => !fields.includes(reply[index - (index % 2)]));
+  };
+  return rule;
+}
 
 /**
  * 7.2 stores small lists and sets as listpacks, 7.0 does not. In Redis, SORT can also change the encoding of
@@ -138,12 +149,12 @@ const RULES: Readonly<Record<string, Rule>> = {
   hpexpiretime: eachAboutTheSame,
   xpending: withoutIdleTimes,
   xreadgroup: withoutClaimedIdleTimes,
-  xinfo: streamInfo,
   object: encoding,
 };
 
-export function ruleFor(command: RandomCommand): Rule {
+export function ruleFor(command: RandomCommand, oracle: Oracle): Rule {
   const name = command[0].toLowerCase();
+  if (name === 'xinfo') return streamInfoWithout([...FIELDS_OF_THEIR_OWN, ...MISCOUNTED[oracle]]);
   // The reply says whether the consumer is new, which differs in 7.0; see FIELDS_OF_THEIR_OWN.
   if (name === 'xgroup' && command[1].toLowerCase() === 'createconsumer') return byShape;
   // With BY nosort, the order is that of the set.

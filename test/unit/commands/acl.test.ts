@@ -249,12 +249,27 @@ describe('with an ACL file', () => {
     expect(admin.call('acl', 'users')).toEqual(['alice', 'bob', 'default']);
   });
 
-  test('LOAD disconnects the clients of all but the default user', () => {
-    alice = server.connect();
-    alice.call('auth', 'alice', 'p');
-    expect(admin.call('acl', 'load')).toBe('OK');
-    expect(alice.client.closed).toBe(true);
-    expect(admin.client.closed).toBe(false);
+  test('LOAD keeps the clients of users that stay and gives them the new rules, and disconnects the others', () => {
+    const load = (text: string): void => {
+      server.server.platform.disk.writeFileSync(path, Buffer.from(text));
+      expect(admin.call('acl', 'load')).toBe('OK');
+    };
+    load('user alice on >p ~* &* +@all\nuser bob on >p +@all\n');
+    const [reader, subscriber, bob] = ['alice', 'alice', 'bob'].map((name) => {
+      const client = server.connect();
+      client.call('auth', name, 'p');
+      return client;
+    });
+    subscriber!.call('subscribe', 'news');
+    load('user alice on >p ~* +get\n');
+    expect([reader, subscriber, bob, admin].map((each) => each!.client.closed)).toEqual([
+      false,
+      true,
+      true,
+      false,
+    ]);
+    expect(reader!.call('get', 'k')).toBeNull();
+    expect(reader!.call('del', 'k')).toMatchObject({ text: expect.stringContaining('NOPERM') as string });
   });
 
   test.each([[['nopass', "~it's:*", '~"a"*', '+@read']], [['nopass', '(~"it\'s:*" +get)', '+ping']]])(

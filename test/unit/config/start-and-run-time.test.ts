@@ -42,6 +42,7 @@ const VALUES: Readonly<Record<string, string>> = {
   'bind-source-addr': '10.0.0.2',
   'cluster-announce-ip': '10.0.0.99',
   maxclients: '50',
+  'rdb-back-lengths': 'short',
 };
 
 const ELSEWHERE: Readonly<Record<string, string>> = {

@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   formatDouble,
-  formatSeventeenDigits,
   INT64_MAX,
   INT64_MIN,
   parseDouble,
@@ -93,6 +92,11 @@ describe('doubles', () => {
     ['+INF', Infinity],
     ['-Infinity', -Infinity],
     ['0x10', 16],
+    ['-0X1.8p1', -3],
+    ['0x.8', 0.5],
+    ['0x1p-1074', 5e-324],
+    ['0x1.fffffffffffff8p0', 2],
+    ['0x1.fffffffffffffp1023', Number.MAX_VALUE],
     ['-0XfF', -255],
     ['4.9e-324', 5e-324],
     ['1.7976931348623157e308', Number.MAX_VALUE],
@@ -112,6 +116,11 @@ describe('doubles', () => {
     '--1',
     '0x',
     '0xg',
+    '0x.p1',
+    '0x1p',
+    '0x1p1024',
+    '0x1p-1080',
+    '0x1p-99999999999',
     'infinit',
     'in',
     '1,5',
@@ -164,22 +173,8 @@ describe('doubles', () => {
         const text = formatDouble(value);
         expect(parseDouble(text)).toBe(value);
         expect(Number(text)).toBe(value);
-        expect(parseDouble(formatSeventeenDigits(value))).toBe(value);
       }),
       { numRuns: 2000 },
     );
   });
-
-  test.each([
-    [0, '0'],
-    [-0, '-0'],
-    [3, '3'],
-    [0.1, '0.10000000000000001'],
-    [1e16, '10000000000000000'],
-    [1e17, '1e+17'],
-    [0.0001, '0.0001'],
-    [0.00001, '1.0000000000000001e-05'],
-    [1.5e300, '1.5000000000000001e+300'],
-    [-Infinity, '-inf'],
-  ])('%d has the seventeen digits %s', (value, text) => expect(formatSeventeenDigits(value)).toBe(text));
 });

@@ -17,6 +17,11 @@ function evaluate(source: string): unknown {
 describe.each([
   ['cjson', 'return cjson.encode({1, "two", {three = true}, cjson.null})', '[1,"two",{"three":true},null]'],
   ['cjson', 'return cjson.encode({})', '{}'],
+  [
+    'cjson',
+    `local json = cjson.new() json.decode_array_with_array_mt(true) return json.encode(json.decode('[[],{}]'))`,
+    '[[],{}]',
+  ],
   ['cjson', 'return cjson.encode({[1] = 1, [3] = 3})', '[1,null,3]'],
   [
     'cjson',

@@ -55,16 +55,19 @@ test('the deletion of many expired keys stops while writes are paused', () => {
   expect(client.client.database.size).toBe(0);
 });
 
-test.each(['before', 'after', 'among'])('a few keys that are written %s many lasting ones expire in time', (place) => {
-  if (place === 'before') storeMany(20, 100, 'short');
-  storeMany(20_000, 1_000_000, 'live');
-  if (place === 'after') storeMany(20, 100, 'short');
-  if (place === 'among') for (let i = 0; i < 20; i++) client.call('pexpire', `live:${i * 997}`, 100);
-  expect(server.propagatedBy(() => server.advance(200))).toHaveLength(20);
-});
+test.each(['before', 'after', 'among'])(
+  'a few keys that are written %s many lasting ones expire in time',
+  (place) => {
+    if (place === 'before') storeMany(20, 100, 'short');
+    storeMany(20_000, 1_000_000, 'live');
+    if (place === 'after') storeMany(20, 100, 'short');
+    if (place === 'among') for (let i = 0; i < 20; i++) client.call('pexpire', `live:${i * 997}`, 100);
+    expect(server.propagatedBy(() => server.advance(200))).toHaveLength(20);
+  },
+);
 
 test('no key outlives its time by more than a tick, whichever commands have set, moved and removed the times', () => {
-  const random = new SeededRandom(7);
+  const random = new SeededRandom('expiry');
   const { databases } = server.server.keyspace;
   for (let round = 0; round < 40; round++) {
     // The number of keys rises above three blocks of the list, and falls again.

@@ -18,32 +18,43 @@ export function entriesAddedUpTo(stream: Stream, id: StreamId): number | null {
 
 /**
  * The number of entries that a group has read after a delivery. It moves the cursor.
+ * @param before the group's position before the delivery
  * @param firstId the first of `count` consecutive entries, the last of which is the group's position
  */
 export function entriesReadAfter(
   stream: Stream,
-  group: Group,
+  { entriesRead, lastDeliveredId }: Group,
+  before: StreamId,
   firstId: StreamId,
   count: number,
 ): number | null {
   if (!hasDeletedFrom(stream, firstId)) {
-    const withFirst = group.entriesRead === null ? entriesAddedUpTo(stream, firstId) : group.entriesRead + 1;
+    // A group that was behind the first entry may have missed entries that were trimmed.
+    const counts =
+      entriesRead !== null && before.compare(stream.firstId) >= 0 && !hasDeletedFrom(stream, before);
+    const withFirst = counts ? entriesRead + 1 : entriesAddedUpTo(stream, firstId);
     if (withFirst !== null) return withFirst + count - 1;
   }
-  return entriesAddedUpTo(stream, group.lastDeliveredId);
+  return entriesAddedUpTo(stream, lastDeliveredId);
 }
 
 /** The number of entries that the group has not read yet. It moves the cursor. */
 export function lagOf(stream: Stream, { entriesRead, lastDeliveredId }: Group): number | null {
-  if (stream.entriesAdded === 0) return 0;
+  const { size, entriesAdded } = stream;
+  if (entriesAdded === 0 || size === 0) return 0;
+  const { firstId, maxDeletedId } = stream;
+  if (lastDeliveredId.compare(firstId) < 0 && maxDeletedId.compare(firstId) < 0) return size;
   const isKnown = entriesRead !== null && !hasDeletedFrom(stream, lastDeliveredId);
   const read = isKnown ? entriesRead : entriesAddedUpTo(stream, lastDeliveredId);
-  return read === null ? null : stream.entriesAdded - read;
+  return read === null ? null : entriesAdded - read;
+}
+
+/** A count of read entries that a client has given: no group has read more entries than were added. */
+export function possibleEntriesRead(stream: Stream, entriesRead: number | null): number | null {
+  return entriesRead === null ? null : Math.min(entriesRead, stream.entriesAdded);
 }
 
 /** Whether an entry at or after an id may have been deleted. */
-function hasDeletedFrom(stream: Stream, id: StreamId): boolean {
-  const { maxDeletedId } = stream;
-  if (stream.size === 0 || maxDeletedId.isMin || id.compare(maxDeletedId) > 0) return false;
-  return stream.firstId.compare(maxDeletedId) <= 0;
+function hasDeletedFrom({ size, maxDeletedId }: Stream, id: StreamId): boolean {
+  return size > 0 && !maxDeletedId.isMin && id.compare(maxDeletedId) <= 0;
 }

@@ -31,7 +31,7 @@ describe('a writable replica', () => {
   it('deletes a short-lived key and field of a client in time among many lasting keys', () => {
     const { world, replica } = startPair();
     replica.configure('replica-read-only', 'no');
-    replica.call('EVAL', "for i = 1, 20000 do redis.call('SET', i, 1, 'EX', 3600) end", 0);
+    for (let i = 1; i <= 20_000; i++) replica.call('SET', i, 1, 'EX', 3600);
     replica.call('PEXPIRE', 15_000, 100);
     replica.call('HSETEX', 'hash', 'PX', 100, 'FIELDS', 1, 'field', 1);
     world.advance(250);
