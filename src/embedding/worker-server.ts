@@ -39,7 +39,7 @@ export class WorkerServer {
   private async start(): Promise<StartedServer> {
     const server = await startServerOn({
       ...createNodePlatform(),
-      clock: new TestClock(() => this.testGlobal?.deref()?.Date.now()),
+      clock: new TestClock(() => this.testGlobal?.deref()?.Date),
       timers: new NodeTimers({ isBackground: true }),
       network: new NodeNetwork({ isBackground: true }),
     });

@@ -1,14 +1,18 @@
 /** The executables get their arguments as the shell gave them. */
-import { execFile } from 'node:child_process';
-import { cpSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { GuideProject, ROOT } from '../support/documentation.js';
 
 const project = new GuideProject();
-const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { bin: object };
+const { bin, scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
+  bin: object;
+  scripts: object;
+};
 
 afterAll(() => project.remove());
 
@@ -34,26 +38,39 @@ test.runIf(process.platform === 'linux')(
   },
 );
 
-test.each(Object.keys(bin))('%s gets --env-file, and Node does not', async (name) => {
+/** The other executables take no text of a user's data, and need no flags of Node. */
+const SCRIPTS_FOR_SH = ['vedette-server', 'vedette-cli'];
+
+test.each(SCRIPTS_FOR_SH)('%s gets --env-file, and Node does not', async (name) => {
   const said = await shell(`${name} --help --env-file none 2>&1 || true`);
   expect(said).toMatch(/usage/i);
 });
 
-test('after an installation on Windows, the first lines name Node with its flags', () => {
-  const directory = join(project.directory, 'bin');
-  cpSync(join(ROOT, 'bin'), directory, { recursive: true });
-  const { startWithoutSh } = createRequire(import.meta.url)('../../bin/windows-first-lines.js') as {
-    startWithoutSh: (directory: string) => void;
-  };
-  startWithoutSh(directory);
-  for (const name of Object.keys(bin)) {
-    const [first, ...rest] = readFileSync(join(directory, name), 'utf8').split('\n');
-    expect(first).toMatch(/^#!\/usr\/bin\/env -S node( --[\w=-]+)* --$/);
-    expect(first!.includes('--max-old-space-size')).toBe(name === 'vedette-server');
-    expect(rest).toEqual(
-      readFileSync(join(ROOT, 'bin', name), 'utf8')
-        .split('\n')
-        .slice(1),
-    );
+// Package managers on Windows make a command that runs the program of the first line. Yarn 1 reads no `env -S` there.
+test('the other executables name only Node in their first line, and the package has no install script', () => {
+  for (const name of Object.keys(bin).filter((each) => !SCRIPTS_FOR_SH.includes(each))) {
+    expect(readFileSync(join(ROOT, 'bin', name), 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/);
   }
+  expect(Object.keys(scripts).filter((name) => /^(pre|post)?install$/.test(name))).toEqual([]);
+});
+
+test('`vedette server` and `vedette cli` work without sh, and the server ends at SIGTERM', async () => {
+  const vedette = join(ROOT, 'bin', 'vedette');
+  const options = { cwd: project.directory, env: { PATH: '' } };
+  const server = spawn(
+    process.execPath,
+    [vedette, 'server', '--port', '0', '--unixsocket', 'w', '--save', ''],
+    options,
+  );
+  const ended = once(server, 'exit');
+  onTestFinished(async () => {
+    server.kill();
+    expect(await ended).toEqual([0, null]);
+  });
+  for await (const line of createInterface(server.stdout)) if (/ready to accept/i.test(line)) break;
+  server.stdout.resume();
+  const cli = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [vedette, 'cli', '-s', 'w', ...args], options);
+  expect((await cli('ECHO', '--help')).stdout).toBe('--help\n');
+  await expect(cli('-e', 'NONSENSE')).rejects.toMatchObject({ code: 1 });
 });

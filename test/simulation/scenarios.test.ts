@@ -2,21 +2,44 @@
 import { describe, expect, it, vi } from 'vitest';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { run, type RunOutcome } from '../../src/simulator/run/run.js';
+import { timelineLine } from '../../src/simulator/report/timeline.js';
 import { scenarios } from '../../src/simulator/scenarios/scenarios.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
-function outcomeOf(name: string): RunOutcome {
+/** `trace` has the lines of the timeline and of the members' logs. */
+function outcomeOf(name: string): { coverage: RunOutcome['coverage']; trace: string } {
   const scenario = scenarios.find((each) => each.name === name);
   if (scenario === undefined) throw new Error(`no scenario ${name}`);
-  const outcome = run(scenario.plan);
+  const logs: string[] = [];
+  const onLogLine = (_: number, member: string, line: string): void => void logs.push(`${member} ${line}`);
+  const outcome = run(scenario.plan, { logLevel: 'notice', onLogLine });
   expect(outcome.violations, `${scenario.story}\n${outcomeReport(outcome)}`).toEqual([]);
-  return outcome;
+  return { coverage: outcome.coverage, trace: [...outcome.timeline.map(timelineLine), ...logs].join('\n') };
 }
 
 /** Events that prove that the scenario took place as described. */
-const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage']) => void>> = {
+const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: string) => void>> = {
+  'two sentinels have the same id': (coverage, trace) => {
+    for (const clone of ['sentinel-2', 'sentinel-3'])
+      expect(trace).toMatch(new RegExp(`${clone} .*Sentinel ID is (c0){20}`));
+    expect(coverage.get('promotions')).toBeGreaterThan(0);
+  },
+  'the source of a slot outbids its target': (coverage, trace) => {
+    expect(trace).toMatch(/m2 .*still claims 1 imported slots, with a greater epoch/);
+    expect(coverage.get('keys moved by MIGRATE')).toBeGreaterThan(0);
+    expect(coverage.get('slot moves made')).toBe(1);
+  },
+  'a replica is promoted while its master runs': (coverage, trace) => {
+    expect(trace).toMatch(/server-2 .*MASTER MODE enabled/);
+    expect(coverage.get('writes lost that no replica had')).toBeGreaterThan(0);
+    expect(coverage.get('partial resyncs refused')).toBeGreaterThan(0);
+  },
+  'a hello message brings the greatest epoch': (coverage, trace) => {
+    expect(trace.match(/\+new-epoch 9223372036854775807/g)).toHaveLength(3);
+    expect(coverage.get('promotions')).toBeUndefined();
+  },
   'all servers and sentinels lose power together': (coverage) => expect(coverage.get('power losses')).toBe(6),
   'a master restarts from its log before it is suspected': (coverage) => {
     expect(coverage.get('promotions')).toBeUndefined();
@@ -82,8 +105,12 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage']) => void
 };
 
 describe('the scenario', () => {
+  it('has a proof that its fault happened, and each proof has a scenario', () => {
+    expect(Object.keys(proofs).sort()).toEqual(scenarios.map(({ name }) => name).sort());
+  });
+
   it.each(scenarios)('$name', ({ name }) => {
-    const { coverage } = outcomeOf(name);
-    proofs[name]?.(coverage);
+    const { coverage, trace } = outcomeOf(name);
+    proofs[name](coverage, trace);
   });
 });

@@ -1,6 +1,7 @@
 /** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
 import { fileURLToPath } from 'node:url';
 import type { EventEmitter } from 'eventemitter3';
+import { chartLibraryPath } from '../../platform/node/chart-library.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
 import { FailoverCounters } from './failover-counters.js';
@@ -17,15 +18,15 @@ export interface Lab extends EventEmitter<{ change: [] }> {
 }
 
 const SHOWN_FAILOVERS = 20;
-const FILES: ReadonlyMap<string, readonly [url: () => URL, type: string]> = new Map([
+const FILES: ReadonlyMap<string, readonly [file: () => string, type: string]> = new Map([
   ['/', [() => built('index.html'), 'text/html']],
   ['/page.css', [() => built('page.css'), 'text/css']],
   ['/page.js', [() => built('page.js'), 'text/javascript']],
-  ['/chart.js', [() => new URL('chart.umd.min.js', import.meta.resolve('chart.js')), 'text/javascript']],
+  ['/chart.js', [chartLibraryPath, 'text/javascript']],
 ]);
 
-function built(name: string): URL {
-  return new URL(`../../page/${name}`, import.meta.url);
+function built(name: string): string {
+  return fileURLToPath(new URL(`../../page/${name}`, import.meta.url));
 }
 
 export function routesOf(
@@ -57,10 +58,10 @@ export function routesOf(
     if (path === '/history.json')
       return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');
     if (path === '/events') return respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');
-    const [url, type] = FILES.get(path) ?? [];
-    return url === undefined
+    const [file, type] = FILES.get(path) ?? [];
+    return file === undefined
       ? respond(404, 'No such page.\n')
-      : respond(200, disk.readFileSync(fileURLToPath(url())), `${type}; charset=utf-8`);
+      : respond(200, disk.readFileSync(file()), `${type}; charset=utf-8`);
   };
 }
 

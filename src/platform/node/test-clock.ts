@@ -9,12 +9,26 @@ import { uptimeMs } from './event-loop.js';
 
 let machineDate: DateConstructor | null = null;
 
+/**
+ * Calls `now` of a test's `Date`. Jest 30 takes a fake `Date` apart when a test file has ended, and the server may run on. Jest
+ * deletes the properties, or replaces them by getters that warn. So this calls no getter, and returns undefined then.
+ */
+function nowOf(date: object | undefined): unknown {
+  for (let owner = date ?? null; owner !== null; owner = Reflect.getPrototypeOf(owner)) {
+    const descriptor = Reflect.getOwnPropertyDescriptor(owner, 'now');
+    if (descriptor === undefined) continue;
+    const now: unknown = descriptor.value;
+    return typeof now === 'function' ? now.call(date) : undefined;
+  }
+  return undefined;
+}
+
 export class TestClock extends NodeClock {
   /** The `Date` of a new context is real, even if the global one was replaced before this module was loaded. */
   private readonly machineDate = (machineDate ??= runInNewContext('Date') as DateConstructor);
 
-  /** @param testNowMs reads the test's `Date` */
-  constructor(private readonly testNowMs: () => number | undefined = () => Date.now()) {
+  /** @param testDate returns the test's `Date` */
+  constructor(private readonly testDate: () => object | undefined = () => Date) {
     super();
   }
 
@@ -27,8 +41,10 @@ export class TestClock extends NodeClock {
   }
 
   datasetMs(): number {
-    const nowMs = this.testNowMs() ?? NaN;
+    const nowMs = nowOf(this.testDate());
     // A mock of `Date.now` may return anything, for example undefined after it was reset.
-    return Number.isFinite(nowMs) ? Math.max(0, Math.floor(nowMs)) : this.nowMs();
+    return typeof nowMs === 'number' && Number.isFinite(nowMs)
+      ? Math.max(0, Math.floor(nowMs))
+      : this.nowMs();
   }
 }

@@ -1,5 +1,5 @@
 /** Renders the report: one HTML file that includes all data and the charting library. */
-import { fileURLToPath } from 'node:url';
+import { chartLibraryPath } from '../../platform/node/chart-library.js';
 import type { Platform } from '../../platform/platform.js';
 import { chartsOf, COLUMN_COLORS, type ReportChart } from './charts.js';
 import { capitalised, comparesDurability, countOfTrials, triedOf } from './figures.js';
@@ -144,10 +144,8 @@ function escape(text: string): string {
 
 /** The standalone build of Chart.js. */
 function chartLibrary({ disk }: Pick<Platform, 'disk'>): string {
-  const module = import.meta.resolve('chart.js');
-  const path = fileURLToPath(new URL('chart.umd.min.js', module));
   return disk
-    .readFileSync(path)
+    .readFileSync(chartLibraryPath())
     .toString('utf8')
     .replace(/^\/\/# sourceMappingURL=.*$/m, '');
 }

@@ -10,22 +10,12 @@ import { folderOf, importProblem, layerOf } from '../../../scripts/source-layers
 const ROOT = resolve(import.meta.dirname, '../../..');
 const SOURCE = join(ROOT, 'src');
 
-/** The folders whose code uses only calls and events, so that the simulator controls their order. */
-const WITHOUT_PROMISES = [
-  'server',
-  'commands',
-  'scripting',
-  'keyspace',
-  'rdb',
-  'persistence',
-  'replication',
-  'migration',
-  'failover',
-  'sentinel',
-  'cluster',
-  'resp',
-  'proxy',
-];
+/**
+ * The highest folder of a server. Its layer and all below use only calls and events, so that the simulator controls their order.
+ */
+const TOP_OF_SERVER = 'launch';
+/** The platform has the machine's functions, the client's library offers promises, and a start may load modules. */
+const WITH_PROMISES = /^(platform\/|client\/|launch\/(launch|main)\.ts$)/;
 
 function sourceFiles(folder = SOURCE): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -84,7 +74,8 @@ describe('the source tree', () => {
   it('has no promises on the server side', () => {
     const violations: string[] = [];
     for (const file of files) {
-      if (!WITHOUT_PROMISES.includes(folderOf(file) ?? '')) continue;
+      if (WITH_PROMISES.test(relative(SOURCE, file))) continue;
+      if (layerOf(folderOf(file) ?? '') > layerOf(TOP_OF_SERVER)) continue;
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {
         if (/^\s*(\*|\/\/|\/\*)/.test(line)) return;

@@ -1,0 +1,134 @@
+/**
+ * `npm run release:installs`: installs the last commit with each package manager, from the tarball and from git, in a project
+ * and globally, and starts its commands. It also runs `vedette/setup` in Jest 30. This needs the registry, and the releases of
+ * `npm run fetch-node-releases`. Arguments select the installations whose titles contain them all.
+ */
+import { execSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { NODE_RELEASES, nodeReleaseDirectory } from './node-releases.mjs';
+
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const TOOLS = join(ROOT, 'node_modules', '.cache', 'package-managers');
+const work = mkdtempSync(join(tmpdir(), 'vedette-installs-'));
+const registry = execSync('npm config get registry', { encoding: 'utf8' }).trim();
+const commit = execSync('git rev-parse HEAD', { cwd: ROOT, encoding: 'utf8' }).trim();
+const SOURCES = {
+  tarball: join(work, 'vedette.tgz'),
+  git: `git+file://${join(work, 'vedette.git')}#${commit}`,
+};
+
+const npm = { project: 'npm install', global: 'npm install --global --prefix "$PWD"', run: 'npx --no --' };
+const pnpm = { project: 'pnpm add', global: 'pnpm add --global', run: 'pnpm exec' };
+
+/** `forGit` is what a user adds, because the manager runs no build of a package from git without consent. */
+const MANAGERS = {
+  'npm@10': npm,
+  'npm@11': npm,
+  'npm@12': { ...npm, forGit: '--allow-git=all' },
+  'pnpm@10': { ...pnpm, forGit: '--config.dangerouslyAllowAllBuilds=true' },
+  'pnpm@12': { ...pnpm, forGit: '--config.dangerouslyAllowAllBuilds=true' },
+  'yarn@1': {
+    project: 'yarn add',
+    global: 'yarn global add --prefix "$PWD" --global-folder global',
+    run: 'yarn -s',
+  },
+  '@yarnpkg/cli-dist@4': { project: 'yarn add', name: 'vedette@', run: 'yarn' },
+  'bun@1': { project: 'bun add', global: 'bun add --global', run: 'bun run --silent', forGit: '--trust' },
+};
+
+const JEST_FILES = {
+  'wait.js': 'module.exports = () => new Promise((done) => setTimeout(done, 500));',
+  'left-on.test.js': "test('fake timers stay on', () => void jest.useFakeTimers());",
+};
+
+try {
+  shell(`git clone --quiet --bare . ${join(work, 'vedette.git')}`, ROOT);
+  shell(
+    `mv ${work}/$(npm pack --silent --ignore-scripts --pack-destination ${work} | tail -1) ${SOURCES.tarball}`,
+    ROOT,
+  );
+  for (const [manager, commands] of Object.entries(MANAGERS)) {
+    for (const source of Object.keys(SOURCES)) {
+      for (const place of ['project', 'global'].filter((each) => each in commands))
+        check(`${manager} ${source} ${place}`, (directory) => install(directory, manager, source, place));
+    }
+  }
+  check('jest@30', runJest);
+} finally {
+  rmSync(work, { recursive: true, force: true });
+}
+
+function check(title, action) {
+  if (!process.argv.slice(2).every((word) => title.includes(word))) return;
+  const directory = mkdtempSync(join(work, 'project-'));
+  writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
+  try {
+    action(directory);
+    console.log(`ok      ${title}`);
+  } catch (error) {
+    console.log(`FAILED  ${title}\n${error.stdout ?? ''}${error.message}`);
+    process.exitCode = 1;
+  }
+  rmSync(directory, { recursive: true });
+}
+
+function install(directory, manager, source, place) {
+  const { [place]: command, name = '', forGit = '', run } = MANAGERS[manager];
+  const bin = join(directory, 'bin');
+  const variables = {
+    PATH: [bin, fetchTool(manager), nodeReleaseDirectory(NODE_RELEASES.at(-1)), process.env.PATH].join(':'),
+    // The global folders and caches are in the temporary folder.
+    PNPM_HOME: manager === 'pnpm@10' ? bin : directory,
+    BUN_INSTALL: directory,
+    YARN_CACHE_FOLDER: join(work, 'yarn'),
+    ...(manager === 'yarn@1'
+      ? { YARN_REGISTRY: registry }
+      : {
+          YARN_NPM_REGISTRY_SERVER: registry,
+          YARN_GLOBAL_FOLDER: join(work, 'yarn'),
+          YARN_UNSAFE_HTTP_WHITELIST: new URL(registry).hostname,
+        }),
+  };
+  shell(`${command} ${source === 'git' ? forGit : ''} '${name}${SOURCES[source]}'`, directory, variables);
+  const start = place === 'project' ? `${run} ` : `${bin}/`;
+  for (const program of ['vedette', 'vedette-server', 'vedette-sentinel', 'vedette-cli', 'vedette server'])
+    shell(`${start}${program} --version | grep -E '[0-9]+\\.[0-9]+\\.[0-9]+'`, directory, variables);
+}
+
+function runJest(directory) {
+  shell(`npm install jest@30 jest-environment-jsdom@30 ${SOURCES.tarball}`, directory);
+  cpSync(join(ROOT, 'test', 'integration', 'package'), directory, { recursive: true });
+  for (const [name, text] of Object.entries(JEST_FILES)) writeFileSync(join(directory, 'jest', name), text);
+  for (const globalsCleanup of ['soft', 'on']) {
+    const configuration = {
+      rootDir: 'jest',
+      setupFiles: ['vedette/setup'],
+      globalTeardown: './wait.js',
+      testEnvironmentOptions: { globalsCleanup },
+      testTimeout: 100_000,
+    };
+    const output = shell(`npx jest --runInBand --config '${JSON.stringify(configuration)}' 2>&1`, directory);
+    if (/Warning/.test(output)) throw new Error(output);
+  }
+}
+
+/** Returns the folder of the tool's commands. */
+function fetchTool(specifier) {
+  const directory = join(TOOLS, specifier.replaceAll('/', '-'));
+  const bin = join(directory, 'node_modules', '.bin');
+  if (existsSync(bin)) return bin;
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, 'package.json'), '{ "allowScripts": { "bun": true, "pnpm": true } }\n');
+  shell(`npm install --no-audit ${specifier}`, directory);
+  return bin;
+}
+
+function shell(command, cwd, variables = {}) {
+  // `npm run` puts its own settings into the environment.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
+  const env = { ...Object.fromEntries(inherited), npm_config_registry: registry, ...variables };
+  return execSync(command, { cwd, env, encoding: 'utf8', stdio: 'pipe' });
+}
