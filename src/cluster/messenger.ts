@@ -25,6 +25,7 @@ import { claimedSlots } from './rules/slot-claims.js';
 import type { KnownNode } from './view/node.js';
 import { flagBits } from './view/node-flags.js';
 import type { WorkScheduler } from './work-scheduler.js';
+import type { LogStall } from '../server/log-stall.js';
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 /** See {@link Messenger.broadcastPongSoon}. */
@@ -48,7 +49,8 @@ export interface MessengerParts {
   readonly bus: Bus;
   readonly suspicions: NodeSuspicions;
   readonly lineage: Lineage;
-  readonly group: Pick<DurableGroup, 'asksToBeReplaced'>;
+  readonly group: Pick<DurableGroup, 'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled'>;
+  readonly logStall: LogStall;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
   readonly forgottenNodes: ForgottenNodes;
   readonly scheduler: WorkScheduler;
@@ -218,10 +220,18 @@ export class Messenger {
     const { context, bus } = this.parts;
     const bytes = encodeMessage({ header: this.header(body, isForced), body });
     for (let count = links.length; count > 0; count--) this.sent.count(body.type);
-    context.store.whenBindingSaved(() => {
+    const write = (): void => {
       for (const link of links) bus.send(link, bytes);
       onSent();
-    });
+    };
+    // A node whose log hangs serves no client. It is silent as a Redis node would be, so that the others replace it.
+    context.store.whenBindingSaved(() => this.parts.logStall.afterwards(write));
+  }
+
+  private get cannotWrite(): boolean {
+    const { context, group, persistence } = this.parts;
+    if (group.isEnabled) return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
+    return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
   }
 
   private header(body: MessageBody, isForced: boolean): MessageHeader {
@@ -243,9 +253,7 @@ export class Messenger {
       flags: flagBits(myself, true),
       isServing: view.isServing,
       isInPreferredZone: myself.isInPreferredZone,
-      cannotWrite:
-        (values['cluster-replace-unwritable-master'] && this.parts.persistence.refusesWrites) ||
-        this.parts.group.asksToBeReplaced,
+      cannotWrite: this.cannotWrite,
       isPaused: view.isPausedForFailover,
       isForced,
       knowsExtensions: 'extensions' in body,

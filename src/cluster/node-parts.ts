@@ -89,6 +89,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const endedImports = new EndedImports(context.view);
   const openSlots = new OpenSlots({ server, context, records, endedImports, lineage });
   const messenger = new Messenger({
+    logStall: server.logStall,
     context,
     group: replication.group,
     bus,

@@ -12,6 +12,8 @@ import { compareTerms, type Term } from './durable/term.js';
 export interface DurableData {
   /** It counts as a copy of what the group has acknowledged. */
   readonly isMember: boolean;
+  /** It cannot write its file or its log, so it would refuse the promotion. */
+  readonly hasDiskProblem?: boolean;
   /** The term of the last master whose data it has; null if it was never a member. */
   readonly historyTerm: Term | null;
 }
@@ -74,6 +76,7 @@ export type ReplicaRefusal =
   | { readonly kind: 'no-member'; readonly isDurable: boolean }
   /** The members that answer may lack an acknowledged write together. */
   | { readonly kind: 'too-few-members'; readonly answers: number; readonly needed: number }
+  | { readonly kind: 'disk-problem' }
   | { readonly kind: 'promotion-refused'; readonly text: string };
 
 export interface RefusedReplica<Facts extends ReplicaFacts = ReplicaFacts> {
@@ -141,6 +144,7 @@ export function refusalOf(replica: ReplicaFacts, limits: EligibilityLimits): Rep
   if (limits.membersOnly && replica.durable?.isMember !== true) {
     return { kind: 'no-member', isDurable: replica.durable !== null };
   }
+  if (replica.durable?.hasDiskProblem === true) return { kind: 'disk-problem' };
   // The history of a durable replica shows exactly what it has, so the age of its link is no reason against it.
   if (historyTermOf(replica) === null && replica.masterLinkDownMs > limits.maxMasterLinkDownMs) {
     return {
@@ -230,6 +234,8 @@ export function describeRefusal(refusal: ReplicaRefusal): string {
         : 'does not run in durable mode (min-replicas-to-acknowledge is 0)';
     case 'too-few-members':
       return `${refusal.answers} of ${refusal.needed} needed members answer`;
+    case 'disk-problem':
+      return 'cannot write to its disk';
     case 'promotion-refused':
       return `refused promotion: ${refusal.text}`;
   }

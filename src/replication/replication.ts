@@ -71,12 +71,14 @@ export class Replication {
   readonly guard: MasterGuard;
 
   private readonly server: Server;
+  private readonly aof: Persistence['aof'];
   private readonly ownRole: ServerRole;
   private readonly periodicWork: PeriodicWork;
 
   constructor(parts: ReplicationParts) {
     const { server, persistence } = parts;
     this.server = server;
+    this.aof = persistence.aof;
     this.turnEnd = new TurnEndWork(server, this);
     this.periodicWork = new PeriodicWork(server, this);
     const { turnEnd } = this;
@@ -222,7 +224,11 @@ export class Replication {
    */
   start(facts: SnapshotFacts | null): void {
     this.origins.begin();
-    this.group.start(this.ownRole.begin(facts));
+    const position = this.ownRole.begin(facts);
+    const known = position ?? this.aof.lastLoadedPosition;
+    this.group.start(
+      known && { replicationId: known.replid, offset: known.offset, isExact: position !== null },
+    );
   }
 
   /** Closes the link to the master and cancels all timers. The server closes the connections of the replicas. */
@@ -250,6 +256,9 @@ export class Replication {
       master: () => this.role?.link ?? null,
       isLinkUp: () => this.role?.link.isUp === true,
       offset: () => this.processedOffset,
+      replicationId: () => history.identity.replid,
+      hasDatasetDefect: () => this.datasetDefect !== null,
+      syncedLogPosition: () => aof.syncedPosition,
       reconnect: () => {
         // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
         // this server hands over to asks on another connection than the one on which this server waits for it.
@@ -257,6 +266,10 @@ export class Replication {
       },
       follow: (master) => {
         this.follow(master);
+        saveRole(server);
+      },
+      promote: () => {
+        this.promote();
         saveRole(server);
       },
       appendRecord: (text) => {

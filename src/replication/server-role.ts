@@ -194,9 +194,9 @@ export class ServerRole {
   /**
    * Begins the configured role after the dataset was loaded at start.
    * @param facts the replication fields of the snapshot or log; null without them
-   * @returns where the dataset is in the replication stream; 0 if that is not known
+   * @returns where the dataset is in the replication stream; null if that is not known
    */
-  begin(facts: SnapshotFacts | null): number {
+  begin(facts: SnapshotFacts | null): StreamPosition | null {
     const { history, server } = this.context;
     const target = server.config.values.replicaof;
     this.context.persistence.datasetLoss.restore();
@@ -205,14 +205,15 @@ export class ServerRole {
     const replid = saved === null ? null : parseReplicationId(saved.id);
     if (facts === null || saved === null || replid === null) {
       if (target !== null) this.startRole(target, null);
-      return 0;
+      return null;
     }
     const offset = toOffset(saved.offset);
+    const position = { replid, offset, streamDatabase: facts.streamDatabase };
     if (target !== null) {
       history.resumeLoaded(replid, offset);
       server.replicationOffset = offset;
       this.startRole(target, { databaseIndex: facts.streamDatabase });
-      return offset;
+      return position;
     }
     history.continueLoaded(replid, offset, facts.streamDatabase);
     this.watchLoadedDataset();
@@ -222,7 +223,7 @@ export class ServerRole {
       server.propagation.add(databaseIndex, ['DEL', key]);
     }
     server.propagation.endUnit(true);
-    return offset;
+    return position;
   }
 
   /** Notes the first change of the dataset that this master has loaded. */

@@ -157,6 +157,7 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
     case GateRank.Cluster:
     case GateRank.Redirect:
     case GateRank.Loading:
+    case GateRank.StalledLog:
     case GateRank.Busy:
       return 'ignore';
     case GateRank.OutOfMemory:

@@ -21,6 +21,12 @@ export class InputClock {
     this.platform.timers.endOfTurn(() => (this.#readMs = nowMs));
   }
 
+  /** The time for an alarm. Work that waits for this clock stays due while it is behind, and must not run without a pause. */
+  postpone(dueMs: number | null): number | null {
+    const nowMs = this.platform.clock.monotonicMs();
+    return dueMs === null || this.limit(nowMs) === nowMs ? dueMs : Math.max(dueMs, nowMs + 1);
+  }
+
   /** The monotonic time, unless the process is behind with its input. */
   limit(nowMs: number): number {
     return Math.min(nowMs, this.#readMs + this.leadMs);

@@ -138,7 +138,7 @@ export class Sentinel implements InstanceWatcher {
     this.#scheduler = new InstanceScheduler(
       platform,
       (instance) => this.#runDue(instance),
-      (instance) => this.#dueMs(instance),
+      (instance) => this.#inputClock.postpone(this.#dueMs(instance)),
       (instance) => this.#urgentMs(instance),
     );
     this.#restore(configuration);

@@ -41,6 +41,7 @@ import { Notifications } from './keys/notifications.js';
 import type { TargetCopies } from './keys/target-copies.js';
 import { Tracking } from './keys/tracking.js';
 import { Watching } from './keys/watching.js';
+import { LogStall } from './log-stall.js';
 import { ActiveExpiry } from './memory/active-expiry.js';
 import { Compaction } from './memory/compaction.js';
 import { encodingLimitsOf } from './memory/encoding-limits.js';
@@ -132,6 +133,7 @@ export class Server {
   readonly commandLogs: CommandLogs;
   readonly latencyMonitor = new LatencyMonitor();
   readonly persistenceStatus = new PersistenceStatus();
+  readonly logStall: LogStall;
   readonly memory: MemoryUsage;
   readonly compaction: Compaction;
   readonly info = new Info();
@@ -260,6 +262,7 @@ export class Server {
     this.clients = new Clients(this);
     this.dispatcher = new Dispatcher(this);
     this.suspension = new Suspension(this);
+    this.logStall = new LogStall(this.log);
     this.memory = new MemoryUsage(this);
     this.compaction = new Compaction(this);
     this.tracking = new Tracking({

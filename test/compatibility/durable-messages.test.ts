@@ -41,7 +41,11 @@ describe('each field of release 73aabf9 is read, and written with the same value
 describe('a replica that is upgraded among servers of release 73aabf9', () => {
   function upgraded(): DrivenMachine {
     const replica = new DrivenMachine({ master: masterAddress, offset: master.offset });
-    replica.send({ kind: 'started', saved: parseState(files.replica), datasetOffset: master.offset });
+    replica.send({
+      kind: 'started',
+      saved: parseState(files.replica),
+      dataset: { replicationId: 'history', offset: master.offset, isExact: true },
+    });
     replica.send({ kind: 'handshake-begun' });
     return replica;
   }

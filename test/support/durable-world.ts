@@ -49,6 +49,7 @@ export class DurableWorld {
       isLeading: true,
       isStanding: false,
       isWithholding: false,
+      isBlockedByDisk: false,
       expectsReplicas: false,
       isIsolated: false,
       asksToBeReplaced: false,

@@ -12,6 +12,7 @@ import {
 } from './group-record.js';
 import { isObject, parseJsonObject } from './json-object.js';
 import { formatTerm, parseMemberId, parseMemberIds, parseTerm, type MemberId, type Term } from './term.js';
+import type { HistoryPosition } from './term-starts.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -33,6 +34,8 @@ export interface GroupAnswer {
   readonly record: GroupRecord | null;
   /** The server's offset in the stream of the record's term. 0 if its dataset is older than the record. */
   readonly offset: number;
+  /** The place of a dataset that is older than the record. */
+  readonly olderHistory?: HistoryPosition;
   /** The remaining time of the lease that the server has given to its master. */
   readonly boundForMs: number;
   /** All ids that the server has given up. */
@@ -41,8 +44,12 @@ export interface GroupAnswer {
   readonly inheritedIds?: readonly MemberId[];
   /** The server has kept its id over a restart, and has only loaded its log since then. */
   readonly isRestored?: boolean;
-  /** The server cannot write its file, so it cannot vote. */
+  /** The server cannot write its file or its log, so it cannot vote. */
   readonly cannotSave?: boolean;
+  /** The server has the role of master, and campaigns by itself while it does not lead. */
+  readonly isIncumbent?: boolean;
+  /** The server was ordered to lead a moment ago, and has refused because another member has more of the data. */
+  readonly wasBehind?: boolean;
   /** The id of the master that last introduced itself at the address that this replica follows. */
   readonly masterId?: MemberId;
   /** The failure detector of this cluster node holds its master to be down or isolated. */
@@ -64,10 +71,11 @@ export function answersFor(answer: GroupAnswer, id: MemberId): boolean {
 }
 
 export function formatAnswer(answer: GroupAnswer): string {
-  const { promised, record, local, masterAddress, dissolved } = answer;
+  const { promised, record, local, masterAddress, dissolved, olderHistory } = answer;
   return JSON.stringify({
     ...answer,
     promised: formatTerm(promised),
+    olderHistory: olderHistory && { term: formatTerm(olderHistory.term), offset: olderHistory.offset },
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
     masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
@@ -108,6 +116,9 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
     inheritedIds: parseMemberIds(fields.inheritedIds),
     isRestored: fields.isRestored === true,
+    olderHistory: parseHistory(fields.olderHistory),
+    isIncumbent: fields.isIncumbent === true || undefined,
+    wasBehind: fields.wasBehind === true || undefined,
     cannotSave: fields.cannotSave === true,
     masterId: parseMemberId(fields.masterId) ?? undefined,
     hasLostMaster: fields.hasLostMaster === true,
@@ -115,6 +126,12 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     masterAddress: parseAddress(fields.masterAddress) ?? undefined,
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
+}
+
+function parseHistory(value: unknown): HistoryPosition | undefined {
+  if (!isObject(value) || !isAmount(value.offset)) return undefined;
+  const term = parseTerm(value.term);
+  return term === null ? undefined : { term, offset: value.offset };
 }
 
 function parseDissolved(value: unknown): DissolvedGroup[] {

@@ -21,6 +21,7 @@ import { membersNeeded } from './quorum.js';
 import type { CampaignCause, GroupRandom, Step } from './steps.js';
 import { decideSuccession, type SuccessionManner, type SuccessionRefusal } from './succession.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
+import { isNeededAsMaster } from './leaderless.js';
 
 /** How often a candidate begins again after another candidate has outbid it. */
 const RETRIES = 5;
@@ -77,6 +78,11 @@ export class Candidacy {
     return 'untilMs' in this.#phase ? this.#phase.untilMs : Infinity;
   }
 
+  /** A replica without an order only asks. It has disturbed no other server yet. */
+  get isOnlyLooking(): boolean {
+    return this.cause === 'leaderless' && (this.#phase.kind === 'backoff' || this.#phase.kind === 'pre-vote');
+  }
+
   /** Takes all steps that are possible now. Returns null while the outcome is open. */
   advance(step: Step): Outcome | null {
     for (;;) {
@@ -90,7 +96,7 @@ export class Candidacy {
   #advancePhase(step: Step, phase: Phase): Outcome | null {
     switch (phase.kind) {
       case 'backoff':
-        if (this.member.saves.isFailing) return defeat({ kind: 'cannot-save' });
+        if (this.member.cannotSave(step.facts)) return defeat({ kind: 'cannot-save' });
         if (step.nowMs >= phase.untilMs) this.#beginPreVote(step);
         return null;
       case 'pre-vote':
@@ -127,13 +133,19 @@ export class Candidacy {
     if (this.cause === 'master-lost' && !haveLostMaster(decision.record, [own, ...peers])) {
       return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     }
+    if (this.cause === 'leaderless') {
+      if (!poll.isComplete) return null;
+      const isNeeded = step.facts.isPromotable && isNeededAsMaster(own, peers, decision.manner);
+      if (!isNeeded) return defeat({ kind: 'master-in-contact' }, poll);
+    }
+
     const revision = this.member.promise(term);
     const confirmed = poll.answers
       .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
       .map(({ address }) => address);
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, [...this.#addresses(step), ...confirmed], term),
+      poll: this.poller.begin(step, [...this.#addresses(step), ...confirmed], term, confirmed),
       term,
       revision,
     };
@@ -162,7 +174,7 @@ export class Candidacy {
     }
     const { why } = decision;
     if (why.kind !== 'outbid') return poll.isComplete ? defeat(why, poll) : null;
-    const yields = this.cause === 'master-failed' || this.cause === 'master-lost';
+    const yields = this.cause !== 'ordered' && this.cause !== 'incumbent';
     if (why.isMaster || yields || this.#retriesLeft-- === 0) return defeat(why, poll);
     this.poller.end(step);
     this.#phase = { kind: 'backoff', untilMs: step.nowMs + this.random.integer(LONGEST_BACKOFF_MS) };
@@ -180,7 +192,8 @@ export class Candidacy {
   /** A replica yields only to a master whose term it has no record of, because the group has just elected that one. */
   #yieldsTo(own: GroupAnswer, peer: GroupAnswer): boolean {
     if (!peer.isMaster) return false;
-    if (this.cause === 'incumbent') return compareTerms(peer.promised, own.promised) >= 0;
+    if (this.cause === 'incumbent' || this.cause === 'leaderless')
+      return compareTerms(peer.promised, own.promised) >= 0;
     return compareTerms(peer.record?.term ?? NO_TERM, own.record?.term ?? NO_TERM) > 0;
   }
 

@@ -85,7 +85,7 @@ export class Follower {
       this.member.forgetGroup();
       return;
     }
-    this.member.adopt(record, step.facts.offset);
+    this.member.adopt(record, step.facts);
     // Durable mode was switched on at the master after the handshake.
     if (this.master === null) this.#reconnect(step);
   }
@@ -107,9 +107,11 @@ export class Follower {
     return told?.id !== now?.id || told?.cannotSave !== now?.cannotSave;
   }
 
-  #introduction({ acknowledgements }: ServerFacts): Introduction | null {
-    const { presentId, saves } = this.member;
-    return acknowledgements === 0 ? null : { id: presentId, cannotSave: saves.isFailing };
+  #introduction(facts: ServerFacts): Introduction | null {
+    const { member } = this;
+    return facts.acknowledgements === 0
+      ? null
+      : { id: member.presentId, cannotSave: member.cannotSave(facts) };
   }
 
   #reconnect({ actions }: Step): void {

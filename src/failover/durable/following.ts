@@ -1,6 +1,6 @@
 /** The rules for which master a member of a durable group may follow. */
 import { answersFor, type GroupAnswer } from './answer.js';
-import { allMembers, membershipsOf, type GroupMember } from './group-record.js';
+import { allMembers, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import { isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 
@@ -38,9 +38,16 @@ export function masterBehind(own: GroupAnswer, upstream: GroupAnswer): GroupMemb
   const { record } = upstream;
   if (upstream.isMaster || record === null || record.master === upstream.id) return null;
   const members = allMembers(record);
-  if (!members.some(({ id }) => answersFor(own, id))) return null;
+  // A master that has begun as the only member needs the former members just as well.
+  if (!members.some(({ id }) => answersFor(own, id)) && !wasMemberBefore(own, record)) return null;
   const master = members.find(({ id }) => id === record.master && id !== own.id);
   return master === undefined || master.host === '' ? null : master;
+}
+
+function wasMemberBefore(own: GroupAnswer, later: GroupRecord): boolean {
+  const { record } = own;
+  if (record?.group !== later.group || compareTerms(record.term, later.term) >= 0) return false;
+  return allMembers(record).some(({ id }) => answersFor(own, id));
 }
 
 export function isOtherGroup(own: GroupAnswer, master: GroupAnswer): boolean {

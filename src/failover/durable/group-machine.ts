@@ -15,16 +15,28 @@ import { Leader } from './leader.js';
 import { MemberState } from './member-state.js';
 import { Poller } from './poll.js';
 import { isFormed } from './quorum.js';
-import type { CampaignCause, GroupEvent, GroupOutput, GroupRandom, ServerFacts, Step } from './steps.js';
+import type {
+  CampaignCause,
+  GroupAction,
+  GroupEvent,
+  GroupOutput,
+  GroupRandom,
+  ServerFacts,
+  Step,
+} from './steps.js';
 import { describeSuccessionRefusal } from './succession.js';
 import { compareTerms, termAfter, type Term } from './term.js';
 import { Voter } from './voter.js';
+import { isAdrift } from './leaderless.js';
+import { isSameAddress } from './addresses.js';
 
 /** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
 const RETRY_MS = 1000;
 /** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
 const STAND_ASIDE_MS = 20_000;
 const KEPT_DISSOLVED_GROUPS = 8;
+/** A replica that was ordered to lead says for this time that another member has more of the data. */
+const BEHIND_MS = 5000;
 
 /**
  * The link to the master sends these events in the middle of its work. An election does not advance then, because a
@@ -57,6 +69,12 @@ type Role =
   /** A master that does not lead. */
   | { readonly kind: 'deposed' };
 
+const STALLED: GroupAction = {
+  do: 'log',
+  level: 'warning',
+  text: 'The write of the durable-group-file does not end. Until it does, this server takes no part in a failover or in a change of members.',
+};
+
 const FOLLOWER: Role = { kind: 'follower' };
 const DEPOSED: Role = { kind: 'deposed' };
 
@@ -77,6 +95,11 @@ export class GroupMachine {
   /** When this master campaigns, or begins a new group. */
   #campaignAtMs = Infinity;
   #dissolved: readonly DissolvedGroup[] = [];
+  /** When this replica without a link asks the members whether the group needs it as master. */
+  #lookAtMs = Infinity;
+  /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
+  #behindAtMs: number | null = null;
+  #awaitsLogRecord = false;
 
   constructor(private readonly random: GroupRandom) {
     this.member = new MemberState(random);
@@ -96,7 +119,15 @@ export class GroupMachine {
 
   /** An election is under way, or its winner is about to lead. */
   get isCampaigning(): boolean {
-    return this.#candidacy !== null || this.#role.kind === 'saving';
+    return this.#candidacy?.isOnlyLooking === false || this.#role.kind === 'saving';
+  }
+
+  /**
+   * This master logs every write, and its file does not say so yet. It acknowledges nothing meanwhile, because after a power
+   * failure its log would count as that of an earlier term.
+   */
+  get awaitsLogRecord(): boolean {
+    return this.#awaitsLogRecord;
   }
 
   /** When the machine needs the event `look` at the latest. */
@@ -110,6 +141,8 @@ export class GroupMachine {
     return {
       ...this.member.describe(facts),
       isMaster: this.leader !== null,
+      isIncumbent: facts.master === null,
+      wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
       dissolved: this.#dissolved,
     };
@@ -130,7 +163,7 @@ export class GroupMachine {
     switch (event.kind) {
       case 'started':
         this.#hasStarted = true;
-        if (event.saved !== null) member.restore(event.saved, event.datasetOffset, facts.logsEveryWrite);
+        if (event.saved !== null) member.restore(event.saved, event.dataset, facts.logsEveryWrite);
         return this.#followSetting(step);
       case 'look':
         return;
@@ -172,7 +205,10 @@ export class GroupMachine {
   /** Takes all steps that the time and the present state allow. */
   #advance(step: Step, isInsideLink: boolean): void {
     const { member } = this;
+    if (member.saves.noteTime(step.nowMs)) step.actions.push(STALLED);
+    if (step.nowMs >= (this.#behindAtMs ?? Infinity) + BEHIND_MS) this.#behindAtMs = null;
     if (!isInsideLink) this.#poller.advance(step);
+    if (!isInsideLink) this.#lookForMaster(step);
     if (this.#candidacy === null) this.leader?.advance(step);
     if (
       this.#candidacy === null &&
@@ -187,22 +223,58 @@ export class GroupMachine {
     else if (role.kind === 'saving' && member.saves.hasSaved(role.revision)) {
       this.#becomeLeader(step, role.record, role.isForced);
     }
-    const { leader } = this;
-    member.setLoggedFrom(leader !== null && step.facts.logsEveryWrite ? leader.startOffset : null);
+    this.#recordLog(step.facts);
     this.follower.advance(step);
     this.voter.advance(step, () => this.answer(step.facts));
+  }
+
+  /** The log of a new master has all acknowledged writes only when those of earlier terms are on its disk too. */
+  #recordLog({ logsEveryWrite, syncedLogPosition }: ServerFacts): void {
+    const { leader, member } = this;
+    const isLogging = leader !== null && logsEveryWrite;
+    member.setLoggedFrom(
+      isLogging && syncedLogPosition >= leader.startLogPosition ? leader.startOffset : null,
+    );
+    this.#awaitsLogRecord = isLogging && !member.isLogRecorded && !member.saves.isFailing;
+  }
+
+  /** The event `look` comes each second, which is often enough for this. */
+  #lookForMaster({ nowMs, facts }: Step): void {
+    const { member } = this;
+    if (!this.#isEnabled || member.record === null || this.#role !== FOLLOWER || !isAdrift(facts)) {
+      this.#lookAtMs = Infinity;
+    } else if (this.#lookAtMs === Infinity || this.#candidacy !== null) {
+      this.#lookAtMs = nowMs + RETRY_MS;
+    } else if (nowMs >= this.#lookAtMs) {
+      this.#candidacy = new Candidacy(member, this.#poller, this.random, 'leaderless', member.record);
+    }
+  }
+
+  /** This replica has found that the group does not need it as master. Replicas in a circle find the master only so. */
+  #stayReplica(step: Step, { why, master }: Defeat): void {
+    this.#endCandidacy(step);
+    const hasNoSource = this.follower.refusal === 'not-leading';
+    if (why.kind !== 'outbid' || !why.isMaster || master === null || !hasNoSource) return;
+    if (step.facts.master === null || isSameAddress(master, step.facts.master)) return;
+    const reason = `The master of this durable group is ${formatAddress(master)}. Following it.`;
+    step.actions.push({ do: 'follow', master, reason });
   }
 
   #advanceCandidacy(step: Step): void {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
+    if (outcome.kind === 'lost' && candidacy.cause === 'leaderless') return this.#stayReplica(step, outcome);
+    const isBehind =
+      outcome.kind === 'lost' && outcome.why.kind === 'behind' && candidacy.cause === 'ordered';
+    this.#behindAtMs = isBehind ? step.nowMs : null;
     this.refusal = outcome.kind === 'won' ? '' : describeSuccessionRefusal(outcome.why);
     this.#endCandidacy(step, outcome.kind === 'won' ? null : this.refusal);
     if (outcome.kind === 'won') {
       this.voter.noteOwnVictory();
       this.#setRole(step, { kind: 'elected', victory: outcome, isForced: false });
       if (step.facts.master === null) this.#lead(step);
+      else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });
     } else if (step.facts.master === null) {
       this.#yield(step, outcome);
     }
@@ -254,6 +326,7 @@ export class GroupMachine {
 
   #noteDemoted(step: Step): void {
     if (this.leader !== null || this.isCampaigning) step.actions.push({ do: 'announce' });
+    this.#lookAtMs = Infinity;
     this.follower.noteNewMaster();
     this.#becomeFollower(step);
   }
@@ -277,7 +350,7 @@ export class GroupMachine {
       this.#setRole(step, {
         kind: 'saving',
         record,
-        revision: member.adopt(record, step.facts.offset),
+        revision: member.adopt(record, step.facts),
         isForced,
       });
   }

@@ -32,6 +32,8 @@ const IN_CONTACT: GroupAction = {
 export class Leader {
   /** The offset of the stream when this term began. */
   readonly startOffset: number;
+  /** The position of the append-only log at that time. */
+  readonly startLogPosition: number;
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
   /** The next acknowledgement can change something. Otherwise the driver need not report it. */
@@ -59,9 +61,10 @@ export class Leader {
   ) {
     const { facts, actions } = step;
     this.startOffset = facts.offset;
+    this.startLogPosition = facts.logPosition;
     this.#quorumCheck = new QuorumCheck(member, poller);
     this.#record = firstRecord;
-    this.#revision = member.adopt(firstRecord, facts.offset);
+    this.#revision = member.adopt(firstRecord, facts);
     member.thawOffset();
     for (const { link } of facts.replicas) actions.push({ do: 'count', link, id: null });
     actions.push({ do: 'append', record: firstRecord });
@@ -100,7 +103,7 @@ export class Leader {
         ackOffset >= this.#recordOffset &&
         introduction.cannotSave !== true,
     );
-    return working.length >= membersNeeded(record) && !this.member.saves.isFailing;
+    return working.length >= membersNeeded(record) && !this.member.cannotSave(facts);
   }
 
   noteAppended(offset: number): void {
@@ -178,11 +181,13 @@ export class Leader {
   }
 
   #noteRetired(facts: ServerFacts, responsive: readonly ReplicaLink[]): void {
+    // The record has the local address of a replica, also if that replica has announced a name.
+    const self = { local: facts.localAddress, ...this.#self(facts) };
     const retired = new Set([
       ...this.#retired,
       ...this.member.formerIds,
       ...facts.replicas.flatMap(({ introduction }) => formerIdsOf(introduction)),
-      ...this.#quorumCheck.replacedBy(this.#record, [this.#self(facts), ...responsive.map(asMember)]),
+      ...this.#quorumCheck.replacedBy(this.#record, [self, ...responsive.map(asMember)]),
     ]);
     this.#retired = new Set(allMembers(this.#record).flatMap(({ id }) => (retired.has(id) ? [id] : [])));
   }

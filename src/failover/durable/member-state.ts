@@ -3,8 +3,15 @@ import type { GroupAnswer } from './answer.js';
 import { allMembers, compareRecords, hasMember, type GroupRecord } from './group-record.js';
 import { mainFormerId, type PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
-import type { GroupRandom, ServerFacts } from './steps.js';
+import type { GroupRandom, LoadedDataset, ServerFacts } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
+import {
+  termAt,
+  withStart,
+  type DatasetPosition,
+  type HistoryPosition,
+  type TermStart,
+} from './term-starts.js';
 
 /** So many former ids are kept besides those that the record names. A later record of the master may name them. */
 const KEPT_FORMER_IDS = 8;
@@ -21,6 +28,9 @@ export class MemberState {
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
   #recordOffset = 0;
+  #termStarts: readonly TermStart[] = [];
+  /** The place of a loaded dataset that is older than the record. */
+  #olderHistory: HistoryPosition | undefined = undefined;
   #inheritedIds: readonly MemberId[] = [];
   /** The id while the dataset is discarded and its replacement is not complete; null at other times. */
   #temporaryId: MemberId | null = null;
@@ -31,8 +41,8 @@ export class MemberState {
   #frozenOffset: number | null = null;
   #isRestored = false;
   #loggedFromOffset: number | null = null;
-  /** The revision that has removed `loggedFromOffset` from the file. */
-  #unloggedRevision = 0;
+  /** The revision that has changed `loggedFromOffset` in the file. */
+  #loggedRevision = 0;
 
   constructor(private readonly random: GroupRandom) {
     this.id = this.newId();
@@ -55,7 +65,12 @@ export class MemberState {
 
   /** False while the file may claim that the log has all acknowledged writes, although the next one would not be in it. */
   get mayAcknowledge(): boolean {
-    return this.#loggedFromOffset !== null || this.saves.hasSaved(this.#unloggedRevision);
+    return this.#loggedFromOffset !== null || this.saves.hasSaved(this.#loggedRevision);
+  }
+
+  /** The file says that the log has all acknowledged writes. */
+  get isLogRecorded(): boolean {
+    return this.#loggedFromOffset !== null && this.saves.hasSaved(this.#loggedRevision);
   }
 
   get persistent(): PersistentState {
@@ -70,6 +85,7 @@ export class MemberState {
       record,
       recordOffset,
       loggedFromOffset,
+      termStarts: this.#termStarts,
     };
   }
 
@@ -84,13 +100,18 @@ export class MemberState {
       isFollowing: facts.isLinkUp,
       record,
       offset: this.#frozenOffset ?? facts.offset,
+      olderHistory: this.#olderHistory,
       boundForMs: facts.boundForMs,
       formerIds,
       inheritedIds: this.#temporaryId === null ? this.#inheritedIds : [this.id, ...this.#inheritedIds],
       isRestored: this.#isRestored,
-      cannotSave: this.saves.isFailing,
+      cannotSave: this.cannotSave(facts),
       hasLostMaster: facts.hasLostMaster,
     };
+  }
+
+  cannotSave({ isLogStalled }: ServerFacts): boolean {
+    return this.saves.isFailing || isLogStalled;
   }
 
   isOwn(id: MemberId): boolean {
@@ -105,7 +126,7 @@ export class MemberState {
    * Takes the state of the file after a restart. The loaded dataset may lack acknowledged writes, so this server gets a
    * new id. Only a master that has logged every write, and has loaded that log, keeps its id.
    */
-  restore(saved: PersistentState, datasetOffset: number, logsEveryWrite: boolean): void {
+  restore(saved: PersistentState, dataset: LoadedDataset | null, logsEveryWrite: boolean): void {
     const { loggedFromOffset, recordOffset } = saved;
     this.promised = saved.promised;
     this.record = saved.record;
@@ -113,15 +134,26 @@ export class MemberState {
     this.#inheritedIds = saved.inheritedIds;
     this.#recordOffset = recordOffset;
     this.#loggedFromOffset = loggedFromOffset;
-    if (loggedFromOffset !== null && logsEveryWrite && datasetOffset > 0) {
+    this.#termStarts = saved.termStarts ?? [];
+    if (loggedFromOffset !== null && logsEveryWrite && dataset?.isExact === true && dataset.offset > 0) {
       this.id = saved.id;
       this.#isRestored = true;
       // The log has the offset of the last write, which may be from before the term.
-      this.#frozenOffset = Math.max(datasetOffset, loggedFromOffset);
+      this.#frozenOffset = Math.max(dataset.offset, loggedFromOffset);
     } else {
       this.#retire(saved.id);
-      this.#frozenOffset = datasetOffset < recordOffset ? 0 : datasetOffset;
+      this.#frozenOffset = 0;
+      if (dataset !== null) this.#place(dataset);
     }
+  }
+
+  /** Finds the place of a loaded dataset in the group's history. */
+  #place(dataset: LoadedDataset): void {
+    const { offset } = dataset;
+    const recordTerm = this.record?.term ?? NO_TERM;
+    const term = termAt(this.#termStarts, dataset) ?? (offset < this.#recordOffset ? NO_TERM : recordTerm);
+    if (compareTerms(term, recordTerm) === 0) this.#frozenOffset = offset;
+    else if (offset > 0) this.#olderHistory = { term, offset };
   }
 
   /** Ignores all masters before this term. Returns the revision that has the promise. */
@@ -132,8 +164,9 @@ export class MemberState {
   }
 
   /** The record is the last one in this server's history. Returns the revision that has it. */
-  adopt(record: GroupRecord, offset: number): number {
+  adopt(record: GroupRecord, { replicationId, offset }: DatasetPosition): number {
     this.record = record;
+    this.#termStarts = withStart(this.#termStarts, { term: record.term, replicationId, offset });
     this.#recordOffset = offset;
     this.promise(record.term);
     return this.saves.noteChange();
@@ -150,14 +183,15 @@ export class MemberState {
   setLoggedFrom(offset: number | null): void {
     if (offset === this.#loggedFromOffset) return;
     this.#loggedFromOffset = offset;
-    const revision = this.saves.noteChange();
-    if (offset === null) this.#unloggedRevision = revision;
+    this.#loggedRevision = this.saves.noteChange();
   }
 
   /** Forgets a group that has ended, or in which this server has acknowledged nothing. */
   forgetGroup(): void {
     this.record = null;
     this.promised = NO_TERM;
+    this.#termStarts = [];
+    this.#olderHistory = undefined;
     this.#inheritedIds = [];
     this.saves.noteChange();
   }
@@ -172,6 +206,8 @@ export class MemberState {
 
   noteDatasetDiscarded(): void {
     this.#temporaryId ??= this.newId();
+    if (this.#frozenOffset !== null) this.#frozenOffset = 0;
+    this.#olderHistory = undefined;
     this.#isRestored = false;
   }
 
@@ -199,6 +235,7 @@ export class MemberState {
   /** This server's stream is the group's again. */
   thawOffset(): void {
     this.#frozenOffset = null;
+    this.#olderHistory = undefined;
     this.#isRestored = false;
   }
 

@@ -1,6 +1,6 @@
 /** The state that a member of a durable group keeps over a restart, and its text in `durable-group-file`. */
 import { allMembers, formatRecord, parseRecord, type GroupRecord } from './group-record.js';
-import { parseJsonObject } from './json-object.js';
+import { isObject, parseJsonObject } from './json-object.js';
 import {
   formatTerm,
   NO_TERM,
@@ -10,6 +10,7 @@ import {
   type MemberId,
   type Term,
 } from './term.js';
+import type { TermStart } from './term-starts.js';
 
 export interface PersistentState {
   readonly id: MemberId;
@@ -26,6 +27,8 @@ export interface PersistentState {
    * that it has acknowledged.
    */
   readonly loggedFromOffset: number | null;
+  /** Absent in the files of older releases. */
+  readonly termStarts?: readonly TermStart[];
 }
 
 /** Older releases know one former id. They need the one that the record names. */
@@ -46,6 +49,7 @@ export function formatState(state: PersistentState): string {
     record: record === null ? null : (JSON.parse(formatRecord(record)) as unknown),
     recordOffset,
     loggedFromOffset,
+    termStarts: state.termStarts?.map((start) => ({ ...start, term: formatTerm(start.term) })),
   };
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
@@ -63,7 +67,14 @@ export function parseState(text: string): PersistentState | null {
   const formerIds = parseMemberIds(fields.formerMembers ?? [fields.formerMember]);
   const loggedFromOffset = parseOffset(fields.loggedFromOffset);
   const inheritedIds = parseMemberIds(fields.inheritedMembers);
-  return { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset };
+  const termStarts = Array.isArray(fields.termStarts) ? fields.termStarts.flatMap(parseTermStart) : undefined;
+  return { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset, termStarts };
+}
+
+function parseTermStart(value: unknown): TermStart[] {
+  if (!isObject(value) || typeof value.replicationId !== 'string') return [];
+  const [term, offset] = [parseTerm(value.term), parseOffset(value.offset)];
+  return term === null || offset === null ? [] : [{ term, replicationId: value.replicationId, offset }];
 }
 
 function parseOffset(value: unknown): number | null {

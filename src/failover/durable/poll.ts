@@ -3,9 +3,13 @@ import type { GroupAnswer } from './answer.js';
 import { formatAddress, type MemberAddress } from './group-record.js';
 import type { AskResult, Step } from './steps.js';
 import type { Term } from './term.js';
+import { minOf } from '../../platform/arrays.js';
+import { STALL_MS } from './save-progress.js';
 
 /** Members that have not answered after this time count as unreachable. */
 const TIMEOUT_MS = 500;
+/** A member that has just answered gets this time to save its promise, because its disk may be slow. */
+const SAVING_TIMEOUT_MS = STALL_MS;
 
 export interface AddressedAnswer {
   readonly address: MemberAddress;
@@ -19,14 +23,17 @@ export class Poll {
   readonly refusing: MemberAddress[] = [];
   /** The number of addresses that have refused, or could not be reached. */
   failures = 0;
-  readonly #awaited: Set<string>;
+  /** The deadlines by address. */
+  readonly #awaited: Map<string, number>;
 
   constructor(
     readonly id: number,
     addresses: readonly MemberAddress[],
-    private readonly deadlineMs: number,
+    nowMs: number,
+    saving: readonly MemberAddress[],
   ) {
-    this.#awaited = new Set(addresses.map(formatAddress));
+    this.#awaited = new Map(addresses.map((address) => [formatAddress(address), nowMs + TIMEOUT_MS]));
+    for (const address of saving) this.#awaited.set(formatAddress(address), nowMs + SAVING_TIMEOUT_MS);
   }
 
   /** No more answers will come. */
@@ -35,7 +42,7 @@ export class Poll {
   }
 
   get wakeAtMs(): number {
-    return this.isComplete ? Infinity : this.deadlineMs;
+    return minOf([...this.#awaited.values()]);
   }
 
   take(address: MemberAddress, result: AskResult, peerHost?: string): void {
@@ -45,9 +52,9 @@ export class Poll {
     if (result === 'refused') this.refusing.push(address);
   }
 
-  /** Gives up the missing answers. */
-  expire(): void {
-    this.#awaited.clear();
+  /** Gives up the answers that are missing at this time. */
+  expire(nowMs = Infinity): void {
+    for (const [address, deadlineMs] of this.#awaited) if (deadlineMs <= nowMs) this.#awaited.delete(address);
   }
 }
 
@@ -60,10 +67,18 @@ export class Poller {
     return this.#current?.wakeAtMs ?? Infinity;
   }
 
-  /** Uses the connections of the poll before it. */
-  begin({ nowMs, actions }: Step, addresses: readonly MemberAddress[], term: Term): Poll {
+  /**
+   * Uses the connections of the poll before it.
+   * @param saving the addresses that have answered the pre-vote
+   */
+  begin(
+    { nowMs, actions }: Step,
+    addresses: readonly MemberAddress[],
+    term: Term,
+    saving: readonly MemberAddress[] = [],
+  ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs + TIMEOUT_MS);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, saving);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values()) actions.push({ do: 'ask', poll: poll.id, address, term });
@@ -75,7 +90,9 @@ export class Poller {
   }
 
   advance(step: Step): void {
-    if (step.nowMs >= this.wakeAtMs) this.end(step);
+    if (step.nowMs < this.wakeAtMs) return;
+    this.#current?.expire(step.nowMs);
+    if (this.#current?.isComplete === true) this.end(step);
   }
 
   /** Ends the poll, and closes the connections. */

@@ -4,11 +4,15 @@
  */
 
 const RETRY_MS = 1000;
+/** A write that takes longer counts as failed until it ends. */
+export const STALL_MS = 2000;
 
 export class SaveProgress {
   #revision = 0;
   #savedRevision = 0;
   #writingRevision: number | null = null;
+  #writingSinceMs = 0;
+  #isStalled = false;
   /** The last write, if it has failed. */
   #failure: { readonly revision: number; readonly retryAtMs: number } | null = null;
 
@@ -18,7 +22,7 @@ export class SaveProgress {
   }
 
   get isFailing(): boolean {
-    return this.#failure !== null;
+    return this.#failure !== null || this.#isStalled;
   }
 
   get wakeAtMs(): number {
@@ -29,9 +33,17 @@ export class SaveProgress {
     return this.#savedRevision >= revision;
   }
 
-  /** Whether the last write had this revision in it, and has failed. */
+  /** Whether the last write had this revision in it and has failed, or the present write does not end. */
   hasFailed(revision: number): boolean {
+    if (this.#isStalled) return !this.hasSaved(revision);
     return this.#failure !== null && this.#failure.revision >= revision && !this.hasSaved(revision);
+  }
+
+  /** Returns true when the present write begins to count as failed. */
+  noteTime(nowMs: number): boolean {
+    if (this.#isStalled || this.#writingRevision === null) return false;
+    this.#isStalled = nowMs - this.#writingSinceMs >= STALL_MS;
+    return this.#isStalled;
   }
 
   /** Returns the revision of the change. */
@@ -44,6 +56,7 @@ export class SaveProgress {
     if (this.#writingRevision !== null || this.hasSaved(this.#revision)) return false;
     if (this.hasFailed(this.#revision) && nowMs < this.wakeAtMs) return false;
     this.#writingRevision = this.#revision;
+    this.#writingSinceMs = nowMs;
     return true;
   }
 
@@ -51,6 +64,7 @@ export class SaveProgress {
     const revision = this.#writingRevision;
     if (revision === null) throw new Error('durable group: a write has ended that had not begun');
     this.#writingRevision = null;
+    this.#isStalled = false;
     if (hasSucceeded) this.#savedRevision = revision;
     this.#failure = hasSucceeded ? null : { revision, retryAtMs: nowMs + RETRY_MS };
   }

@@ -3,6 +3,7 @@ import type { GroupAnswer } from './answer.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { PersistentState } from './persistent-state.js';
 import type { MemberId, Term } from './term.js';
+import type { DatasetPosition } from './term-starts.js';
 
 /**
  * Why a server campaigns for the role of master.
@@ -11,8 +12,9 @@ import type { MemberId, Term } from './term.js';
  * - `master-failed`: the cluster replaces its master. It yields to another candidate.
  * - `master-lost`: the same, but only this replica says that the master is gone. Enough other members must say so too.
  * - `incumbent`: it is a master that does not know whether it leads. It yields to a master of the same or a later term.
+ * - `leaderless`: it is a replica without a link, and looks whether the group needs it as master (leaderless.ts).
  */
-export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent';
+export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent' | 'leaderless';
 
 /** A server refuses while it loads its dataset, cannot save a promise, or is not in durable mode. */
 export type AskResult = GroupAnswer | 'refused' | 'unreachable';
@@ -44,10 +46,13 @@ export interface ServerFacts {
   readonly isLinkUp: boolean;
   /** The offset of this server's dataset in the replication stream. */
   readonly offset: number;
+  readonly replicationId: string;
   /** The dataset has no keys. */
   readonly isEmpty: boolean;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
   readonly address: MemberAddress;
+  /** The same without an announced address. */
+  readonly localAddress: MemberAddress;
   /** The replicas in durable mode, in the order in which they have connected. */
   readonly replicas: readonly ReplicaLink[];
   /** The cluster tells its nodes which master to follow. */
@@ -56,14 +61,31 @@ export interface ServerFacts {
   readonly mayAppend: boolean;
   /** Every reply waits until the append-only log is on disk. */
   readonly logsEveryWrite: boolean;
+  /** The bytes of the append-only log since the start of the process, and how many of them are on disk. */
+  readonly logPosition: number;
+  readonly syncedLogPosition: number;
+  /** Replies wait for an fsync of the log that does not end. */
+  readonly isLogStalled: boolean;
+  /** Neither `replica-priority` nor a defect of the dataset forbids a promotion. */
+  readonly isPromotable: boolean;
   /** As in {@link GroupAnswer}. */
   readonly boundForMs: number;
   readonly hasLostMaster: boolean;
 }
 
+/** The last known place of a dataset that was loaded at the start. */
+export interface LoadedDataset extends DatasetPosition {
+  /** False if the dataset has further writes, for example the first part of a write to the log that was torn. */
+  readonly isExact: boolean;
+}
+
 export type GroupEvent =
-  /** The process has loaded its dataset. `datasetOffset` is 0 if its place in the stream is unknown. */
-  | { readonly kind: 'started'; readonly saved: PersistentState | null; readonly datasetOffset: number }
+  /** The process has loaded its dataset. */
+  | {
+      readonly kind: 'started';
+      readonly saved: PersistentState | null;
+      readonly dataset: LoadedDataset | null;
+    }
   /** Time has passed, a setting has changed, or replicas have connected, acknowledged or disconnected. */
   | { readonly kind: 'look' }
   /** The write of {@link GroupOutput.persist} has ended. `error` is null after a success. */
@@ -120,6 +142,8 @@ export type GroupAction =
   | { readonly do: 'reconnect' }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }
+  /** Makes this replica a master after this turn. It has won an election that it was not ordered to. */
+  | { readonly do: 'promote' }
   /** Tells sentinels that a role has changed. */
   | { readonly do: 'announce' }
   | { readonly do: 'log'; readonly level: 'notice' | 'warning'; readonly text: string };

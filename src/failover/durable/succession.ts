@@ -7,6 +7,7 @@
  */
 import { answersFor, type GroupAnswer } from './answer.js';
 import {
+  allMembers,
   compareRecords,
   hasMember,
   membershipsOf,
@@ -14,7 +15,10 @@ import {
   type Membership,
 } from './group-record.js';
 import { answersNeeded } from './quorum.js';
-import { compareTerms, type MemberId, type Term } from './term.js';
+import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
+import type { HistoryPosition } from './term-starts.js';
+
+const NO_HISTORY: HistoryPosition = { term: NO_TERM, offset: 0 };
 
 export type SuccessionRefusal =
   /** Another candidate or master has a later term. */
@@ -82,7 +86,9 @@ export function decideSuccession(
   const best = comparable.reduce((a, b) => (compareHistories(b, a) > 0 ? b : a), own);
   // A log can have been cut or replaced by hand. So a member that was restored from its log counts only after all
   // reachable members have answered, and only if none of them has more than the candidate.
-  const countsRestored = isComplete && best === own;
+  // During a change of members a newcomer cannot lead, so its longer history must not stop the members.
+  const isBestBarred = latest.former !== null && !allMembers(latest).some(({ id }) => id === best.id);
+  const countsRestored = isComplete && (best === own || isBestBarred);
   const supporters = comparable.filter(
     (answer) => compareHistories(answer, own) <= 0 && (countsRestored || answer.isRestored !== true),
   );
@@ -112,14 +118,14 @@ export function decideSuccession(
 
 /** Positive if `a` has more of the group's data. Histories are ordered by term, then by offset. */
 export function compareHistories(a: GroupAnswer, b: GroupAnswer): number {
-  if (!hasRecordedData(a) || !hasRecordedData(b))
-    return Number(hasRecordedData(a)) - Number(hasRecordedData(b));
-  return compareTerms(a.record.term, b.record.term) || a.offset - b.offset;
+  const [first, second] = [historyOf(a), historyOf(b)];
+  return compareTerms(first.term, second.term) || first.offset - second.offset;
 }
 
 /** A restarted server can have loaded a dataset that is older than its record. It then reports offset 0. */
-function hasRecordedData(answer: GroupAnswer): answer is GroupAnswer & { readonly record: GroupRecord } {
-  return answer.record !== null && answer.offset > 0;
+function historyOf({ record, offset, olderHistory }: GroupAnswer): HistoryPosition {
+  if (record === null) return NO_HISTORY;
+  return offset > 0 ? { term: record.term, offset } : (olderHistory ?? NO_HISTORY);
 }
 
 /** How long the old master may still answer reads. A master that has answered the candidate has stopped. */
@@ -170,7 +176,7 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
     case 'master-in-contact':
       return 'too few other members have lost the master';
     case 'cannot-save':
-      return 'this server cannot write its durable-group-file';
+      return 'this server cannot write its durable-group-file or its log';
     case 'cancelled':
       return 'the role or the settings of this server have changed meanwhile';
   }

@@ -22,9 +22,14 @@ import { openLogAtStart, readLogAtStart } from './log-opening.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
 import type { RewriteMode } from './rewrite.js';
 import { Rewrites, type RewrittenLog } from './rewrites.js';
+import { EMPTY_LOG, type LogEnd } from './position-marks.js';
 
 /** `starting`: the log was switched on, and its first base is not complete. */
 type State = 'off' | 'starting' | 'on';
+
+const EDITED =
+  'The append-only log was changed by another program. Its position in the replication stream is not used, so a full ' +
+  'synchronisation follows.';
 
 export class Aof implements RewrittenLog {
   /** Called when more of the log is durable (WAITAOF waits for that). */
@@ -35,6 +40,8 @@ export class Aof implements RewrittenLog {
   baseBytes = 0;
   /** The server has started without a log on its disk. */
   isNew = false;
+  /** The last position that the log named at the start. The dataset may have further writes. Null for an edited log. */
+  lastLoadedPosition: StreamPosition | null = null;
   private state: State = 'off';
   private log: AppendLog | null = null;
   private readonly directory: LogDirectory;
@@ -50,6 +57,13 @@ export class Aof implements RewrittenLog {
         : null,
   };
 
+  /** With `appendfsync always` the reply to PING waits by itself, but not during the last fsync of a shutdown. */
+  private readonly stalled: Gate = {
+    rank: GateRank.StalledLog,
+    refusal: (_client, command) =>
+      command.name === 'ping' ? 'MISCONF An fsync of the AOF file does not end' : null,
+  };
+
   constructor(
     private readonly server: Server,
     private readonly snapshots: Snapshots,
@@ -62,6 +76,10 @@ export class Aof implements RewrittenLog {
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
     server.cronTasks.push(() => this.cron());
+    server.logStall.listeners.push(() => {
+      if (server.logStall.isStalled && !server.heldReplies.awaitsLog) server.gates.add(this.stalled);
+      else server.gates.remove(this.stalled);
+    });
     server.divergenceListeners.push(() => {
       if (this.isEnabled) this.rewrites.schedule();
     });
@@ -112,6 +130,11 @@ export class Aof implements RewrittenLog {
     return this.state === 'on' ? this.log.syncedOffset : 0;
   }
 
+  /** The position up to which the log is on disk; 0 without a log. */
+  get syncedPosition(): number {
+    return this.log?.syncedPosition ?? 0;
+  }
+
   /** Whether the settings ask for an fsync after each write now. */
   get syncsEveryWrite(): boolean {
     const { appendonly, appendfsync } = this.server.config.values;
@@ -145,8 +168,10 @@ export class Aof implements RewrittenLog {
     this.load((result) => {
       if (result.kind === 'failed') return done(result.problem, null);
       const position = result.kind === 'loaded' ? result.position : null;
-      const isMarked = result.kind === 'loaded' && result.isMarked;
+      const end = result.kind === 'loaded' ? result.end : EMPTY_LOG;
       if (result.kind === 'loaded') {
+        this.lastLoadedPosition = result.lastPosition;
+        if (result.edit !== null) this.server.log.warning(EDITED);
         const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;
         this.server.log.notice(`DB loaded from append only file: ${seconds.toFixed(3)} seconds`);
       }
@@ -154,8 +179,10 @@ export class Aof implements RewrittenLog {
       const { pause } = this.server;
       pause.begin('opening the log', Infinity, false);
       this.loading.end();
-      this.openAtStart(isMarked, (problem) => {
+      this.openAtStart(end, (problem) => {
         pause.end('opening the log');
+        // Later marks cannot vouch for an earlier file, so each start would need a full synchronisation.
+        if (result.kind === 'loaded' && result.edit === 'earlier file') this.rewrites.schedule();
         done(problem, position);
       });
     });
@@ -209,7 +236,8 @@ export class Aof implements RewrittenLog {
   }
 
   switchTo(handle: FileHandle, mode: RewriteMode): boolean {
-    if (mode === 'begin') this.attach(handle, 0, this.snapshots.streamPosition() !== null);
+    if (mode === 'begin')
+      this.attach(handle, 0, { ...EMPTY_LOG, isMarked: this.snapshots.streamPosition() !== null });
     else if (this.log?.switchTo(handle) !== true) return false;
     this.measure();
     return true;
@@ -279,8 +307,7 @@ export class Aof implements RewrittenLog {
     return null;
   }
 
-  /** @param isMarked whether the log says a position already, in its base or in this file */
-  private attach(handle: FileHandle, fileBytes: number, isMarked: boolean): void {
+  private attach(handle: FileHandle, fileBytes: number, end: LogEnd): void {
     const { server } = this;
     const log = new AppendLog(
       server,
@@ -297,7 +324,7 @@ export class Aof implements RewrittenLog {
           for (const listener of this.durableListeners) listener();
         },
       },
-      isMarked,
+      end,
     );
     log.flushDelayMs = this.flushDelayMs;
     this.log = log;
@@ -335,21 +362,21 @@ export class Aof implements RewrittenLog {
   }
 
   /** Clients are not served meanwhile. */
-  private openAtStart(isMarked: boolean, done: (problem: string | null) => void): void {
+  private openAtStart(end: LogEnd, done: (problem: string | null) => void): void {
     const { server, directory, snapshots } = this;
     openLogAtStart(server, directory, snapshots, (problem, handle) => {
       if (handle === null) return done(problem);
-      this.opened(handle, isMarked);
+      this.opened(handle, end);
       // The directory itself may be new.
       server.platform.disk.syncDirectory(directory.inDataDirectory(''), () => done(null));
     });
   }
 
-  private opened(handle: FileHandle, isMarked: boolean): void {
+  private opened(handle: FileHandle, end: LogEnd): void {
     const { directory } = this;
     const { manifest } = directory;
     const current = manifest.increments.at(-1);
-    this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), isMarked);
+    this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), end);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);

@@ -21,6 +21,7 @@ import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { CommandBuffer } from './command-buffer.js';
+import type { LogEnd } from './position-marks.js';
 
 const SYNC_INTERVAL_MS = 1000;
 /** The longest time for which writing is postponed because of a running fsync, as in Redis. */
@@ -75,10 +76,9 @@ export class AppendLog implements PropagationSink {
     private handle: FileHandle,
     fileBytes: number,
     private readonly owner: AppendLogOwner,
-    /** Whether the log says a position already. */
-    isMarked: boolean,
+    end: LogEnd,
   ) {
-    this.buffer = new CommandBuffer(isMarked);
+    this.buffer = new CommandBuffer(end);
     this.fileBytes = fileBytes;
     this.written = server.logPosition;
     this.durable = server.logPosition;
@@ -100,6 +100,10 @@ export class AppendLog implements PropagationSink {
   /** Whether the log is durable up to a position. */
   hasSynced(position: number): boolean {
     return this.durable >= position;
+  }
+
+  get syncedPosition(): number {
+    return this.durable;
   }
 
   /** The replication offset up to which everything is durable. */
@@ -135,6 +139,9 @@ export class AppendLog implements PropagationSink {
     if (this.server.steadyNowMs - this.lastMarkMs >= MARK_INTERVAL_MS) this.mark();
     if (this.buffer.length > 0) this.flush();
     else if (!this.isSynced) this.syncIfDue();
+    const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
+    if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress))
+      logStall.noteWaiting(steadyNowMs);
     this.buffer.shrink();
     this.report();
   }
@@ -309,6 +316,7 @@ export class AppendLog implements PropagationSink {
       this.syncsRunning--;
       if (error === null) this.becameDurable(written, writtenOffset);
       else this.syncFailed(error);
+      server.logStall.noteProgress();
       done(error);
       if (this.isClosed) return;
       if (this.buffer.length > 0) this.flush();

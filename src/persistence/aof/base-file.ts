@@ -13,6 +13,7 @@ import type { FileFrame, SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
+import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import { positionMark } from './position-marks.js';
 import { typeOf } from '../../value-types/index.js';
 
@@ -23,6 +24,8 @@ const CHECKSUM_BYTES = 8;
 
 /** The header and trailer of a base of commands. The header loads the function libraries, the trailer has the position. */
 export class CommandFrame implements FileFrame {
+  private checksum = EMPTY_CHECKSUM;
+
   /**
    * @param timestamp seconds; null without `aof-timestamp-enabled`
    * @param commands further commands of the header
@@ -36,20 +39,24 @@ export class CommandFrame implements FileFrame {
 
   header(): Buffer {
     const lines = this.timestamp === null ? NOTHING : Buffer.from(timestampLine(this.timestamp), 'latin1');
-    return Buffer.concat([
+    const header = Buffer.concat([
       lines,
       ...this.functions.map((source) => encodeCommands([['FUNCTION', 'LOAD', source]])),
       encodeCommands(this.commands),
     ]);
+    this.checksum = extendChecksum(EMPTY_CHECKSUM, header);
+    return header;
   }
 
-  body(): void {
-    // A base of commands has no checksum.
+  body(bytes: Buffer): void {
+    this.checksum = extendChecksum(this.checksum, bytes);
   }
 
   trailer(): Buffer {
     const { position } = this;
-    return position === null ? NOTHING : Buffer.from(`${positionMark(position, null)}\r\n`, 'latin1');
+    return position === null
+      ? NOTHING
+      : Buffer.from(`${positionMark(position, null, this.checksum)}\r\n`, 'latin1');
   }
 }
 

@@ -7,7 +7,8 @@ import { encodeCommands } from '../../resp/command-writer.js';
 import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
-import { positionMark } from './position-marks.js';
+import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
+import { positionMark, type LogEnd } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
@@ -24,8 +25,16 @@ export class CommandBuffer {
   private lastMark: StreamPosition | null = null;
   private endsWithMark = false;
 
-  /** @param namesPosition whether the log has a mark with a position that no `none` follows */
-  constructor(private namesPosition: boolean) {}
+  /** Whether the log has a mark with a position that no `none` follows. */
+  private namesPosition: boolean;
+  /** The checksum of the present file up to `checkedBytes` of the buffer. */
+  private checksum: number;
+  private checkedBytes = 0;
+
+  constructor({ isMarked, checksum }: LogEnd) {
+    this.namesPosition = isMarked;
+    this.checksum = checksum;
+  }
 
   get length(): number {
     return this.used;
@@ -59,7 +68,8 @@ export class CommandBuffer {
 
   /** Adds the position to which the commands up to here have brought the dataset; null if it has none any more. */
   mark(position: StreamPosition | null): void {
-    this.addLine(`${positionMark(position, this.lastMark)}\r\n`);
+    this.updateChecksum();
+    this.addLine(`${positionMark(position, this.lastMark, this.checksum)}\r\n`);
     this.lastMark = position;
     this.namesPosition = position !== null;
     this.endsWithMark = true;
@@ -69,12 +79,15 @@ export class CommandBuffer {
   beginFile(): void {
     this.selected = NO_DATABASE;
     this.lastMark = null;
+    this.checksum = EMPTY_CHECKSUM;
     this.endsWithMark = false;
   }
 
   clear(): void {
     if (this.used > this.capacity / 8) this.wasNeeded = true;
+    this.updateChecksum();
     this.used = 0;
+    this.checkedBytes = 0;
   }
 
   /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
@@ -82,6 +95,11 @@ export class CommandBuffer {
     if (!this.wasNeeded && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
       this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
     this.wasNeeded = false;
+  }
+
+  private updateChecksum(): void {
+    this.checksum = extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.used);
+    this.checkedBytes = this.used;
   }
 
   private addLine(line: string): void {

@@ -8,6 +8,7 @@ import { allocateBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { CommandWriter } from '../../resp/command-writer.js';
 import { MOST_ARGUMENTS, Request } from '../../resp/request.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
+import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 
 /** The results of {@link CommandReader.next}. */
 export type Found = 'command' | 'annotation' | 'more' | 'malformed';
@@ -38,7 +39,13 @@ export class CommandReader {
   /** The number of complete lines, for messages to the user. */
   lines = 0;
 
+  /** The checksum of the commands and annotations up to {@link wholeBytes}. */
+  wholeChecksum = EMPTY_CHECKSUM;
+
   private buffer = NO_BYTES;
+  /** The checksum up to `checked` in the buffer. */
+  private checksum = EMPTY_CHECKSUM;
+  private checked = 0;
   private end = 0;
   private position = 0;
   /** Bytes of the file before the buffer. */
@@ -80,6 +87,8 @@ export class CommandReader {
   /** Adds a block, which may be reused afterwards. */
   feed(block: Buffer): void {
     if (this.end + block.length > this.buffer.length) {
+      this.updateChecksum();
+      this.checked = 0;
       const left = this.end - this.position;
       const needed = left + block.length;
       const target = needed > this.buffer.length ? allocateBytes(needed * 2) : this.buffer;
@@ -100,7 +109,7 @@ export class CommandReader {
       if (this.request.locate(this.buffer, this.position, this.end)) {
         this.position = this.request.end;
         this.lines += 1 + 2 * this.request.count;
-        this.itemStart = this.offset;
+        this.endItem();
         return 'command';
       }
       const first = this.buffer[this.position];
@@ -134,12 +143,23 @@ export class CommandReader {
       this.remaining--;
     }
     this.partial.locate(this.request);
-    this.itemStart = this.offset;
+    this.endItem();
     return 'command';
   }
 
   private get offset(): number {
     return this.bytesBefore + this.position;
+  }
+
+  private endItem(): void {
+    this.itemStart = this.offset;
+    this.updateChecksum();
+    this.wholeChecksum = this.checksum;
+  }
+
+  private updateChecksum(): void {
+    this.checksum = extendChecksum(this.checksum, this.buffer, this.checked, this.position);
+    this.checked = this.position;
   }
 
   private readAnnotation(): Found {
@@ -152,7 +172,7 @@ export class CommandReader {
     const textEnd = this.buffer[lineEnd - 1] === CR ? lineEnd - 1 : lineEnd;
     this.annotation = this.buffer.latin1Slice(this.position, textEnd);
     this.position = lineEnd + 1;
-    this.itemStart = this.offset;
+    this.endItem();
     return 'annotation';
   }
 

@@ -18,12 +18,18 @@ import { CommandReader } from './command-reader.js';
 import type { LoadedPosition } from './position-marks.js';
 import type { Replay } from './replay.js';
 import { UnmarkedCommands, type LoggedCommand } from './unmarked-commands.js';
+import { EMPTY_CHECKSUM } from './checksum.js';
 
-/** How a file ended. */
+/** How a file ended. `checksum` is that of its valid part. */
 export type FileOutcome =
-  | { readonly kind: 'loaded' }
+  | { readonly kind: 'loaded'; readonly checksum: number }
   /** The file ends inside a command or a transaction. It is valid up to `wholeBytes`. */
-  | { readonly kind: 'torn'; readonly wholeBytes: number; readonly inTransaction: boolean }
+  | {
+      readonly kind: 'torn';
+      readonly wholeBytes: number;
+      readonly inTransaction: boolean;
+      readonly checksum: number;
+    }
   | { readonly kind: 'malformed'; readonly offset: number; readonly reason: string }
   | { readonly kind: 'unknown command'; readonly offset: number; readonly name: string }
   /** `offset` is the beginning of the command, or of its transaction. */
@@ -56,6 +62,7 @@ export class LogFileLoad {
   private beginning = NOTHING;
   /** Bytes of the file before the last command that was executed, or before its transaction. */
   private unitStart = 0;
+  private unitChecksum = EMPTY_CHECKSUM;
   private readonly unmarked = new UnmarkedCommands();
   /**
    * Set when only zeros have followed the last whole command so far. After a power failure some file systems leave zeros
@@ -174,7 +181,7 @@ export class LogFileLoad {
         continue;
       }
       if (this.unlessZeros !== null) return null;
-      const start = commands.wholeBytes;
+      const { wholeBytes: start, wholeChecksum: checksum } = commands;
       switch (commands.next()) {
         case 'more':
           return null;
@@ -186,7 +193,7 @@ export class LogFileLoad {
           return null;
         }
         case 'annotation':
-          if (position.take(commands.annotation)) unmarked.release();
+          if (position.take(commands.annotation, checksum)) unmarked.release();
           break;
         case 'command': {
           const { request } = commands;
@@ -194,8 +201,8 @@ export class LogFileLoad {
             return { kind: 'unknown command', offset: start, name: request.text(0) };
           const mayWait = this.parts.server.role === 'replica' && position.current !== null;
           position.leave();
-          if (mayWait || unmarked.count > 0) unmarked.add({ request: request.keep(), start });
-          else this.execute({ request, start });
+          if (mayWait || unmarked.count > 0) unmarked.add({ request: request.keep(), start, checksum });
+          else this.execute({ request, start, checksum });
         }
       }
     }
@@ -203,9 +210,12 @@ export class LogFileLoad {
     return error === null ? null : { kind: 'failed command', offset: this.unitStart, error };
   }
 
-  private execute({ request, start }: LoggedCommand): void {
+  private execute({ request, start, checksum }: LoggedCommand): void {
     const { replay } = this.parts;
-    if (!replay.isInTransaction) this.unitStart = start;
+    if (!replay.isInTransaction) {
+      this.unitStart = start;
+      this.unitChecksum = checksum;
+    }
     replay.execute(request);
     this.delay.add();
   }
@@ -228,22 +238,23 @@ export class LogFileLoad {
     }
     if (parts.replay.isInTransaction) {
       parts.replay.discardTransaction();
-      return { kind: 'torn', wholeBytes: this.unitStart, inTransaction: true };
+      return { kind: 'torn', wholeBytes: this.unitStart, inTransaction: true, checksum: this.unitChecksum };
     }
+    const { wholeBytes, wholeChecksum: checksum } = this.commands;
     return this.commands.isInsideItem
-      ? { kind: 'torn', wholeBytes: this.commands.wholeBytes, inTransaction: false }
-      : { kind: 'loaded' };
+      ? { kind: 'torn', wholeBytes, inTransaction: false, checksum }
+      : { kind: 'loaded', checksum };
   }
 
   private dropUnmarked(): FileOutcome {
     const { unmarked, parts } = this;
-    const { count, start: wholeBytes, endsInTransaction: inTransaction } = unmarked;
+    const { count, start: wholeBytes, endsInTransaction: inTransaction, checksum } = unmarked;
     parts.server.log.notice(
       `The last write to the log is incomplete. Its first ${count} commands are left out, because the master sends them again.`,
     );
     unmarked.clear();
     parts.position.stayAtMark();
-    return { kind: 'torn', wholeBytes, inTransaction };
+    return { kind: 'torn', wholeBytes, inTransaction, checksum };
   }
 
   private finish(outcome: FileOutcome): void {

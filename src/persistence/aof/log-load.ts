@@ -10,7 +10,8 @@ import { LogFileLoad, type FileOutcome } from './log-file-load.js';
 import type { LogDirectory } from './log-directory.js';
 import { filesToLoad, type LogFile, type Manifest } from './manifest.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
-import { LoadedPosition } from './position-marks.js';
+import { EMPTY_CHECKSUM } from './checksum.js';
+import { LoadedPosition, type LogEdit, type LogEnd } from './position-marks.js';
 import { Replay } from './replay.js';
 
 export interface LogLoadParts {
@@ -28,8 +29,10 @@ export type LogLoadResult =
       readonly kind: 'loaded';
       /** The position of the dataset in the replication stream; null if the log does not say it. */
       readonly position: StreamPosition | null;
-      /** Whether the log has marks of positions. */
-      readonly isMarked: boolean;
+      /** As {@link LoadedPosition.latest}. */
+      readonly lastPosition: StreamPosition | null;
+      readonly edit: LogEdit | null;
+      readonly end: LogEnd;
     }
   /** There are no files, or all of them are empty. */
   | { readonly kind: 'empty' }
@@ -40,6 +43,8 @@ export class LogLoad {
   private readonly replay: Replay;
   private readonly position = new LoadedPosition();
   private loadedBytes = 0;
+  /** The checksum of the last increment. */
+  private checksum = EMPTY_CHECKSUM;
 
   /** @param done called once, possibly before the constructor returns */
   constructor(
@@ -71,8 +76,14 @@ export class LogLoad {
     const { server, loading, directory, takeFunctions } = this.parts;
     const file = this.files[index];
     if (file === undefined) {
-      const { current: position, isMarked } = this.position;
-      return this.done({ kind: 'loaded', position, isMarked });
+      const { current: position, latest: lastPosition, isMarked, edit } = this.position;
+      return this.done({
+        kind: 'loaded',
+        position,
+        lastPosition,
+        edit,
+        end: { isMarked, checksum: this.checksum },
+      });
     }
     const startedAtMs = server.platform.clock.monotonicMs();
     const isBase = file === this.parts.manifest.base;
@@ -87,12 +98,14 @@ export class LogLoad {
         onSnapshot: (loader) => takeFunctions(loader.facts.functions),
       },
       (outcome) => {
+        if (!isBase && 'checksum' in outcome) this.checksum = outcome.checksum;
         const next = (): void => {
           const seconds = (server.platform.clock.monotonicMs() - startedAtMs) / 1000;
           server.log.notice(
             `DB loaded from ${isBase ? 'base' : 'incr'} file ${file.name}: ${seconds.toFixed(3)} seconds`,
           );
           this.loadedBytes += directory.sizeOf(file.name) ?? 0;
+          if (isBase || index + 1 < this.files.length) this.position.nextFile(isBase);
           this.load(index + 1);
         };
         if (outcome.kind === 'loaded') next();

@@ -5,24 +5,47 @@
  *
  * A mark is an annotation, which Redis skips. It has one of three forms:
  *
- * - `#REPL:<replication id>:<offset>:<selected database>`
- * - `#REPL:+<bytes>:<selected database>`: the stream has advanced by so many bytes since the mark before this one.
+ * - `#REPL:<replication id>:<offset>:<selected database>:<checksum>`
+ * - `#REPL:+<bytes>:<selected database>:<checksum>`: the stream has advanced by so many bytes since the last mark.
  * - `#REPL:none`: the server has no position any more, for example because no replica has connected for long.
+ *
+ * The checksum covers all commands and annotations of the file before the mark. It shows an edit at any place, after which the
+ * dataset is not the one at that position. A server that has loaded the edited file goes on with the checksum of the file as
+ * it is, so its own marks are valid again. The marks of older releases have no checksum.
  */
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import { EMPTY_CHECKSUM, formatChecksum } from './checksum.js';
 
 const PREFIX = '#REPL:';
-const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)$/;
-const ADVANCE = /^\+(\d+):(\d+)$/;
+const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
+const ADVANCE = /^\+(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
+
+/** The facts about a log that its next mark depends on. */
+export interface LogEnd {
+  /** Whether the log names any position, in its base or in a later file. */
+  readonly isMarked: boolean;
+  /** The checksum of the file that is appended to. */
+  readonly checksum: number;
+}
+
+export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM };
+
+/** Where another program has changed a log. */
+export type LogEdit = 'last file' | 'earlier file';
 
 /** The mark for a position, without its line end. `last` is the position of the mark before it in the same file. */
-export function positionMark(position: StreamPosition | null, last: StreamPosition | null): string {
+export function positionMark(
+  position: StreamPosition | null,
+  last: StreamPosition | null,
+  checksum: number,
+): string {
   if (position === null) return `${PREFIX}none`;
   const { replid, offset, streamDatabase } = position;
+  const end = `${streamDatabase}:${formatChecksum(checksum)}`;
   return last !== null && last.replid === replid && offset >= last.offset
-    ? `${PREFIX}+${offset - last.offset}:${streamDatabase}`
-    : `${PREFIX}${replid}:${offset}:${streamDatabase}`;
+    ? `${PREFIX}+${offset - last.offset}:${end}`
+    : `${PREFIX}${replid}:${offset}:${end}`;
 }
 
 /** The position of the dataset while a log is loaded. */
@@ -31,10 +54,29 @@ export class LoadedPosition {
   private isPresent = false;
   /** Whether the log names any position. */
   isMarked = false;
+  /** Null for a log that is as servers have written it. */
+  edit: LogEdit | null = null;
+  /** The last position before a mark without one. */
+  private lastNamed: StreamPosition | null = null;
+  private isFileChecked = false;
 
   /** Null if the dataset belongs to no known position. */
   get current(): StreamPosition | null {
-    return this.isPresent ? this.last : null;
+    return this.isPresent && this.edit === null ? this.last : null;
+  }
+
+  /** The last position that the log names. The dataset has everything up to there, and perhaps further writes. */
+  get latest(): StreamPosition | null {
+    return this.edit === null ? this.lastNamed : null;
+  }
+
+  /**
+   * Another file follows.
+   * @param wasBase the file that has ended is a base, which ends with its mark
+   */
+  nextFile(wasBase: boolean): void {
+    if (this.edit !== null || (wasBase && this.isFileChecked && !this.isPresent)) this.edit = 'earlier file';
+    this.isFileChecked = false;
   }
 
   /** A snapshot is the dataset now. */
@@ -42,6 +84,7 @@ export class LoadedPosition {
     this.last = position;
     this.isPresent = position !== null;
     if (this.isPresent) this.isMarked = true;
+    this.lastNamed = position ?? this.lastNamed;
   }
 
   /** A command follows. The position after it is unknown until the next mark. */
@@ -54,17 +97,27 @@ export class LoadedPosition {
     this.isPresent = this.last !== null;
   }
 
-  /** Takes an annotation. Returns false if it is no mark. */
-  take(annotation: string): boolean {
+  /**
+   * Takes an annotation. Returns false if it is no mark.
+   * @param checksum that of the file before the annotation
+   */
+  take(annotation: string, checksum: number): boolean {
     if (!annotation.startsWith(PREFIX)) return false;
-    this.begin(this.read(annotation.slice(PREFIX.length)));
+    this.begin(this.read(annotation.slice(PREFIX.length), checksum));
     return true;
   }
 
-  private read(text: string): StreamPosition | null {
+  private check(written: string | undefined, checksum: number): void {
+    if (written === undefined || this.edit === 'earlier file') return;
+    this.isFileChecked = true;
+    this.edit = written === formatChecksum(checksum) ? null : 'last file';
+  }
+
+  private read(text: string, checksum: number): StreamPosition | null {
     const whole = WHOLE.exec(text);
+    const advance = whole === null ? ADVANCE.exec(text) : null;
+    this.check(whole?.[4] ?? advance?.[3], checksum);
     if (whole !== null) return position(whole[1], parseSafeInteger(whole[2]), whole[3]);
-    const advance = ADVANCE.exec(text);
     if (advance === null || this.last === null) return null;
     return position(this.last.replid, this.last.offset + parseSafeInteger(advance[1]), advance[2]);
   }

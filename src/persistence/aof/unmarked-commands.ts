@@ -13,6 +13,8 @@ export interface LoggedCommand {
   readonly request: Request;
   /** Bytes of the file before the command. */
   readonly start: number;
+  /** The checksum of these bytes. */
+  readonly checksum: number;
 }
 
 export class UnmarkedCommands {
@@ -33,6 +35,11 @@ export class UnmarkedCommands {
   /** Bytes of the file before the first of these commands. */
   get start(): number {
     return this.commands[0].start;
+  }
+
+  /** The checksum of the file before the first of these commands. */
+  get checksum(): number {
+    return this.commands[0].checksum;
   }
 
   add(command: LoggedCommand): void {

@@ -15,7 +15,12 @@ import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { History } from '../history.js';
 import type { Replicas } from '../master/replicas.js';
-import { notLeadingGate, tooFewMembersGate, type GatedGroup } from './acknowledgement-gate.js';
+import {
+  BLOCKED_BY_DISK,
+  notLeadingGate,
+  tooFewMembersGate,
+  type GatedGroup,
+} from './acknowledgement-gate.js';
 import { disconnectDataClients } from './former-clients.js';
 import { Lease, USABLE_LEASE_MS } from './lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
@@ -30,6 +35,8 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   readonly isStanding: boolean;
   /** A changed setting is not in the group's file yet. No further write is acknowledged until it is. */
   readonly isWithholding: boolean;
+  /** This master cannot acknowledge anything until its disk works. */
+  readonly isBlockedByDisk: boolean;
   /** Durable mode was switched on at run time, and enough replicas were connected to form the group. */
   readonly expectsReplicas: boolean;
 }
@@ -39,6 +46,7 @@ const NO_GROUP: AcknowledgingGroup = {
   isLeading: false,
   isStanding: false,
   isWithholding: false,
+  isBlockedByDisk: false,
   expectsReplicas: false,
   isIsolated: false,
   asksToBeReplaced: false,
@@ -74,6 +82,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private readonly lease = new Lease();
   private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
   private readonly notLeading = notLeadingGate(() => this.group);
+  private readonly blockedByDisk = notLeadingGate(() => this.group, BLOCKED_BY_DISK);
   private gate: Gate | null = null;
   private hasDisconnectedClients = false;
   private isActive = false;
@@ -247,7 +256,9 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private updateGate(): void {
     const { group, members } = this;
     let gate: Gate | null = null;
-    if (group.isLeading) {
+    if (group.isBlockedByDisk) {
+      gate = this.blockedByDisk;
+    } else if (group.isLeading) {
       const mayArrive =
         (members.hasEnoughMembers || group.expectsReplicas) && this.nowMs - this.leadingSinceMs < ARRIVAL_MS;
       if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive) gate = this.tooFewMembers;

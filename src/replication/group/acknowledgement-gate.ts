@@ -14,6 +14,8 @@ import type { MemberOffsets } from './member-offsets.js';
 
 const NOREPLICAS_TO_READ = 'NOREPLICAS Not enough replicas to confirm that this is still the master.';
 const NOTLEADING = 'NOTLEADING This server cannot confirm that it is still the master of its group.';
+export const BLOCKED_BY_DISK = 'NOTLEADING This server cannot lead its group while its disk does not work.';
+
 const SUBSCRIPTIONS: ReadonlySet<string> = new Set(['subscribe', 'psubscribe', 'ssubscribe']);
 /** Stock sentinels name their connections in this way too. */
 const SENTINEL_NAME = /^sentinel-[0-9a-z]{8}-cmd$/i;
@@ -47,13 +49,13 @@ export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGrou
 }
 
 /** Only administrative commands are executed. PING is refused, so that sentinels and clients see a failed master. */
-export function notLeadingGate(group: () => GatedGroup): Gate {
+export function notLeadingGate(group: () => GatedGroup, text = NOTLEADING): Gate {
   return {
     rank: GateRank.NotLeading,
     refusal: (client, command, request) => {
-      if (command.name === 'ping') return NOTLEADING;
+      if (command.name === 'ping') return text;
       if (command.isAdmin || !tellsOfData(client, command, request)) return null;
-      return refuse(group(), client, command, NOTLEADING);
+      return refuse(group(), client, command, text);
     },
   };
 }

@@ -8,7 +8,7 @@ import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import type { GroupRecord } from '../../failover/durable/group-record.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
-import type { CampaignCause, ServerFacts } from '../../failover/durable/steps.js';
+import type { CampaignCause, LoadedDataset, ServerFacts } from '../../failover/durable/steps.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
@@ -54,6 +54,7 @@ export class DurableGroup implements AcknowledgingGroup {
       },
     );
     this.machine = this.driver.machine;
+    context.server.logStall.listeners.push(() => this.onLogStall());
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
@@ -81,7 +82,22 @@ export class DurableGroup implements AcknowledgingGroup {
 
   get isWithholding(): boolean {
     const { member } = this.machine;
-    return !member.mayAcknowledge || (member.record?.acknowledgements ?? 0) < this.acknowledgements;
+    return (
+      !member.mayAcknowledge ||
+      this.machine.awaitsLogRecord ||
+      (member.record?.acknowledgements ?? 0) < this.acknowledgements
+    );
+  }
+
+  /** The log or the file of the group hangs, or the file cannot be written. */
+  get hasDiskProblem(): boolean {
+    return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
+  }
+
+  /** A master that leads needs its file only for changes, so it goes on without it. */
+  get isBlockedByDisk(): boolean {
+    if (this.context.server.logStall.isStalled) return true;
+    return this.machine.member.saves.isFailing && (this.machine.leader === null || this.isWithholding);
   }
 
   get isIsolated(): boolean {
@@ -93,7 +109,10 @@ export class DurableGroup implements AcknowledgingGroup {
   }
 
   get disconnectsClients(): boolean {
-    return this.context.server.mode === 'standalone' && (this.isIsolated || !this.isLeading);
+    return (
+      this.context.server.mode === 'standalone' &&
+      (this.isIsolated || !this.isLeading || this.isBlockedByDisk)
+    );
   }
 
   /** This server leads, and the group goes on if any one of its servers fails now. */
@@ -185,11 +204,11 @@ export class DurableGroup implements AcknowledgingGroup {
 
   /**
    * Begins after the dataset was loaded at the start of the process.
-   * @param datasetOffset where the dataset is in the replication stream; 0 if that is not known
+   * @param dataset null if nothing is known of its place in the replication stream
    */
-  start(datasetOffset: number): void {
+  start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
-    this.driver.send({ kind: 'started', saved: this.isEnabled ? this.readFile() : null, datasetOffset });
+    this.driver.send({ kind: 'started', saved: this.isEnabled ? this.readFile() : null, dataset });
     if (this.isEnabled && this.isMaster) this.context.onMaster();
   }
 
@@ -275,7 +294,8 @@ export class DurableGroup implements AcknowledgingGroup {
   /** Called at the end of each turn in which replicas have acknowledged. Does nothing in a settled group. */
   onProgress(): void {
     const { leader } = this.machine;
-    if (leader === null || (!leader.awaitsAcknowledgement && !this.haveSessionsChanged)) return;
+    if (leader === null) return;
+    if (!leader.awaitsAcknowledgement && !this.haveSessionsChanged && !this.machine.awaitsLogRecord) return;
     this.haveSessionsChanged = false;
     // The replies are looked at next in this turn, so no further turn is needed.
     this.isReportingProgress = true;
@@ -285,6 +305,10 @@ export class DurableGroup implements AcknowledgingGroup {
 
   everySecond(): void {
     if (this.isEnabled) this.driver.send({ kind: 'look' });
+  }
+
+  private onLogStall(): void {
+    if (this.hasStarted && this.isEnabled) this.driver.send({ kind: 'look' });
   }
 
   private onSettingChanged(): void {

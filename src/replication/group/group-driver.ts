@@ -19,6 +19,7 @@ export interface GroupEffects {
   readonly server: Server;
   readonly sessions: () => readonly ReplicaSession[];
   readonly follow: (master: MemberAddress) => void;
+  readonly promote: () => void;
   /** Closes the link to the master, which then connects again. */
   readonly reconnect: () => void;
   /** Appends a record to the stream. Returns the offset after it. */
@@ -114,6 +115,13 @@ export class GroupDriver {
         return this.afterTurn(() => {
           log.notice(action.reason);
           effects.follow(action.master);
+        });
+      case 'promote':
+        return this.afterTurn(() => {
+          log.notice(
+            'The durable group has no master, and this server has the longest history. It takes over.',
+          );
+          effects.promote();
         });
       case 'announce':
         return announceChange(pubsub);

@@ -12,6 +12,9 @@ export interface FactSources {
   readonly master: () => MemberAddress | null;
   readonly isLinkUp: () => boolean;
   readonly offset: () => number;
+  readonly replicationId: () => string;
+  readonly hasDatasetDefect: () => boolean;
+  readonly syncedLogPosition: () => number;
   readonly mayAppend: () => boolean;
   /** A restart would load the append-only log that is being written. */
   readonly hasLog: () => boolean;
@@ -25,20 +28,27 @@ export function readFacts(
   const { values } = server.config;
   const sessions = sources.sessions();
   const nowMs = server.steadyClock.nowMs();
+  const localAddress = { host: sessions.at(0)?.connection.localAddress ?? '', port: replicationPort(values) };
   return {
     ...own,
     acknowledgements: values['min-replicas-to-acknowledge'],
     master: sources.master(),
     isLinkUp: sources.isLinkUp(),
     offset: sources.offset(),
+    replicationId: sources.replicationId(),
     isEmpty: server.keyspace.size === 0,
     address: {
-      host: values['replica-announce-ip'] || (sessions.at(0)?.connection.localAddress ?? ''),
-      port: values['replica-announce-port'] || replicationPort(values),
+      host: values['replica-announce-ip'] || localAddress.host,
+      port: values['replica-announce-port'] || localAddress.port,
     },
+    localAddress,
     replicas: sessions.flatMap((session) => replicaLink(session, nowMs) ?? []),
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
+    logPosition: server.logPosition,
+    syncedLogPosition: sources.syncedLogPosition(),
+    isLogStalled: server.logStall.isStalled,
+    isPromotable: values['replica-priority'] !== 0 && !sources.hasDatasetDefect(),
     logsEveryWrite:
       values.appendfsync === 'always' && !values['no-appendfsync-on-rewrite'] && sources.hasLog(),
   };

@@ -44,6 +44,7 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
     acknowledgements: count(fields.get('min_replicas_to_acknowledge')),
     term: count(fields.get('durable_term')),
     isMember: fields.get('durable_is_member') === '1',
+    hasDiskProblem: fields.get('durable_disk_problem') === '1',
     historyTerm: parseTerm(fields.get('durable_history_term') ?? ''),
     members: count(fields.get('durable_members')),
     replicas: (fields.get('durable_replicas') ?? '').split(',').flatMap(parseMember),

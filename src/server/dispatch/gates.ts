@@ -14,6 +14,7 @@ export enum GateRank {
   Misconfiguration = 30,
   /** A master of a durable group that does not know whether it still is the master. */
   NotLeading = 35,
+  StalledLog = 37,
   NotEnoughReplicas = 40,
   ReadOnlyReplica = 50,
   StaleReplica = 60,

@@ -279,3 +279,51 @@ describe('what sentinels tell about a durable group', () => {
     }
   });
 });
+
+describe('a master of a durable group with appendfsync always', () => {
+  function loggingGroup(): SentinelWorld {
+    const group = durableGroup();
+    for (let i = 1; i <= 3; i++)
+      group.call(`server-${i}`, 'CONFIG', 'SET', 'appendonly', 'yes', 'appendfsync', 'always');
+    group.advance(1000);
+    return group;
+  }
+
+  it('is replaced when its disk hangs', () => {
+    const group = loggingGroup();
+    expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
+    group.virtualWorld.host('server-1').disk.faults.hang();
+    group.send('server-1', ['SET', 'other', 'value'], () => undefined);
+    const faultMs = group.nowMs;
+    const master = untilReplaced(group, 'server-1');
+    expect(group.nowMs - faultMs).toBeLessThan(3500 + DOWN_AFTER_MS);
+    expect(group.call(master, 'GET', 'key')).toBe('value');
+  });
+
+  it('stays while each fsync takes less than two seconds', () => {
+    const group = loggingGroup();
+    for (let count = 0; count < 20; count++) {
+      const end = group.virtualWorld.host('server-1').disk.faults.hang();
+      group.send('server-1', ['SET', 'key', count], () => undefined);
+      group.advance(1800);
+      end();
+    }
+    expect(group.sentinel('sentinel-1').masters.get(MASTER_NAME)?.lastSuspectedMs).toBeNull();
+  });
+});
+
+describe('a monitored server that has become a replica of a lost master', () => {
+  it('takes over if it has the longest history', () => {
+    const group = durableGroup();
+    const { network } = group.virtualWorld;
+    network.partition(['server-2'], [...group.sentinelNames(), 'server-3']);
+    const rejoin = network.partition(['server-3'], ['server-1']);
+    expect(group.call('server-1', 'FAILOVER', 'TO', group.address('server-2'), 6379)).toBe('OK');
+    group.untilHolds(() => group.call('server-2', 'SET', 'key', 'value') === 'OK');
+    group.kill('server-2');
+    network.cut('server-3', 'server-1');
+    rejoin();
+    group.untilHolds(() => group.call('server-1', 'SET', 'other', 'value') === 'OK');
+    expect(group.call('server-1', 'GET', 'key')).toBe('value');
+  });
+});

@@ -16,7 +16,13 @@ export interface DiskFault {
   readonly times?: number;
 }
 
+interface Hang {
+  readonly path: string;
+  readonly waiting: (() => void)[];
+}
+
 export class DiskFaults {
+  private readonly hangs = new Set<Hang>();
   private readonly active = new Map<DiskFault, number>();
 
   /** Makes matching operations fail from now on. Returns a function that removes the fault. */
@@ -25,8 +31,27 @@ export class DiskFaults {
     return () => this.active.delete(fault);
   }
 
+  /** No fsync of a path with this text returns until the returned function is called. */
+  hang(path = ''): () => void {
+    const hang: Hang = { path, waiting: [] };
+    this.hangs.add(hang);
+    return () => this.release(hang);
+  }
+
+  isHanging(path: string): boolean {
+    return this.hangs.size > 0 && this.hangOf(path) !== undefined;
+  }
+
+  /** Calls back when an fsync of this path can return; at once if it does not hang. */
+  afterHang(path: string, run: () => void): void {
+    const hang = this.hangOf(path);
+    if (hang === undefined) run();
+    else hang.waiting.push(() => this.afterHang(path, run));
+  }
+
   clear(): void {
     this.active.clear();
+    for (const hang of [...this.hangs]) this.release(hang);
   }
 
   /** @throws the error of a fault that matches */
@@ -37,5 +62,14 @@ export class DiskFaults {
       else this.active.set(fault, remaining - 1);
       throw systemError(fault.code, operation, path);
     }
+  }
+
+  private hangOf(path: string): Hang | undefined {
+    return [...this.hangs].find((hang) => path.includes(hang.path));
+  }
+
+  private release(hang: Hang): void {
+    this.hangs.delete(hang);
+    for (const run of hang.waiting.splice(0)) run();
   }
 }

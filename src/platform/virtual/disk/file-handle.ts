@@ -90,6 +90,7 @@ export class VirtualFileHandle implements FileHandle {
           return effect();
         },
         callback,
+        this.path,
       );
     };
     if (this.busy) {

@@ -32,6 +32,9 @@ export interface DiskOwner {
   post(run: () => void): void;
   /** Keeps the process busy for this time. */
   stall(ms: number): void;
+  /** Stop and continue the process for a blocking operation that hangs. Absent for a disk that never hangs. */
+  pause?(): void;
+  resume?(): void;
 }
 
 export class ProcessDisk implements Disk {
@@ -69,7 +72,12 @@ export class ProcessDisk implements Disk {
   }
 
   syncDirectory(path: string, callback: Done): void {
-    this.perform('sync', () => this.system.syncDirectory(this.absolutePath(path)), callback);
+    this.perform(
+      'sync',
+      () => this.system.syncDirectory(this.absolutePath(path)),
+      callback,
+      this.absolutePath(path),
+    );
   }
 
   replaceFile(path: string, bytes: Buffer, mode: number, done: Done): void {
@@ -80,14 +88,14 @@ export class ProcessDisk implements Disk {
       done(error);
     };
     const content = Buffer.from(bytes);
-    this.performAll(this.replacementSteps(where, content, mode), (refusal) => {
+    this.performAll(where, this.replacementSteps(where, content, mode), (refusal) => {
       if (refusal === null || !this.mayReplaceInPlace(where, content, refusal)) {
         callback(refusal);
         return;
       }
       const { error, result } = attempt(() => this.stepsInPlace(where, content));
       if (result === null) callback(error);
-      else this.performAll(result, callback);
+      else this.performAll(where, result, callback);
     });
   }
 
@@ -103,6 +111,7 @@ export class ProcessDisk implements Disk {
     const where = this.absolutePath(path);
     const endWriting = this.system.writers.begin(where, where, this.owner);
     try {
+      this.blockWhileHanging(where);
       this.blockForAll(this.replacementSteps(path, bytes, mode));
     } catch (error) {
       if (!this.mayReplaceInPlace(path, bytes, error as NodeJS.ErrnoException)) throw error;
@@ -115,6 +124,7 @@ export class ProcessDisk implements Disk {
   publishFileSync(from: string, path: string): void {
     const { system } = this;
     const [temporary, target] = [this.absolutePath(from), this.absolutePath(path)];
+    this.blockWhileHanging(target);
     this.block('sync', () => system.sync(temporary, system.open(temporary, 'read')));
     this.block('rename', () => system.rename(temporary, target));
     this.block('sync', () => system.syncDirectory(parentOf(target)));
@@ -166,17 +176,25 @@ export class ProcessDisk implements Disk {
     return resolvePath(this.owner.processes.workingDirectory, path);
   }
 
-  /** For this folder: applies an operation after its duration, then calls back. */
+  /**
+   * For this folder: applies an operation after its duration, then calls back.
+   * @param path decides whether an fsync hangs
+   */
   perform<T>(
     operation: DiskOperation,
     effect: () => T,
     callback: (error: NodeJS.ErrnoException | null, result: T | null) => void,
+    path = '',
   ): void {
-    const { owner } = this;
-    owner.afterDelay(this.system.drawLatencyMs(operation), () => {
+    const { owner, system } = this;
+    const apply = (): void => {
       if (!owner.isAlive) return;
       const outcome = attempt(effect);
       owner.post(() => callback(outcome.error, outcome.result));
+    };
+    owner.afterDelay(system.drawLatencyMs(operation), () => {
+      if (operation === 'sync') system.faults.afterHang(path, apply);
+      else apply();
     });
   }
 
@@ -188,17 +206,29 @@ export class ProcessDisk implements Disk {
     return effect();
   }
 
-  private performAll(steps: readonly DiskStep[], callback: Done): void {
+  private blockWhileHanging(path: string): void {
+    const { owner, system } = this;
+    if (!system.faults.isHanging(path)) return;
+    owner.pause?.();
+    system.faults.afterHang(path, () => owner.resume?.());
+  }
+
+  private performAll(path: string, steps: readonly DiskStep[], callback: Done): void {
     const next = (index: number): void => {
       const step = steps[index];
       if (step === undefined) {
         callback(null);
         return;
       }
-      this.perform(step.operation, step.run, (error) => {
-        if (error === null) next(index + 1);
-        else callback(error);
-      });
+      this.perform(
+        step.operation,
+        step.run,
+        (error) => {
+          if (error === null) next(index + 1);
+          else callback(error);
+        },
+        path,
+      );
     };
     next(0);
   }

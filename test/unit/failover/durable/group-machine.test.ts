@@ -35,7 +35,7 @@ function startReplica(): DrivenMachine & { readonly record: GroupRecord } {
     { id: memberId(2), host: 'other', port: 1 },
   ];
   const record = { ...recordOf(2, 1), members };
-  replica.send({ kind: 'started', saved: null, datasetOffset: 0 });
+  replica.send({ kind: 'started', saved: null, dataset: null });
   replica.send({ kind: 'record-received', record });
   replica.send(SAVED);
   return Object.assign(replica, { record });
@@ -88,7 +88,7 @@ describe('a candidate', () => {
 
 it('a master appends a change of members only when the change is on disk', () => {
   const master = new DrivenMachine();
-  master.send({ kind: 'started', saved: null, datasetOffset: 0 });
+  master.send({ kind: 'started', saved: null, dataset: null });
   master.send({ kind: 'appended', offset: 100 }, { offset: 100 });
   master.send(SAVED);
   const replica: ReplicaLink = {
@@ -117,7 +117,7 @@ describe('a server tells the ids that it has given up', () => {
     const { machine } = startReplica();
     const restart = (before: typeof machine): DrivenMachine => {
       const after = new DrivenMachine({ master: { host: 'master', port: 1 } }, `after ${before.member.id}`);
-      after.send({ kind: 'started', saved: before.member.persistent, datasetOffset: 0 });
+      after.send({ kind: 'started', saved: before.member.persistent, dataset: null });
       return after;
     };
     const second = restart(machine).machine;
@@ -144,6 +144,6 @@ describe('a server tells the ids that it has given up', () => {
 
 it('a master tells the sentinels when durable mode is switched off', () => {
   const master = new DrivenMachine();
-  master.send({ kind: 'started', saved: null, datasetOffset: 0 });
+  master.send({ kind: 'started', saved: null, dataset: null });
   expect(master.send({ kind: 'look' }, { acknowledgements: 0 }).actions).toContainEqual({ do: 'announce' });
 });

@@ -293,3 +293,86 @@ describe('a master that starts from its log', () => {
     expectSameDataset();
   });
 });
+
+describe.each(['master', 'replica'])('a log that was edited on the %s', (name) => {
+  const SET = '*3\r\n$3\r\nSET\r\n$5\r\nearly\r\n$3\r\none\r\n';
+  const OTHER = SET.replace('early', 'other');
+  const EDITS: readonly (readonly [string, (text: string) => string])[] = [
+    ['cut out', (text) => text.replace(SET, '')],
+    ['cut out with its mark', (text) => text.replace(/\*3\r\n\$3\r\nSET\r\n\$5\r\nearly[^#]*#.*\r\n/, '')],
+    ['changed without a change of length', (text) => text.replace(SET, SET.replace('one', 'two'))],
+    ['inserted', (text) => text.replace(SET, SET + OTHER)],
+    ['appended', (text) => text + OTHER],
+  ];
+
+  function begin(lines: readonly string[] = []): void {
+    start('master', null, lines);
+    start('replica', 'master', lines);
+    world.call('master', 'SET', 'early', 'one');
+    write('master');
+    world.advance(1000);
+    settle();
+  }
+
+  function stop(): void {
+    world.processOf(name).signal('SIGTERM');
+    world.until(() => !world.member(name).isRunning);
+  }
+
+  /** Restarts the server. Returns the number of full synchronisations that this has caused. */
+  function fullSyncsOfRestart(edit: () => void = () => undefined): number {
+    const before = name === 'master' ? 0 : syncs('master').full;
+    stop();
+    edit();
+    restart(name);
+    write('master');
+    world.advance(1000);
+    settle();
+    expectSameDataset();
+    return syncs('master').full - before;
+  }
+
+  it.each(EDITS)('causes one full synchronisation if a command was %s', (_how, edit) => {
+    begin();
+    expect(fullSyncsOfRestart(() => changeFile(name, edit))).toBe(1);
+    expect(fullSyncsOfRestart()).toBe(0);
+  });
+
+  it('is noticed in the part from before an earlier restart', () => {
+    begin();
+    expect(fullSyncsOfRestart()).toBe(0);
+    expect(fullSyncsOfRestart(() => changeFile(name, EDITS[0][1]))).toBe(1);
+  });
+
+  it('gives equal datasets if the file was truncated', () => {
+    begin();
+    const fullSyncs = fullSyncsOfRestart(() => changeFile(name, (text) => text.slice(0, text.indexOf(SET))));
+    // A replica gets the missing commands again.
+    expect(fullSyncs).toBeLessThanOrEqual(1);
+    expect(world.call('replica', 'GET', 'early')).toBe(name === 'master' ? null : 'one');
+  });
+
+  it.each(EDITS.filter(([how]) => !how.includes('mark')))(
+    'is noticed in a base of commands with one %s',
+    (_how, edit) => {
+      begin(['aof-use-rdb-preamble no']);
+      world.call(name, 'BGREWRITEAOF');
+      settle();
+      write('master');
+      const { disk } = world.virtualWorld.host(name);
+      const directory = incrementOf(name).replace(/\/[^/]*$/, '');
+      const base = `${directory}/${disk.list(directory).find((file) => file.endsWith('.base.aof'))}`;
+      expect(fullSyncsOfRestart()).toBe(0);
+      expect(fullSyncsOfRestart(() => disk.put(base, edit(disk.text(base) ?? '')))).toBe(1);
+      expect(fullSyncsOfRestart()).toBe(0);
+    },
+  );
+
+  it('is not taken for an edit after a torn write, or with the marks of an older release', () => {
+    begin();
+    const withoutChecksums = (text: string): string => text.replace(/^(#REPL:.*):[0-9a-f]{8}\r$/gm, '$1\r');
+    expect(fullSyncsOfRestart(() => changeFile(name, withoutChecksums))).toBe(0);
+    expect(fullSyncsOfRestart(() => changeFile(name, (text) => `${text}*2\r\n$4\r\nINC`))).toBe(0);
+    expect(fullSyncsOfRestart()).toBe(0);
+  });
+});

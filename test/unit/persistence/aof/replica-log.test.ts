@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { LOG_DIRECTORY } from '../../../support/logged-server.js';
 import { ErrorReply } from '../../../support/resp.js';
 import { ReplicationWorld, type ReplicatedServer } from '../../../support/replication-world.js';
+import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from '../../../../src/persistence/aof/checksum.js';
+import { encodeCommands } from '../../../../src/resp/command-writer.js';
 
 /** Switches the log on and waits until its first base is complete. */
 function log(world: ReplicationWorld, server: ReplicatedServer): void {
@@ -53,7 +55,14 @@ describe('a replica with an append-only log', () => {
     expect(base).toContain('before');
     expect(base).not.toContain('own');
     const commands = logOf(replica, '2.incr.aof').replace(/\r\n/g, ' ');
-    const mark = `#REPL:${master.replid}:${master.offset}:3`;
+    const checksum = extendChecksum(
+      EMPTY_CHECKSUM,
+      encodeCommands([
+        ['SELECT', '3'],
+        ['SET', 'after', '1'],
+      ]),
+    );
+    const mark = `#REPL:${master.replid}:${master.offset}:3:${formatChecksum(checksum)}`;
     expect(commands).toBe(`*2 $6 SELECT $1 3 *3 $3 SET $5 after $1 1 ${mark} `);
   });
 

@@ -1,0 +1,12 @@
+import { describe, expect, it } from 'vitest';
+import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from '../../../../src/persistence/aof/checksum.js';
+
+describe('the checksum of a log', () => {
+  it('is CRC-32, wherever the bytes are divided', () => {
+    const bytes = Buffer.from('123456789');
+    for (let at = 0; at <= bytes.length; at++) {
+      const first = extendChecksum(EMPTY_CHECKSUM, bytes, 0, at);
+      expect(formatChecksum(extendChecksum(first, bytes, at))).toBe('cbf43926');
+    }
+  });
+});

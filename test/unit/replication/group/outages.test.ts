@@ -1,0 +1,188 @@
+/** A durable group without sentinels whose servers have all stopped, or whose disks hang. */
+import { describe, expect, it } from 'vitest';
+import { Group } from '../../../support/simulated-group.js';
+
+const NAMES = ['a', 'b', 'c'];
+const ALWAYS = ['appendonly yes', 'appendfsync always'];
+const ORDERS = ['abc', 'bca', 'cba'];
+
+function safeGroup(lines: readonly string[]): Group {
+  const group = new Group(NAMES, lines);
+  group.untilSafe('a');
+  group.advance(1000);
+  expect(group.call('a', 'SET', 'key', 'acknowledged')).toBe('OK');
+  return group;
+}
+
+function hang(group: Group, name: string, path = ''): () => void {
+  return group.virtualWorld.host(name).disk.faults.hang(path);
+}
+
+/** Only b gets a further write onto its disk. Then all machines lose power. */
+function failWithReplicaAhead(group: Group): void {
+  const ends = [hang(group, 'a'), hang(group, 'c')];
+  group.send('a', ['SET', 'in-flight', 'yes'], () => undefined);
+  group.advance(100);
+  for (const name of NAMES) group.losePower(name, false);
+  for (const end of ends) end();
+}
+
+function leaders(group: Group): string[] {
+  return NAMES.filter((name) => group.member(name).dataService?.replication.group.isLeading === true);
+}
+
+/** Starts the servers, and returns the master of the group that survives a failure again. */
+function recover(group: Group, order = 'abc'): string {
+  for (const name of order) {
+    group.restart(name);
+    group.advance(3000);
+  }
+  group.untilHolds(() => leaders(group).length === 1, 5000);
+  const [master] = leaders(group);
+  group.untilSafe(master);
+  group.untilWrites(master);
+  return master;
+}
+
+describe('after all servers have stopped', () => {
+  it.each(ORDERS)('a replica with the longest history leads, in the order of starts %s', (order) => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    expect(recover(group, order)).toBe('b');
+    expect(group.call('b', 'MGET', 'key', 'in-flight')).toEqual(['acknowledged', 'yes']);
+    expect(group.member('b').fileText(group.member('b').configPath)).not.toContain('replicaof');
+  });
+
+  it.each(ORDERS)('the master leads again among equal histories, in the order of starts %s', (order) => {
+    const group = safeGroup(ALWAYS);
+    group.advance(100);
+    for (const name of NAMES) group.kill(name);
+    expect(recover(group, order)).toBe('a');
+  });
+
+  it('no server leads while a member is missing, because it may have the longest history', () => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    group.restart('a');
+    group.restart('c');
+    group.advance(30_000);
+    expect(leaders(group)).toEqual([]);
+  });
+
+  it('a replica with priority 0 does not take over', () => {
+    const group = safeGroup([...ALWAYS, 'replica-priority 0']);
+    failWithReplicaAhead(group);
+    for (const name of NAMES) group.restart(name);
+    group.advance(10_000);
+    expect(leaders(group)).toEqual([]);
+  });
+
+  it('the latest snapshot leads, although all snapshots are older than the last change of members', () => {
+    const group = safeGroup([]);
+    group.call('a', 'SAVE');
+    group.call('a', 'SET', 'key', 'later');
+    group.advance(100);
+    group.call('c', 'SAVE');
+    group.kill('b');
+    group.restart('b');
+    group.advance(3000);
+    group.untilSafe('a');
+    for (const name of NAMES) group.kill(name);
+    expect(recover(group)).toBe('c');
+    expect(group.call('c', 'GET', 'key')).toBe('later');
+  });
+
+  it('servers that follow each other in a circle find a master', () => {
+    const group = safeGroup(ALWAYS);
+    for (const name of NAMES) group.kill(name);
+    group.member('a').appendConfiguration([`replicaof ${group.address('b')} 6379`]);
+    expect(group.call(recover(group), 'GET', 'key')).toBe('acknowledged');
+  });
+
+  it('the group returns after SIGTERM to all at once', () => {
+    const group = safeGroup(['appendonly yes']);
+    for (const name of NAMES) group.processOf(name).signal('SIGTERM');
+    group.until(() => group.runningNames.length === 0);
+    expect(group.call(recover(group, 'cba'), 'GET', 'key')).toBe('acknowledged');
+  });
+
+  it('a second power failure during the election loses nothing', () => {
+    for (let afterMs = 0; afterMs <= 24; afterMs += 4) {
+      const group = safeGroup(ALWAYS);
+      failWithReplicaAhead(group);
+      for (const name of NAMES) group.restart(name);
+      group.until(() => leaders(group).length > 0);
+      group.advance(afterMs);
+      for (const name of NAMES) group.losePower(name, true);
+      expect(group.call(recover(group, 'cab'), 'GET', 'key')).toBe('acknowledged');
+    }
+  });
+});
+
+describe('a disk that hangs', () => {
+  it('makes a master refuse PING and data until the fsync of its log ends', () => {
+    const group = safeGroup(ALWAYS);
+    const end = hang(group, 'a');
+    group.send('a', ['SET', 'key', 'waiting'], () => undefined);
+    group.advance(1500);
+    expect(group.call('a', 'PING')).toBe('PONG');
+    group.advance(1000);
+    for (const command of [['PING'], ['GET', 'key'], ['SET', 'key', 'refused']])
+      expect(String(group.call('a', ...command))).toContain('NOTLEADING');
+    expect(group.info('a')).toMatchObject({ durable_disk_problem: '1', durable_survives_failure: '0' });
+    end();
+    group.untilSafe('a');
+    expect(group.call('a', 'GET', 'key')).toBe('waiting');
+  });
+
+  it('on a replica shows in the INFO of the master, which goes on', () => {
+    const group = safeGroup(ALWAYS);
+    const end = hang(group, 'b');
+    group.call('a', 'SET', 'key', 'value');
+    group.advance(4000);
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    expect(group.info('a')).toMatchObject({ durable_disk_problem: '0', durable_survives_failure: '0' });
+    end();
+    group.untilSafe('a');
+  });
+
+  it('for the file of the group alone does not stop a master that needs no change', () => {
+    const group = safeGroup([]);
+    hang(group, 'a', 'durable-group');
+    group.kill('c');
+    group.restart('c');
+    group.advance(5000);
+    expect(group.call('a', 'PING')).toBe('PONG');
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    expect(group.info('a')).toMatchObject({ durable_disk_problem: '1', durable_survives_failure: '0' });
+  });
+
+  it('makes a restarted master that cannot save its promise refuse PING', () => {
+    const group = safeGroup([]);
+    group.call('a', 'SAVE');
+    group.kill('a');
+    hang(group, 'a', 'durable-group');
+    group.restart('a');
+    group.advance(4000);
+    expect(String(group.call('a', 'PING'))).toContain('NOTLEADING');
+  });
+
+  it('for a second does not stop an election', () => {
+    const group = safeGroup([]);
+    group.kill('a');
+    const { virtualWorld } = group;
+    virtualWorld.scheduleAt(group.nowMs + 1000, null, hang(group, 'c'));
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  });
+
+  it('in the last fsync of a shutdown makes a plain server refuse PING', () => {
+    const group = new Group(NAMES, ['appendonly yes'], false);
+    hang(group, 'a');
+    group.call('a', 'SET', 'key', 'value');
+    group.advance(5000);
+    expect(group.call('a', 'PING')).toBe('PONG');
+    group.processOf('a').signal('SIGTERM');
+    group.advance(5000);
+    expect(String(group.call('a', 'PING'))).toContain('MISCONF');
+  });
+});
