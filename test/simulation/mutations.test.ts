@@ -11,6 +11,7 @@ import { guardMutations } from './guard-mutations.js';
 import type { Mutation } from './mutation.js';
 import { nameMutations } from './name-mutations.js';
 import { mutations } from './mutations.js';
+import { outageMutations } from './outage-mutations.js';
 import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
 import { sessionMutations } from './session-mutations.js';
@@ -30,6 +31,7 @@ function firstBroken({ plan, seeds }: Mutation): string | null {
 const chosen = [
   ...mutations,
   ...durableMutations,
+  ...outageMutations,
   ...electionMutations,
   ...guardMutations,
   ...nameMutations,

@@ -23,12 +23,12 @@ export function checkBestReplica(scene: Scene): void {
     const nowMs = sentinel.nowMs();
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
-      origin: origins.get(scene.world.nameOf(replica.address.host)),
+      origin: origins.get(replica.address.host),
     }));
     const { maxMasterLinkDownMs } = master.eligibilityLimits(nowMs);
     const chosen = candidates.find(({ name }) => name === event.peer.name);
     if (chosen === undefined) return;
-    const groupOrigin = origins.get(scene.world.nameOf(master.address.host));
+    const groupOrigin = origins.get(master.address.host);
     const isBetter = (other: (typeof candidates)[number]): boolean => {
       if (other.origin !== chosen.origin) return other.origin === groupOrigin;
       return other.dataGeneration === chosen.dataGeneration && other.offset > chosen.offset;
@@ -57,17 +57,15 @@ function isAsGood(other: ReplicaFacts, chosen: ReplicaFacts, maxMasterLinkDownMs
   );
 }
 
-/** By name of a server: the initial master whose data the server has. */
+/** By name and by address of a server, also a former address: the initial master whose data the server has. */
 function followOrigins(scene: Scene): ReadonlyMap<string, string> {
   const origins = new Map<string, string>();
-  scene.on('turn', ({ name }, { replication: { role } }) => {
-    if (role === null) {
-      if (!origins.has(name)) origins.set(name, name);
-      return;
-    }
-    if (!role.link.isUp) return;
-    const master = scene.world.nameOf(role.link.host);
-    origins.set(name, origins.get(master) ?? master);
+  scene.on('turn', ({ name, address }, { replication: { role } }) => {
+    if (role === null && !origins.has(name)) origins.set(name, name);
+    if (role?.link.isUp === true)
+      origins.set(name, origins.get(role.link.host) ?? scene.world.nameOf(role.link.host));
+    const origin = origins.get(name);
+    if (origin !== undefined) origins.set(address, origin);
   });
   return origins;
 }

@@ -35,6 +35,7 @@ import { checkStreamPrefix } from './stream-prefix.js';
 import { checkWaitPromise } from './wait-promise.js';
 import { checkWholeSlots } from './whole-slots.js';
 import { checkWritableSuccessor } from './writable-successor.js';
+import { checkAvailability } from './availability.js';
 
 /** @param onLost gets, at the end, the number of acknowledged writes that were lost by design */
 export function installCheckers(scene: Scene, onLost: (count: number) => void): void {
@@ -73,4 +74,5 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkDurableWrites(scene);
   checkLinearizable(scene);
   checkEachCommandOnce(scene);
+  checkAvailability(scene);
 }

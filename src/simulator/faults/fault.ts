@@ -24,6 +24,9 @@ export const SYNCHRONISING = '@synchronising';
 /** A part of the path of the file in which a server keeps the state of its durable group. */
 export const GROUP_FILE = 'durable-group';
 
+/** `torn`: a power failure after which a part of the unsynced data is there. */
+export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
+
 /** Ends a fault. */
 export type Undo = () => void;
 
@@ -38,6 +41,13 @@ export type FaultDetail =
   | { readonly kind: 'power-loss'; readonly target: string; readonly torn: boolean }
   /** Several machines lose power together. */
   | { readonly kind: 'blackout'; readonly targets: readonly string[]; readonly torn: boolean }
+  /** All data servers stop within `spreadMs`, and start again in a random order before the fault's time is over. */
+  | {
+      readonly kind: 'outage';
+      readonly how: OutageCause;
+      readonly spreadMs: number;
+      readonly hitsSentinels: boolean;
+    }
   /** The machine is lost, and an empty one with the same address and configuration takes its place. */
   | { readonly kind: 'replacement'; readonly target: string }
   /** The machine is lost, and one at a new address takes its place: an empty one, or one with the same disk. */
@@ -89,6 +99,8 @@ export type FaultDetail =
       /** Only for paths that contain this text; absent: for all. */
       readonly path?: string;
     }
+  /** No fsync returns on the target's disk. With `path`, only for paths that contain this text. */
+  | { readonly kind: 'disk-hang'; readonly target: string; readonly path?: string }
   /** A replica needs a full synchronisation, and cannot read the snapshots that it has stored. So it loses its dataset. */
   | { readonly kind: 'failed-load'; readonly target: string }
   /** The target's configuration files are mount points, so a rename onto them fails. */

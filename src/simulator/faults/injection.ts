@@ -8,13 +8,14 @@ import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
-import { describeFault, losersOf, type Fault, type Undo } from './fault.js';
+import { describeFault, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
 import { Relocations } from './relocations.js';
 import { Settings } from './settings.js';
 import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
 import { redirectStrayReplicas, releaseFormerMembers } from './stray-replicas.js';
 import { TargetNames } from './target-names.js';
+import { Outages } from './outages.js';
 
 /** Operator actions, which depend on the kind of topology. */
 export interface Operators {
@@ -41,6 +42,7 @@ export class Injection {
   private readonly shutdowns: Shutdowns;
   private readonly relocations: Relocations;
   private readonly settings: Settings;
+  private readonly outages: Outages;
 
   constructor(
     private readonly scene: Scene,
@@ -52,6 +54,7 @@ export class Injection {
     this.shutdowns = new Shutdowns(scene, start);
     this.relocations = new Relocations(scene, master, start);
     this.settings = new Settings(scene);
+    this.outages = new Outages(scene, (member, how) => this.stop(member, how));
   }
 
   /** Schedules all faults, relative to the present time. */
@@ -166,6 +169,8 @@ export class Injection {
         );
         return () => undos.forEach((undo) => undo?.());
       }
+      case 'outage':
+        return this.outages.begin(fault);
       case 'replacement':
         return this.onMember(fault.target, (member) =>
           this.isReplaceable(member) ? this.end(member, () => member.replaceMachine(), 'replacement') : null,
@@ -217,6 +222,10 @@ export class Injection {
         return this.operators.killOtherMasters?.() ?? null;
       case 'disk':
         return this.onMember(fault.target, (member) => this.failDisk(member, fault));
+      case 'disk-hang':
+        return this.onMember(fault.target, ({ name }) =>
+          world.virtualWorld.host(name).disk.faults.hang(fault.path),
+        );
       case 'failed-load':
         return this.onMember(fault.target, (member) => failLoads(this.scene, member));
       case 'mount':
@@ -256,6 +265,12 @@ export class Injection {
     }
   }
 
+  private stop(member: SimulatedMember, how: OutageCause): Undo | null {
+    if (how === 'SIGTERM') return this.shutdowns.begin(member, how);
+    if (how === 'kill') return this.end(member, () => member.kill(), how);
+    return this.end(member, () => member.losePower(how === 'torn'), 'power-loss');
+  }
+
   private end(member: SimulatedMember, endIt: () => void, how: Ending): Undo | null {
     if (!member.isRunning) return null;
     this.scene.emit('ending', member, how);
@@ -291,6 +306,8 @@ export class Injection {
   private dismiss(name: string): void {
     const { losses, isHealed, world } = this.scene;
     if (isHealed || losses?.allows([name]) === false) return;
+    // The guest may have taken the place of a lost member. A group that needs all of its members cannot give it up then.
+    if (losses?.isAnyLost === true && spareReplicas(this.scene, world.member(name)) < 1) return;
     this.scene.emit('ending', world.member(name), 'replacement');
     world.remove(name);
   }

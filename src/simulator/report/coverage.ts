@@ -88,6 +88,8 @@ export function countCoverage(scene: Scene): Coverage {
 
 function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
   scene.on('fault', (fault) => {
+    if (fault.kind === 'outage') count(`outages: ${fault.how}`);
+    if (fault.kind === 'disk-hang') count('hanging disks');
     if (fault.kind === 'relocation') count('machines at new addresses');
     if (fault.kind === 'shared-address') count(`shared addresses: ${fault.by}`);
     if (fault.kind === 'disk') count(fault.path === GROUP_FILE ? 'faults of a group file' : 'disk faults');

@@ -19,10 +19,14 @@ const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
 
 export class DataLosses {
   private readonly lost = new Map<string, SimulatedMember>();
+  /** The servers of a safe outage that are no members again yet. Until they are, the group survives no loss. */
+  private readonly stopped = new Map<string, SimulatedMember>();
   /** Servers whose process may end at any moment, as long as `holds` says so. */
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
   /** Lost servers whose former address is gone. The group may still count the former server. */
   private readonly withGoneAddress = new Set<string>();
+  /** Servers that an outage stops, and whose logs have every write that they have confirmed. */
+  private readonly inSafeOutage = new Set<string>();
   /** By group: the time of its first acknowledged write. */
   private readonly servingSinceMs = new Map<string, number>();
   /** How many servers may be lost at a time. */
@@ -43,14 +47,17 @@ export class DataLosses {
     scene.on('acknowledged', ({ server }) => {
       if (!this.servingSinceMs.has(groupOf(server))) this.servingSinceMs.set(groupOf(server), scene.nowMs);
     });
-    scene.on('ending', (member) => {
-      if (member.kind === 'server') this.add(member);
+    scene.on('ending', (member, how) => {
+      if (member.kind !== 'server') return;
+      if (this.inSafeOutage.delete(member.name) && how !== 'replacement')
+        this.stopped.set(member.name, member);
+      else this.add(member);
     });
   }
 
   get isAnyLost(): boolean {
     this.forgetRecovered();
-    return this.lost.size > 0;
+    return this.lost.size + this.stopped.size > 0;
   }
 
   /** Whether the promise covers the loss of these servers now. */
@@ -60,7 +67,13 @@ export class DataLosses {
       this.isServing || this.scene.dataServers.every(({ member }) => isRecovered(this.scene, member));
     if (!this.hasFormed) return false;
     this.forgetRecovered();
-    const together = new Set([...this.lost.keys(), ...this.endingNames(), ...names]);
+    const together = new Set([
+      ...this.lost.keys(),
+      ...this.stopped.keys(),
+      ...this.inSafeOutage,
+      ...this.endingNames(),
+      ...names,
+    ]);
     return names.every((name) => this.countIn(groupOf(name), together) <= this.tolerance);
   }
 
@@ -70,8 +83,29 @@ export class DataLosses {
     this.lost.set(member.name, member);
     const { tolerance } = this;
     // Plain servers promise nothing. Everything that they lose is to be seen.
-    if (tolerance > 0 && this.countIn(groupOf(member.name), new Set(this.lost.keys())) > tolerance)
+    if (
+      tolerance > 0 &&
+      this.countIn(
+        groupOf(member.name),
+        new Set([...this.lost.keys(), ...this.stopped.keys(), ...this.inSafeOutage]),
+      ) > tolerance
+    )
       this.isPromiseExceeded = true;
+  }
+
+  /** With `appendfsync always` a group keeps its promise although all servers stop, also during an earlier outage. */
+  noteOutage(members: readonly SimulatedMember[]): void {
+    const { topology, faults } = this.scene.plan;
+    this.forgetRecovered();
+    const isLogged = topology.persistence === 'aof-always' && faults.every(({ kind }) => kind !== 'setting');
+    if (!isLogged || this.lost.size > 0 || this.endingNames().length > 0) return;
+    for (const { name, kind, isRunning } of members)
+      if (kind === 'server' && isRunning) this.inSafeOutage.add(name);
+  }
+
+  /** The servers that the outage has not stopped so far keep running. */
+  endOutage(): void {
+    this.inSafeOutage.clear();
   }
 
   /** The server counts as lost until its master says that the group survives one more failure, as the manual requires. */
@@ -104,6 +138,7 @@ export class DataLosses {
   }
 
   private forgetRecovered(): void {
+    for (const [name, member] of this.stopped) if (isRecovered(this.scene, member)) this.stopped.delete(name);
     for (const [name, member] of this.lost) {
       if (!isRecovered(this.scene, member)) continue;
       if (this.withGoneAddress.has(name) && isFragile(this.scene, member)) continue;

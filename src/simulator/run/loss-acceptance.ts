@@ -11,6 +11,7 @@ import type { Durability } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { isLeading } from './leadership.js';
 import type { Scene } from './scene.js';
+import { areAllMembersBack } from './self-recovery.js';
 
 /** The group gets time for so many repairs to recover by itself. */
 const PATIENCE = 4;
@@ -39,6 +40,7 @@ export class LossAcceptance {
     const hasNoMember = !scene.mode.hasAlwaysPromised && !running.some(isMemberOfFormedGroup);
     const isExceeded = this.durability.exceedsPromise || scene.losses?.isPromiseExceeded === true;
     if (!(isExceeded || hasNoMember) || ++this.repairs <= PATIENCE) return null;
+    if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     return running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member.name;
   }

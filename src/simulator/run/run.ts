@@ -114,6 +114,7 @@ class RunSequence {
     if (!this.agree() || !this.write()) return;
     if (!trials.every((trial) => this.survive(trial))) return;
     for (const client of this.clients) client.stop();
+    scene.areClientsStopped = true;
     if (this.agree()) scene.emit('settled');
   }
 

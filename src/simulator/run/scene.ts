@@ -96,6 +96,8 @@ export class Scene extends EventEmitter<SceneEvents> {
   isBuilt = false;
   /** Whether all faults have ended. From then on everything must work. */
   isHealed = false;
+  /** Whether the clients have stopped, so that the members can reach the same offset. */
+  areClientsStopped = false;
 
   constructor(
     readonly world: SimulatedWorld,

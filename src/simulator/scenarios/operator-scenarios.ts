@@ -14,6 +14,8 @@ import { at, clusterScenario, replicationScenario, sentinelScenario, type Scenar
 const KILL_MASTER: FaultDetail = { kind: 'kill', target: ACTIVE_MASTER };
 const CUT_FROM_REPLICAS = at(0, 2000, { kind: 'partition', left: [ACTIVE_MASTER], right: [REPLICAS] });
 
+const DISK_HANGS = at(0, 1000, { kind: 'disk-hang', target: ACTIVE_MASTER });
+
 function durableSentinelScenario(seed: string, faults: readonly Fault[]): Plan {
   return asDurable(sentinelScenario(seed, faults, { downAfterMs: 500, failoverTimeoutMs: 2000 }), 1);
 }
@@ -93,7 +95,46 @@ export function shardMasterCutFromReplicas(seed: string): Plan {
   return { ...asDurable(plan, 1), trials: [CUT_FROM_REPLICAS] };
 }
 
+function logging<Kind extends Plan>(plan: Kind): Kind {
+  return { ...plan, topology: { ...plan.topology, persistence: 'aof-always' } };
+}
+
+export function powerFailsWithReplicasAhead(seed: string): Plan {
+  return logging(
+    durableSentinelScenario(seed, [
+      at(1000, 150, { kind: 'disk-hang', target: 'server-1' }),
+      at(1100, 500, { kind: 'outage', how: 'power-loss', spreadMs: 0, hitsSentinels: true }),
+    ]),
+  );
+}
+
+export function masterDiskHangs(seed: string): Plan {
+  return { ...logging(durableSentinelScenario(seed, [])), trials: [DISK_HANGS] };
+}
+
+export function shardMasterDiskHangs(seed: string): Plan {
+  const plan = clusterScenario(seed, [], { replicas: [1, 1, 1], nodeTimeoutMs: 500 });
+  return { ...logging(plan), trials: [DISK_HANGS] };
+}
+
 export const operatorScenarios: readonly Scenario[] = [
+  {
+    name: 'a durable group loses power while the replicas are ahead of the master',
+    story:
+      'All servers and sentinels start again. A replica has the longest history, and leads without an order.',
+    plan: powerFailsWithReplicasAhead('replicas-ahead'),
+  },
+  {
+    name: 'the disk of a durable master hangs',
+    story: 'The master refuses PING, and the sentinels replace it.',
+    plan: masterDiskHangs('disk-hangs'),
+  },
+  {
+    name: 'the disk of a cluster master hangs',
+    story:
+      'With appendfsync always the master serves no client. It is silent on the bus, and its replica takes over.',
+    plan: shardMasterDiskHangs('shard-disk-hangs'),
+  },
   {
     name: 'a server gets SIGTERM during a background save',
     story:

@@ -14,6 +14,7 @@ import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { modeChanges, settings } from './settings.js';
 import { shutdowns, snapshotRaces } from './shutdowns.js';
+import { hangingDisks, outages } from './outages.js';
 
 const FAMILIES: readonly Family[] = [
   resharding,
@@ -32,6 +33,8 @@ const FAMILIES: readonly Family[] = [
   nameOutages,
   downWhenRefused,
   proxy,
+  outages,
+  hangingDisks,
 ];
 
 export const FAMILY_NAMES: readonly string[] = FAMILIES.map(({ name }) => name);
