@@ -3,7 +3,6 @@ import type { GroupAnswer } from './answer.js';
 import { formatAddress, type MemberAddress } from './group-record.js';
 import type { AskResult, Step } from './steps.js';
 import type { Term } from './term.js';
-import { minOf } from '../../platform/arrays.js';
 import { STALL_MS } from './save-progress.js';
 
 /** Members that have not answered after this time count as unreachable. */
@@ -42,7 +41,7 @@ export class Poll {
   }
 
   get wakeAtMs(): number {
-    return minOf([...this.#awaited.values()]);
+    return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), Infinity);
   }
 
   take(address: MemberAddress, result: AskResult, peerHost?: string): void {
