@@ -123,3 +123,11 @@ test('comments and messages name only pages that exist', () => {
 test('only the README explains when `npx` comes before a command', () => {
   expect(ALL_PAGES.filter((page) => textOf(page).includes('`npx`'))).toEqual(['README.md']);
 });
+
+test('the README repeats the figures of docs/performance.md (`npm run bench:headline -- --write` writes both)', () => {
+  const [repeated, measured] = ['README.md', 'docs/performance.md'].map(
+    (page) => textOf(page).split(/<!-- \/?figures -->/)[1],
+  );
+  expect(measured).toContain(' ms |');
+  expect(repeated).toBe(measured);
+});
