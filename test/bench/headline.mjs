@@ -2,11 +2,13 @@
  * Measures the table of the README: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
  * processes, lets ioredis push numbers to lists at full speed, kills the master, and reads the lists from its successor.
  *
- *   npm run bench:headline -- [--trials 5] [--write]
+ *   npm run bench:headline -- [--seconds 270] [--write]
  *
+ * All rows get as many trials as fit into the time, and at least one.
  * `--write` puts the table into README.md and docs/performance.md. The stock programs are those of `npm run fetch-oracles`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
@@ -16,7 +18,7 @@ import { oracleProgramPath } from '../../scripts/oracles.mjs';
 import { median, platform, readOptions, sum, until, using } from './support/harness.mjs';
 
 const TIMEOUT_MS = 1000;
-const CLIENTS = 8;
+const CLIENTS = 4;
 const COMMANDS_AT_A_TIME = 8;
 /** Far below the defaults of ioredis, so that the pause is that of the servers. */
 const RETRY_MS = 10;
@@ -26,7 +28,7 @@ const LOAD_MS = { least: 500, most: 1500 };
 const TAG = '{b}';
 const PAGES = ['README.md', 'docs/performance.md'];
 
-const options = readOptions({ trials: 5, write: false });
+const options = readOptions({ seconds: 270, write: false });
 
 class Writer {
   acknowledged = [];
@@ -137,15 +139,15 @@ async function stockRow(oracle) {
   return { name: `${name} ${version.split('.', 2).join('.')}`, engine };
 }
 
-function tableOf(rows) {
+function tableOf(rows, load) {
   const lines = rows.map(({ kind, name, trials }) => {
     const total = (field) => sum(trials.map((each) => each[field]));
     const pauseMs = Math.round(median(trials, (each) => each.pauseMs));
     return `| ${kind} | ${name} | ${pauseMs} ms | ${total('lost')} | ${total('twice')} |`;
   });
   return [
-    `The master is killed while ioredis writes at full speed, with a timeout of ${TIMEOUT_MS} ms. The pause is the median of ${options.trials} kills, and the`,
-    'counts are their sums.',
+    `The master is killed while ioredis writes at full speed, with a timeout of ${TIMEOUT_MS} ms. The pause is the median, and the counts`,
+    `are sums. Kills for each row: ${rows[0].trials.length}. Load average of the machine before the run: ${load.toFixed(1)}.`,
     '',
     '| | servers | pause | lost writes | commands run twice |',
     '|---|---|---|---|---|',
@@ -162,14 +164,20 @@ const rows = [
   { ...best, kind: 'Cluster', name: '**Vedette, durable, `down-when-refused`, no election delay**' },
 ].map((row) => ({ ...row, trials: [] }));
 
+const [load] = loadavg();
 // The rows take turns, so that a change of the machine's load meets all of them.
-for (let round = 0; round < options.trials; round++) {
+for (
+  let longestRoundMs = 0;
+  longestRoundMs === 0 || performance.now() + longestRoundMs < options.seconds * 1000;
+) {
+  const begunMs = performance.now();
   for (const row of rows) {
     row.trials.push(await trial(row));
     console.error(row.kind, row.name, JSON.stringify(row.trials.at(-1)));
   }
+  longestRoundMs = Math.max(longestRoundMs, performance.now() - begunMs);
 }
-const table = tableOf(rows);
+const table = tableOf(rows, load);
 console.log(table);
 for (const page of options.write ? PAGES : []) {
   const file = new URL(`../../${page}`, import.meta.url);

@@ -30,12 +30,19 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
   const place = `127.0.0.1 ${master.address.port}`;
   const replica = [...linesOf('server'), `replicaof ${place}`];
   for (let count = 0; count < 2; count++) await pool.start('vedette', replica, { password });
-  await expect.poll(() => master.call('INFO', 'replication'), PATIENTLY).toContain('durable_survives_failure:1');
+  await expect
+    .poll(() => master.call('INFO', 'replication'), PATIENTLY)
+    .toContain('durable_survives_failure:1');
   const sentinelPorts = [await pool.freePort(), await pool.freePort(), await pool.freePort()];
   for (const port of sentinelPorts) {
     const lines = linesOf('sentinel').map((line) => line.replace('10.0.0.1 6379', place));
     const configuration = [`port ${port}`, 'bind 127.0.0.1', ...lines];
-    await pool.start('vedette', [], { role: 'sentinel', address: { host: '127.0.0.1', port }, configuration, password });
+    await pool.start('vedette', [], {
+      role: 'sentinel',
+      address: { host: '127.0.0.1', port },
+      configuration,
+      password,
+    });
   }
   const [proxyPort, pagePort] = [await pool.freePort(), await pool.freePort()];
   const [proxy, watch] = linesOf('proxy and monitor').map((line) =>
