@@ -128,13 +128,7 @@ export class Cluster implements BusHandler {
       this.parts.slotMigrations.check();
     });
     server.clusterUsage = () => this.connectionUsage();
-    this.replication.isHandingOverForShutdown = () => this.parts.handOver.isUnderWay;
-    this.replication.handOverForShutdown = () => {
-      this.handOver((problem) => {
-        if (problem !== null) server.log.warning(`This node shuts down as a master: ${problem}.`);
-        server.shutdown.recheck();
-      });
-    };
+    this.replication.handOverWay = this.parts.handOver;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
     // nodes.conf must not be written before the lock is taken. The start writes it then.
     server.config.follow(ANNOUNCED, () => {
@@ -176,15 +170,6 @@ export class Cluster implements BusHandler {
       }
       done(problem);
     });
-  }
-
-  /**
-   * Before a shutdown: lets a replica take over from this master, so that clients are redirected. Only for members of a
-   * durable group.
-   * @param done gets null when this node is no master any more, else why it still is
-   */
-  handOver(done: (problem: string | null) => void): void {
-    this.parts.handOver.begin(done);
   }
 
   /** Leaves the bus. Messages that wait for the disk are not sent. */

@@ -118,6 +118,6 @@ export class DeadMasters {
     this.ruleOf(former).noteFailover(nowMs);
     // The pause between two votes lets a winner make itself known, which has happened. The node may be master again, and
     // die again, long before that pause ends.
-    former.votedAtMs = 0;
+    former.lastVote = null;
   }
 }

@@ -3,42 +3,54 @@
  * for an election.
  *
  * The master sends the replica the message with which a replica begins a manual failover. The replica then begins one
- * (manual-failover.ts). Redis ignores that message, but a member of a durable group always runs Vedette.
+ * (manual-failover.ts). Stock servers ignore that message, so a stock replica gets the command CLUSTER FAILOVER.
  */
-import type { Timers } from '../platform/platform.js';
-import type { DurableGroup } from '../replication/group/durable-group.js';
+import type { CommandLink } from '../client/command-link.js';
+import { ReplyError } from '../client/reply.js';
+import type { HandOverWay } from '../replication/hand-over/shutdown-hand-over.js';
+import type { ReplicaSession } from '../replication/master/replica-session.js';
+import { openPeerLink } from '../replication/peer-link.js';
 import type { Replication } from '../replication/replication.js';
+import type { Server } from '../server/server.js';
+import type { Bus } from './bus/bus.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import { majorityOf } from './rules/serving-state.js';
+import { MANUAL_FAILOVER_MS } from './rules/voting.js';
 import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';
 import type { WorkScheduler } from './work-scheduler.js';
 
-/** The whole hand-over may last as long as a manual failover. */
-const TIMEOUT_MS = 5000;
 /** A replica that has not begun after this time is passed over. */
 const ANSWER_MS = 500;
+/**
+ * Masters that shut down together have elections in one epoch, and at most one of those is won. So a replica that has begun is
+ * asked again after this time and up to as much more, and then after twice as long.
+ */
+const FIRST_REPEAT_MS = 300;
 
 export interface HandOverParts {
+  readonly server: Server;
   readonly context: NodeContext;
-  readonly group: DurableGroup;
+  readonly bus: Bus;
   readonly replication: Replication;
   readonly messenger: Messenger;
   readonly manualFailover: ManualFailover;
   readonly scheduler: WorkScheduler;
-  readonly timers: Timers;
 }
 
 interface Attempt {
   readonly done: (problem: string | null) => void;
   readonly endMs: number;
   readonly asked: Set<KnownNode>;
-  nextMs: number;
+  readonly links: CommandLink[];
+  askedMs: number;
+  repeatAfterMs: number;
   isOver: boolean;
 }
 
-export class HandOver {
+export class HandOver implements HandOverWay {
   private attempt: Attempt | null = null;
 
   constructor(private readonly parts: HandOverParts) {}
@@ -53,13 +65,19 @@ export class HandOver {
    * the master
    */
   begin(done: (problem: string | null) => void): void {
-    const { context, group, scheduler } = this.parts;
+    const { context, scheduler, server } = this.parts;
     if (!context.view.myself.isMaster) done(null);
-    else if (!group.isEnabled) done('this node is no member of a durable group');
     else if (this.attempt !== null) done('a hand-over is in progress');
     else {
-      const { nowMs } = context;
-      this.attempt = { done, endMs: nowMs + TIMEOUT_MS, asked: new Set(), nextMs: nowMs, isOver: false };
+      this.attempt = {
+        done,
+        endMs: context.nowMs + MANUAL_FAILOVER_MS,
+        asked: new Set(),
+        links: [],
+        askedMs: -Infinity,
+        repeatAfterMs: FIRST_REPEAT_MS + server.platform.random.integer(FIRST_REPEAT_MS),
+        isOver: false,
+      };
       scheduler.wake();
     }
   }
@@ -67,47 +85,86 @@ export class HandOver {
   /** Returns the next deadline. */
   runDue(nowMs: number): number {
     const { attempt } = this;
-    const { context, manualFailover, messenger } = this.parts;
+    const { context, manualFailover, bus } = this.parts;
     if (attempt === null || attempt.isOver) return Infinity;
     if (!context.view.myself.isMaster) return this.end(null);
     if (nowMs >= attempt.endMs) return this.end('no replica has taken over in time');
-    if (manualFailover.isPausing) return attempt.endMs;
-    if (nowMs < attempt.nextMs) return attempt.nextMs;
-    const replica = this.bestReplica(attempt.asked);
+    if (!this.hasVoters) return this.end('too few masters are left to vote');
+    const { successor } = manualFailover;
+    const hasBegun = successor !== null && bus.isConnectedTo(successor);
+    const dueMs = attempt.askedMs + (hasBegun ? attempt.repeatAfterMs : ANSWER_MS);
+    if (nowMs < dueMs) return Math.min(dueMs, attempt.endMs);
+    const replica = hasBegun ? successor : this.bestReplica(attempt.asked);
     if (replica === null) return this.end('no replica can take over');
+    // An operator may have begun the failover.
+    if (!hasBegun || attempt.askedMs !== -Infinity) this.ask(replica, attempt);
+    if (hasBegun) attempt.repeatAfterMs *= 2;
+    attempt.askedMs = nowMs;
+    return nowMs + Math.min(ANSWER_MS, attempt.repeatAfterMs);
+  }
+
+  private ask(replica: KnownNode, attempt: Attempt): void {
+    const { server, context, messenger } = this.parts;
     context.log.notice(`Asking replica ${replica.id} to take over before this node shuts down.`);
     attempt.asked.add(replica);
-    attempt.nextMs = nowMs + ANSWER_MS;
-    messenger.startManualFailover(replica);
-    return attempt.nextMs;
+    if ((this.sessionOf(replica)?.kind ?? 'any') === 'any') {
+      messenger.startManualFailover(replica);
+      return;
+    }
+    const address = { host: replica.host, port: replicationPortOf(replica, context.view) };
+    const link = openPeerLink(server, address, () => undefined);
+    attempt.links.push(link);
+    link.send(['CLUSTER', 'FAILOVER'], (reply) => {
+      if (reply instanceof ReplyError) context.log.warning(`Replica ${replica.id} refuses: ${reply.message}`);
+    });
   }
 
   private end(problem: string | null): number {
     const { attempt } = this;
     if (attempt === null) return Infinity;
     attempt.isOver = true;
+    for (const link of attempt.links) link.close();
     // The replies to clients that were waiting are written at the end of this turn.
-    this.parts.timers.after(0, () => {
+    this.parts.server.platform.timers.after(0, () => {
+      this.parts.server.beginTurn();
       this.attempt = null;
       attempt.done(problem);
     });
     return Infinity;
   }
 
-  /** The connected member with the most data among the working replicas. */
+  /** False when the whole cluster is being stopped, so that no master waits for an election that cannot be won. */
+  private get hasVoters(): boolean {
+    const { context, bus } = this.parts;
+    const { view } = context;
+    let voters = 0;
+    for (const node of view.nodes) {
+      const isThere = node === view.myself || bus.isConnectedTo(node);
+      if (isThere && node.isMaster && node.slots.size > 0) voters++;
+    }
+    return voters >= majorityOf(view.size);
+  }
+
+  /** The replica with the most data among the working ones. In a durable shard it must be a member. */
   private bestReplica(asked: ReadonlySet<KnownNode>): KnownNode | null {
-    const { context, group, replication } = this.parts;
+    const { context, replication } = this.parts;
+    const { group } = replication;
     const members = group.record?.members ?? [];
     let best: KnownNode | null = null;
     let bestOffset = -1;
     for (const node of context.view.myself.replicas) {
-      const session = replication.replicas.find(node.host, replicationPortOf(node, context.view));
+      const session = this.sessionOf(node);
       if (asked.has(node) || !node.isUsable || node.neverFailsOver || session?.isOnline !== true) continue;
-      const isMember = members.some(({ id }) => id === session.memberId);
-      if (!isMember || session.ackOffset <= bestOffset) continue;
+      const isOutsider = group.isEnabled && !members.some(({ id }) => id === session.memberId);
+      if (isOutsider || session.ackOffset <= bestOffset) continue;
       best = node;
       bestOffset = session.ackOffset;
     }
     return best;
+  }
+
+  private sessionOf(replica: KnownNode): ReplicaSession | null {
+    const { context, replication } = this.parts;
+    return replication.replicas.find(replica.host, replicationPortOf(replica, context.view));
   }
 }

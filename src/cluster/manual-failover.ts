@@ -4,9 +4,9 @@
  * Without FORCE the master pauses writes and tells its offset. The replica reaches that offset, then starts an
  * election. So no write is lost, and the master need not have failed.
  */
-import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Replication } from '../replication/replication.js';
 import type { Pause } from '../server/dispatch/pause.js';
+import type { Shutdown } from '../server/shutdown.js';
 import type { BusLink } from './bus/link.js';
 import type { MessageHeader } from './bus/message.js';
 import type { ManualFailoverKind } from './cluster-actions.js';
@@ -15,11 +15,11 @@ import { describeNode } from './events.js';
 import type { Lineage } from './lineage.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import { MANUAL_FAILOVER_MS } from './rules/voting.js';
 import type { KnownNode } from './view/node.js';
 
-/** Redis's CLUSTER_MF_TIMEOUT. The pause of writes may last twice as long, in case the replica wins late. */
-const TIMEOUT_MS = 5000;
-const PAUSE_MS = 2 * TIMEOUT_MS;
+/** The pause of writes may last twice as long as the failover, in case the replica wins late. */
+const PAUSE_MS = 2 * MANUAL_FAILOVER_MS;
 /** For how long CLUSTER INFO tells why the failover was refused. */
 const REFUSAL_SHOWN_MS = 60_000;
 /** How often a paused master sends its offset to the replica. */
@@ -49,7 +49,7 @@ export interface ManualFailoverParts {
   readonly replication: Replication;
   readonly pause: Pause;
   readonly election: ElectionAttempt;
-  readonly group: DurableGroup;
+  readonly shutdown: Pick<Shutdown, 'isInProgress'>;
 }
 
 export class ManualFailover {
@@ -79,9 +79,9 @@ export class ManualFailover {
     return this.state.kind === 'refused';
   }
 
-  /** On the master: a replica is taking over. */
-  get isPausing(): boolean {
-    return this.state.kind === 'pausing';
+  /** On the master: the replica that is taking over; null without one. */
+  get successor(): KnownNode | null {
+    return this.state.kind === 'pausing' ? this.state.replica : null;
   }
 
   /** Begins on the replica. Votes of earlier elections do not count. */
@@ -90,7 +90,9 @@ export class ManualFailover {
     const { nowMs, view, log } = context;
     this.reset();
     election.reset();
-    const endMs = nowMs + TIMEOUT_MS;
+    // The others may not know yet whose replica this node is, and would ignore its requests.
+    messenger.broadcastPong();
+    const endMs = nowMs + MANUAL_FAILOVER_MS;
     if (kind !== 'coordinated') {
       const isTakeover = kind === 'takeover';
       log.notice(
@@ -104,14 +106,12 @@ export class ManualFailover {
     if (view.myself.master !== null) messenger.startManualFailover(view.myself.master);
   }
 
-  /**
-   * A replica asks this master to pause writes. Or this replica's master asks it to take over, which only masters of
-   * durable groups do.
-   */
+  /** A replica asks this master to pause writes. Or this replica's master asks it to take over (hand-over.ts). */
   handleRequest(replica: KnownNode, link: BusLink): void {
-    const { context, messenger, pause, group } = this.parts;
+    const { context, messenger, pause, shutdown } = this.parts;
     const { view, nowMs, log } = context;
-    if (replica === view.myself.master && group.isEnabled) {
+    if (replica === view.myself.master) {
+      if (shutdown.isInProgress) return;
       log.notice('My master is shutting down and asks me to take over.');
       this.begin('coordinated');
       return;
@@ -124,7 +124,7 @@ export class ManualFailover {
     this.reset();
     this.state = {
       kind: 'pausing',
-      endMs: nowMs + TIMEOUT_MS,
+      endMs: nowMs + MANUAL_FAILOVER_MS,
       replica,
       nextOffsetMs: nowMs + OFFSET_INTERVAL_MS,
     };

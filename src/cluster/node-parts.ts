@@ -75,7 +75,7 @@ export interface NodeParts {
 export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const { server, replication, persistence, context, bus, scheduler, isNew } = foundation;
   const { platform, keyspace, slotDeletion, pubsub, pause } = server;
-  const { random, timers } = platform;
+  const { random } = platform;
   const { group } = replication;
   const events = new FailoverEventPublisher(context.view, context.log, pubsub, platform.clock);
   const lineage = new Lineage(context, replication, keyspace);
@@ -109,7 +109,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     replication,
     pause,
     election,
-    group,
+    shutdown: server.shutdown,
   });
   const role = new OwnRole({
     context,
@@ -161,15 +161,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     ),
     placement: new Placement(context, messenger, lineage),
   });
-  const handOver = new HandOver({
-    context,
-    group,
-    replication,
-    messenger,
-    manualFailover,
-    scheduler,
-    timers,
-  });
+  const handOver = new HandOver({ server, context, bus, replication, messenger, manualFailover, scheduler });
   const receiver = new Receiver({
     context,
     bus,

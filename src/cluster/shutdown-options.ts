@@ -1,17 +1,12 @@
-/** Valkey's options SAFE and FAILOVER of a shutdown, which concern a master that still has slots at the end. */
+/** Valkey's option SAFE of a shutdown, which concerns a master that still has slots at the end. */
 import type { Logger } from '../log/logger.js';
 import type { ShutdownParticipant } from '../server/shutdown.js';
 import type { ClusterView } from './view/cluster-view.js';
 
 export function slotOwnerAtShutdown(view: ClusterView, log: Logger): ShutdownParticipant {
   return {
-    finish({ safe = false, failover = false }, done) {
+    finish({ safe = false }, done) {
       const ownsSlots = view.myself.isMaster && view.myself.slots.size > 0;
-      if (ownsSlots && failover) {
-        log.warning(
-          'No replica has taken over. Only the master of a durable shard hands over at a shutdown.',
-        );
-      }
       if (ownsSlots && safe) log.warning('The shutdown is not safe, because this master has slots.');
       done(!(ownsSlots && safe));
     },

@@ -38,8 +38,8 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
  * all nodes get it through the cluster bus. The log does not keep it.
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
-  const { pubsub, cluster, propagation } = client.server;
-  if (cluster === null && client.propagates)
+  const { pubsub, cluster, propagation, pause } = client.server;
+  if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
   const channel = request.text(1);

@@ -31,10 +31,6 @@ function shutdown(client: Client, request: Request): void {
     else reply.error('ERR No shutdown in progress.');
     return;
   }
-  if (asked.failover === true && !server.config.values['cluster-enabled']) {
-    reply.error('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
-    return;
-  }
   if (server.suspension.isActive) {
     if (asked.save !== 'nosave') {
       reply.error(server.suspension.busyText);

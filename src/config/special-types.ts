@@ -269,8 +269,6 @@ export function shutdownOptions(traits: Traits = {}): Directive<readonly Shutdow
   return {
     ...traits,
     defaultValue: [],
-    // The master of a durable group hands over by `shutdown-hand-over`, and other masters cannot.
-    ineffectivePart: (words) => (words.includes('failover') ? 'failover' : ''),
     type: {
       severalWords: true,
       parse,

@@ -34,7 +34,7 @@ export interface ElectionFacts {
   readonly otherFailures: number;
   /** The servers themselves refuse a promotion that would lose an acknowledged write. */
   readonly isDurable: boolean;
-  /** A replica leads the durable group already. Its configuration needs an epoch, whatever the master's state is. */
+  /** A replica is the master already. Its configuration needs an epoch, whatever the master's state is. */
   readonly hasSuccessor: boolean;
   /** The number of replicas that could be promoted now, and the reasons against the others. */
   readonly eligibleReplicas: number;

@@ -11,7 +11,7 @@ export type Succession =
   | 'lossy-promotion'
   /** The living master is ordered to hand over. */
   | 'hand-over'
-  /** A replica leads the durable group already, and only the configuration is missing. */
+  /** A replica is the master already, and only the configuration is missing. */
   | 'adoption';
 
 /** A replica as its INFO replies describe it. */
@@ -35,7 +35,7 @@ export interface LeadershipFacts {
   readonly reconfigurationTimeoutMs: number;
   /** The failure of a durable group's master is agreed upon, so it cannot hand over. */
   readonly isMasterLost: boolean;
-  /** The replica that leads the durable group already; null if there is none. */
+  /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;
   /** How many replicas may synchronise with the new master at a time; at least one always may. */
   readonly parallelSyncs: number;

@@ -80,6 +80,8 @@ export class Leadership {
   /** Replicas of a durable group have been ordered to follow the new master, and it has saved its role. */
   #hasGathered = false;
   #isRoleSaved = false;
+  /** The servers of a plain group have exchanged their roles without this sentinel. */
+  #isAdopted = false;
   #stage: Stage;
   readonly #reconfigurations = new Reconfigurations();
 
@@ -194,7 +196,7 @@ export class Leadership {
           entered('reconfiguring', stage.replica),
           { do: 'advertise', replica: stage.replica },
         );
-        if (this.#succession === 'hand-over')
+        if (this.#succession === 'hand-over' || this.#isAdopted)
           actions.push({ do: 'complete-hand-over', replica: stage.replica });
         return;
       case 'configuration-not-recorded':
@@ -254,6 +256,7 @@ export class Leadership {
     const limits = this.#limits(nowMs, facts);
     if (successor !== undefined && (successor.infoAgeMs ?? Infinity) <= limits.maxInfoAgeMs) {
       actions.push({ do: 'report', occurrence: { kind: 'replica-chosen', replica: successor.name } });
+      this.#isAdopted = !facts.limits.membersOnly;
       this.#record(successor.name, nowMs, actions);
       return;
     }

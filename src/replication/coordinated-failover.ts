@@ -22,6 +22,13 @@ export interface FailoverOptions {
   readonly force: boolean;
   /** 0 means no timeout. */
   readonly timeoutMs: number;
+  /** Set for the hand-over before a shutdown. */
+  readonly shutdown?: {
+    /** Whether this replica has all writes and becomes the target. */
+    readonly choose: (session: ReplicaSession) => boolean;
+    /** Gets null after the hand-over, or the reason for its abort. */
+    readonly onEnd: (problem: string | null) => void;
+  };
 }
 
 /** Carries out the changes of role. */
@@ -52,14 +59,16 @@ const STATE_NAMES = {
 
 /**
  * The time that the new master of a durable group has for its reply. Giving up is safe there, because the old master
- * campaigns before it leads again. A plain master waits for FAILOVER ABORT, as in Redis.
+ * campaigns before it leads again. So it is before a shutdown, where the old master takes no write again. Otherwise a plain
+ * master waits for FAILOVER ABORT, as in Redis.
  */
-const DURABLE_HAND_OVER_MS = 5000;
+const REPLY_TIMEOUT_MS = 5000;
 
 const NONE: FailoverState = { kind: 'none' };
 
 export class CoordinatedFailover {
   private state: FailoverState = NONE;
+  private shutdown: FailoverOptions['shutdown'];
 
   constructor(
     private readonly server: Server,
@@ -87,6 +96,7 @@ export class CoordinatedFailover {
     const timer =
       timeoutMs === 0 ? null : this.server.platform.timers.after(timeoutMs, () => this.onTimeout());
     this.state = { kind: 'waiting', options, timer };
+    this.shutdown = options.shutdown;
     this.server.pause.begin('failover', Infinity, true);
   }
 
@@ -98,7 +108,7 @@ export class CoordinatedFailover {
     const whom = target === null ? 'any replica' : `${target.host}:${target.port}`;
     this.server.log.notice(`FAILOVER to ${whom} aborted: ${reason}`);
     if (state.kind === 'handing-over') this.role.promote();
-    this.clear();
+    this.clear(reason);
   }
 
   /** Checks whether a replica has acknowledged all writes. Called after acknowledgements and once per second. */
@@ -107,7 +117,7 @@ export class CoordinatedFailover {
     const { target } = this.state.options;
     const { offset } = this.role;
     for (const session of this.replicas.all()) {
-      if (session.ackOffset !== offset) continue;
+      if (!(this.shutdown?.choose(session) ?? session.ackOffset === offset)) continue;
       const found = this.role.addressOf(session);
       if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
       this.server.log.notice(`Failover target ${found.host}:${found.port} is synced, failing over.`);
@@ -126,7 +136,7 @@ export class CoordinatedFailover {
       const { target } = this.state;
       this.cancelTimer();
       this.state = { kind: 'announcing' };
-      this.role.whenAnnounced(target, () => this.clear());
+      this.role.whenAnnounced(target, () => this.clear(null));
     } else this.abort('Failover target rejected psync request');
     return accepted;
   }
@@ -155,7 +165,8 @@ export class CoordinatedFailover {
       this.abort('Failover target did not reply in time');
     };
     const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
-    const timer = isDurable ? platform.timers.after(DURABLE_HAND_OVER_MS, giveUp) : null;
+    const timer =
+      isDurable || this.shutdown !== undefined ? platform.timers.after(REPLY_TIMEOUT_MS, giveUp) : null;
     this.state = { kind: 'handing-over', target, timer };
     this.role.follow(target);
   }
@@ -164,9 +175,12 @@ export class CoordinatedFailover {
     if ('timer' in this.state) this.state.timer?.cancel();
   }
 
-  private clear(): void {
+  private clear(problem: string | null): void {
+    const { shutdown } = this;
     this.cancelTimer();
     this.state = NONE;
+    this.shutdown = undefined;
     this.server.pause.end('failover');
+    shutdown?.onEnd(problem);
   }
 }

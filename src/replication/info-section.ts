@@ -6,7 +6,6 @@ import { NO_REPLICATION_ID } from './identity.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';
-import type { DatasetDefect } from './server-role.js';
 
 const LONGEST_REASON = 400;
 
@@ -19,7 +18,7 @@ export function replicationSection(server: Server, replication: Replication): In
     write: (info) => {
       const { role } = replication;
       info.field('role', role === null ? 'master' : 'slave');
-      if (role !== null) writeReplicaFields(info, server, role, replication.datasetDefect);
+      if (role !== null) writeReplicaFields(info, server, role, replication);
       // Sentinels replace a master that its replicas refuse.
       if (role !== null && replication.guard.isOn) {
         info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
@@ -38,7 +37,7 @@ function writeReplicaFields(
   info: InfoWriter,
   server: Server,
   role: ReplicaRole,
-  defect: DatasetDefect | null,
+  { datasetDefect: defect, priority }: Replication,
 ): void {
   const { link, offsets, progress } = role;
   const nowMs = server.steadyNowMs;
@@ -68,8 +67,7 @@ function writeReplicaFields(
   }
   if (defect !== null) info.field('replica_dataset', defect);
   const { values } = server.config;
-  // No sentinel promotes a replica with priority 0, those of Redis included.
-  info.field('slave_priority', defect === null ? values['replica-priority'] : 0);
+  info.field('slave_priority', priority);
   info.field('slave_read_only', values['replica-read-only']);
   info.field('replica_announced', values['replica-announced']);
 }

@@ -26,9 +26,10 @@ import {
 import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DurableGroup } from './group/durable-group.js';
-import { Announcement } from './group/announcement.js';
+import { Announcement, announceChange } from './hand-over/announcement.js';
 import { saveRole } from './group/saved-role.js';
-import { shutdownHandOver } from './group/shutdown-hand-over.js';
+import { GroupHandOver } from './hand-over/group-hand-over.js';
+import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-over.js';
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { DatasetOrigins } from './master/dataset-origin.js';
 import { FullSync } from './master/full-sync.js';
@@ -61,6 +62,9 @@ export class Replication {
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
   readonly failover: CoordinatedFailover;
+  readonly groupHandOver: GroupHandOver;
+  /** How this server hands over before a shutdown. A cluster node sets its own way. */
+  handOverWay: HandOverWay;
   readonly sync: SyncService;
   readonly turnEnd: TurnEndWork;
   readonly group: DurableGroup;
@@ -122,7 +126,12 @@ export class Replication {
     });
     persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
     persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
-    this.failover = new CoordinatedFailover(server, this.replicas, this.roleChanger());
+    const announcement = new Announcement(server);
+    server.closeListeners.push(() => announcement.cancel());
+    const roleChanger = this.roleChanger(announcement);
+    this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
+    this.groupHandOver = this.createHandOver(announcement, roleChanger);
+    this.handOverWay = this.groupHandOver;
     this.fullSync = new FullSync({
       server,
       history: this.history,
@@ -177,6 +186,11 @@ export class Replication {
     return this.ownRole.datasetDefect;
   }
 
+  /** `replica-priority`, or 0 with a defect. No sentinel promotes a replica with priority 0, those of Redis included. */
+  get priority(): number {
+    return this.datasetDefect === null ? this.server.config.values['replica-priority'] : 0;
+  }
+
   /** The age of a replica's dataset; see {@link ServerRole.dataAgeMs}. */
   get dataAgeMs(): number | null {
     return this.ownRole.dataAgeMs;
@@ -204,14 +218,6 @@ export class Replication {
     this.turnEnd.noteProgress();
   }
 
-  /** Cluster mode hands over by an election instead. */
-  handOverForShutdown: () => void = () => {
-    const timeoutMs = this.server.config.values['shutdown-timeout'] * 1000;
-    this.beginFailover({ target: null, force: false, timeoutMs });
-  };
-
-  isHandingOverForShutdown: () => boolean = () => this.failover.isActive;
-
   /** Frees the backlog. The stream is then not kept until the next full resynchronisation. */
   endBacklog(): void {
     this.history.endBacklog();
@@ -236,6 +242,7 @@ export class Replication {
     this.role?.close();
     this.fullSync.close();
     this.failover.close();
+    this.groupHandOver.close();
     this.acknowledged.close();
     this.group.close();
   }
@@ -288,10 +295,28 @@ export class Replication {
     });
   }
 
-  private roleChanger(): RoleChanger {
+  private createHandOver(announcement: Announcement, roleChanger: RoleChanger): GroupHandOver {
+    const { server, history, replicas, failover } = this;
+    return new GroupHandOver({
+      server,
+      history,
+      replicas,
+      failover,
+      announcement,
+      isMaster: () => this.role === null,
+      isDurable: () => this.group.isEnabled,
+      addressOf: (session) => roleChanger.addressOf(session),
+      stepDown: (master) => {
+        this.follow(master);
+        saveRole(server);
+        this.ownRole.formerClients.refuseWaiting();
+      },
+      noteProgress: () => this.turnEnd.noteProgress(),
+    });
+  }
+
+  private roleChanger(announcement: Announcement): RoleChanger {
     const { history, server } = this;
-    const announcement = new Announcement(server.pubsub, server.platform.timers);
-    server.closeListeners.push(() => announcement.cancel());
     return {
       get offset() {
         return history.offset;
@@ -310,13 +335,18 @@ export class Replication {
         saveRole(server);
       },
       whenAnnounced: (master, then) => {
-        saveRole(server);
+        // The members of a durable group tell the sentinels themselves.
+        if (this.group.isEnabled) saveRole(server);
+        else announceChange(server.pubsub);
+        const holdsClients = this.group.isEnabled || server.shutdown.isInProgress;
         const finish = (): void => {
-          if (this.group.isEnabled) this.ownRole.formerClients.refuseWaiting();
+          // Writing the file blocks this server, so it comes after the sentinels' questions.
+          if (!this.group.isEnabled) saveRole(server);
+          if (holdsClients) this.ownRole.formerClients.refuseWaiting();
           then();
           this.turnEnd.noteProgress();
         };
-        if (this.group.isEnabled) announcement.waitFor(master, finish);
+        if (holdsClients) announcement.waitFor(master, finish);
         else finish();
       },
     };
@@ -349,9 +379,14 @@ export class Replication {
     });
     server.shutdown.addParticipant(
       shutdownHandOver(server, {
-        isPossible: () => this.group.canHandOver,
-        isUnderWay: () => this.isHandingOverForShutdown(),
-        begin: () => this.handOverForShutdown(),
+        way: () => this.handOverWay,
+        isMaster: () => this.role === null,
+        isDurable: () => this.group.isEnabled,
+        isPossible: () =>
+          this.group.isEnabled
+            ? this.group.canHandOver
+            : this.role === null && this.replicas.list.some(({ isOnline }) => isOnline),
+        onEnd: () => this.turnEnd.noteProgress(),
       }),
     );
     server.shutdown.addParticipant(

@@ -71,8 +71,9 @@ export class RoleEffects {
   unblockClients(): void {
     const { server } = this;
     for (const client of [...server.clients.all()]) {
-      // A candidate that waits for the answer of this server still gets it.
-      if (client.blocked === null || client.command?.name === 'replconf') continue;
+      // A candidate that waits for the answer of this server still gets it, and a shutdown goes on.
+      const name = client.command?.name;
+      if (client.blocked === null || name === 'replconf' || name === 'shutdown') continue;
       server.blocking.unblock(client, UNBLOCKED);
       client.closeAfterReply = true;
       client.scheduleFlush();

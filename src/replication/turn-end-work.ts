@@ -74,6 +74,7 @@ export class TurnEndWork {
     if (!this.hasProgress) return;
     this.hasProgress = false;
     this.replication.waiters.onProgress();
+    this.replication.groupHandOver.onProgress();
     this.replication.failover.onProgress();
     this.server.shutdown.recheck();
   };

@@ -8,11 +8,9 @@ import { parseEpoch, type Epoch } from '../failover/epoch.js';
 import { toNodeId, type NodeId } from '../failover/identity.js';
 import { parsePort } from './instances/address.js';
 
-export const HELLO_CHANNEL = '__sentinel__:hello';
-
 /**
- * The message of a server in a durable group when it becomes master, or is about to stop being it. It is published on the
- * same channel, and stock sentinels ignore it.
+ * The message of a server in a durable group when it becomes master, or is about to stop being it, and of any
+ * master that has handed over. It is published on the channel of hellos, and stock sentinels ignore it.
  */
 export const GROUP_CHANGED = 'durable-group-changed';
 

@@ -3,7 +3,8 @@
  * configuration with the greatest epoch.
  */
 import { NO_EPOCH } from '../failover/epoch.js';
-import { formatHello, HELLO_CHANNEL, parseHello, type Hello } from './hello.js';
+import { HELLO_CHANNEL } from '../server/hello-channel.js';
+import { formatHello, parseHello, type Hello } from './hello.js';
 import {
   addressOf,
   announcedHost,

@@ -106,21 +106,18 @@ export class PubSub {
     return receivers;
   }
 
-  /** False if no message on an ordinary channel would reach anyone. */
+  /** False if no message on an ordinary channel would reach a client. Such a message need not be published. */
   get hasListeners(): boolean {
-    return this.channels.size > 0 || this.patterns.size > 0 || this.observers.size > 0;
+    return this.channels.size > 0 || this.patterns.size > 0;
   }
 
   countSubscribers(channel: string): number {
     return this.channels.get(channel)?.size ?? 0;
   }
 
-  /** Calls a part of this server for each message to a channel, until the returned function is called. */
-  observe(channel: string, observer: (message: string) => void): () => void {
+  /** Calls a part of this server for each message to a channel. */
+  observe(channel: string, observer: (message: string) => void): void {
     this.observers.set(channel, observer);
-    return () => {
-      if (this.observers.get(channel) === observer) this.observers.delete(channel);
-    };
   }
 
   publishToShard(channel: string, message: string): number {

@@ -19,7 +19,7 @@ export interface ShutdownOptions {
   readonly force: boolean;
   /** A master of a cluster does not exit while it has slots. */
   readonly safe?: boolean;
-  /** The operator expects that a replica takes over first. */
+  /** A master lets a replica take over first. */
   readonly failover?: boolean;
 }
 
@@ -33,9 +33,9 @@ export function shutdownOptionsOf(words: readonly ShutdownOption[]): ShutdownOpt
 /** A part of the server that takes part in its shutdown. Each part writes its own log lines. */
 export interface ShutdownParticipant {
   /** Whether the server can exit without loss of data. Called at the start, and again by {@link Shutdown.recheck}. */
-  isReady?(): boolean;
+  isReady?(options: ShutdownOptions): boolean;
   /** Called when the wait begins, so that the part can finish sooner. */
-  waitingStarted?(): void;
+  waitingStarted?(options: ShutdownOptions): void;
   /** Called after the wait, to log its result before the final work. */
   report?(options: ShutdownOptions): void;
   /** Does the final work. It calls back with false if the server should not exit. */
@@ -126,7 +126,7 @@ export class Shutdown {
     log.notice('User requested shutdown...');
     const options: ShutdownOptions = this.context.mustNotSave() ? { ...asked, save: 'nosave' } : asked;
     const timeoutMs = this.context.timeoutMs();
-    const waits = !options.now && timeoutMs > 0 && !this.isReady();
+    const waits = !options.now && timeoutMs > 0 && !this.isReady(options);
     this.running = {
       options,
       deadlineMs: nowMs() + (waits ? timeoutMs : 0),
@@ -138,14 +138,14 @@ export class Shutdown {
       this.finish();
       return;
     }
-    for (const participant of this.participants) participant.waitingStarted?.();
+    for (const participant of this.participants) participant.waitingStarted?.(options);
     pause.begin('shutdown', Infinity, true);
     log.notice('Waiting for replicas before shutting down.');
   }
 
   /** Called when a part may have become ready. */
   recheck(): void {
-    if (this.running !== null && !this.running.finishing && this.isReady()) this.finish();
+    if (this.running !== null && !this.running.finishing && this.isReady(this.running.options)) this.finish();
   }
 
   /** SHUTDOWN ABORT. False if there is no shutdown or if the final work has begun. */
@@ -161,8 +161,8 @@ export class Shutdown {
     return true;
   }
 
-  private isReady(): boolean {
-    return this.participants.every((participant) => participant.isReady?.() ?? true);
+  private isReady(options: ShutdownOptions): boolean {
+    return this.participants.every((participant) => participant.isReady?.(options) ?? true);
   }
 
   private finish(): void {

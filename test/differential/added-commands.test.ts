@@ -75,9 +75,7 @@ describe('this server and valkey9', () => {
     for (const subcommand of ['list', 'kill']) {
       await expectSameReplies(filters.replace(/(^|[;\n])\s*/g, `$1client ${subcommand} `));
     }
-    await expectSameReplies(
-      'client capa; client capa foo; bgsave cancel; bgsave schedule cancel; shutdown failover',
-    );
+    await expectSameReplies('client capa; client capa foo; bgsave cancel; bgsave schedule cancel');
   });
 
   test('redirect the same commands from a replica', async () => {

@@ -8,6 +8,9 @@ import type { KnownNode } from '../view/node.js';
 import { VOTE_SUBJECT, type ClusterView } from '../view/cluster-view.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 
+/** A manual failover ends after this time, won or not. (Redis: CLUSTER_MF_TIMEOUT) */
+export const MANUAL_FAILOVER_MS = 5000;
+
 export interface VoteRequest {
   readonly candidate: KnownNode;
   readonly epoch: Epoch;
@@ -61,9 +64,8 @@ export function decideVote(
   if (candidate.isMaster) return { why: 'candidate-is-master' };
   if (master === null) return { why: 'unknown-master' };
   if (master.health !== 'failed' && !request.isForced) return { why: 'master-is-up' };
-  const waitMs = master.votedAtMs + 2 * nodeTimeoutMs - nowMs;
-  const asksAgain = request.mayAskAgain && master.votedFor === candidate;
-  if (master.votedAtMs !== 0 && waitMs > 0 && !asksAgain) return { why: 'voted-lately', forMs: waitMs };
+  const waitMs = waitAfterVoteMs(master, request, nowMs, nodeTimeoutMs);
+  if (waitMs > 0) return { why: 'voted-lately', forMs: waitMs };
   const claimed = new SlotSet(request.slots).difference(view.unclaimed);
   for (const [owner, { first: slot }] of view.byOwner(claimed)) {
     if (owner !== null && slot !== null && owner.configEpoch > request.configEpoch) {
@@ -73,9 +75,23 @@ export function decideVote(
   if (!view.ledger.request(VOTE_SUBJECT, epoch, candidate.id).granted) {
     return { why: 'already-voted', epoch: view.lastVoteEpoch };
   }
-  master.votedAtMs = nowMs;
-  master.votedFor = candidate;
+  master.lastVote = { candidate, epoch, atMs: nowMs };
   return null;
+}
+
+/** The winner of an election gets time to make itself known, before another replica of that master gets a vote. */
+function waitAfterVoteMs(
+  master: KnownNode,
+  request: VoteRequest,
+  nowMs: number,
+  nodeTimeoutMs: number,
+): number {
+  const { lastVote } = master;
+  // A master with a later epoch has won its slots back, so that election is over.
+  if (lastVote === null || master.configEpoch > lastVote.epoch) return 0;
+  const { candidate, isForced, mayAskAgain } = request;
+  if (lastVote.candidate === candidate && (mayAskAgain || isForced)) return 0;
+  return lastVote.atMs + Math.min(2 * nodeTimeoutMs, isForced ? MANUAL_FAILOVER_MS : Infinity) - nowMs;
 }
 
 /** The text of Redis's log line; null: Redis logs nothing. */

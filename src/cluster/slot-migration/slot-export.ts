@@ -354,7 +354,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     const { view } = context;
     const { target, stream } = this;
     if (!view.myself.isMaster) return 'this node is not a master any more';
-    if (manualFailover.isPausing) return 'a replica is taking over from this node';
+    if (manualFailover.successor !== null) return 'a replica is taking over from this node';
     if (view.find(target.id) !== target || !target.isMaster) return 'the target is not a master any more';
     if (target.health === 'failed') return 'the target has failed';
     if (stream?.isBroken === true) return 'the dataset was emptied or replaced';

@@ -82,10 +82,8 @@ export class KnownNode {
   pongReceivedMs = 0;
   dataReceivedMs = 0;
   failedAtMs = 0;
-  /** When this node last voted for a replica of this master. */
-  votedAtMs = 0;
-  /** That replica; null: never. */
-  votedFor: KnownNode | null = null;
+  /** This node's last vote for a replica of this master; null: none. */
+  lastVote: { readonly candidate: KnownNode; readonly epoch: Epoch; readonly atMs: number } | null = null;
   /** Since when this master has been without a working replica. */
   orphanedAtMs = 0;
 

@@ -86,6 +86,10 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
       else reply.simple(`ORIGIN ${replication.origins.textFor(client, options, args[i + 1])}`);
       return;
     }
+    if (option === 'replica-priority') {
+      reply.integer(replication.priority);
+      return;
+    }
     if (option === 'prepare') {
       answerCandidate(replication.group, client, args[i + 1]);
       return;
@@ -224,6 +228,10 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
     // Behind a sidecar the address of a replica may lead to this server itself, which then gets its own request.
     if (replication.failover.isActive) {
       reply.error("ERR PSYNC FAILOVER can't be sent to a server that is failing over.");
+      return;
+    }
+    if (server.shutdown.isInProgress) {
+      reply.error("ERR PSYNC FAILOVER can't be sent to a server that is shutting down.");
       return;
     }
     if (toLowerAscii(replid) !== toLowerAscii(replication.history.identity.replid)) {

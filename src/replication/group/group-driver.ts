@@ -10,7 +10,7 @@ import type { Term } from '../../failover/durable/term.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { ReplicaSession } from '../master/replica-session.js';
-import { announceChange } from './announcement.js';
+import { announceChange } from '../hand-over/announcement.js';
 import { GroupFile } from './group-file.js';
 import { MemberLinks } from './member-links.js';
 

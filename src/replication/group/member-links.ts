@@ -1,10 +1,11 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
-import { CommandLink } from '../../client/command-link.js';
+import type { CommandLink } from '../../client/command-link.js';
 import { parseAnswer } from '../../failover/durable/answer.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
 import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
 import type { Server } from '../../server/server.js';
+import { openPeerLink } from '../peer-link.js';
 
 type AnswerCallback = (result: AskResult, peerHost?: string) => void;
 
@@ -36,23 +37,12 @@ export class MemberLinks {
   }
 
   private connect(address: MemberAddress): MemberLink {
-    const { config, tls } = this.server;
-    const { masteruser, masterauth, 'bind-source-addr': sourceAddress } = config.values;
     const name = formatAddress(address);
     const waiting: AnswerCallback[] = [];
-    const link = new CommandLink(
-      tls.replicationNetwork,
-      address,
-      sourceAddress === '' ? {} : { sourceAddress },
-      {
-        onConnect: () => undefined,
-        onClose: () => {
-          this.links.delete(name);
-          for (const done of waiting) done('unreachable');
-        },
-      },
-    );
-    if (masterauth !== '') link.send(['AUTH', ...(masteruser === '' ? [] : [masteruser]), masterauth], null);
+    const link = openPeerLink(this.server, address, () => {
+      this.links.delete(name);
+      for (const done of waiting) done('unreachable');
+    });
     this.links.set(name, { link, waiting });
     return { link, waiting };
   }

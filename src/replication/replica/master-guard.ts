@@ -9,7 +9,7 @@ import { formatQuestion, hasLostData, parseOrigin, type DatasetOrigin } from '..
 import type { Server } from '../../server/server.js';
 import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
-import { announceChange } from '../group/announcement.js';
+import { announceChange } from '../hand-over/announcement.js';
 import type { MasterCheck } from './handshake.js';
 
 const LOST_DATA =

@@ -19,7 +19,8 @@ export class UnpersistedWrites {
     const { gates, commands, config, log, steadyNowMs, platform } = this.server;
     if (!gates.has(GateRank.Misconfiguration)) return true;
     const command = commands.findCalled(request);
-    const writes = command !== undefined && (command.isWrite || command.mayReplicate);
+    // A message, such as the hello of a sentinel, changes nothing that the disk must keep.
+    const writes = command?.isWrite === true;
     if (
       command === undefined ||
       !gates.refuses(GateRank.Misconfiguration, client, command, request, writes)

@@ -2,7 +2,7 @@
 import { writeHelp } from '../../commands/help.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandSpec } from '../../server/dispatch/command.js';
-import { HELLO_CHANNEL } from '../hello.js';
+import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import type { Sentinel } from '../sentinel.js';
 import { debuggingSubcommands } from './debugging.js';
 import { failoverSubcommands } from './failover.js';

@@ -219,6 +219,8 @@ export class Failovers {
         master.send('FAILOVER', ['ABORT'], NOTHING, null);
         return;
       case 'complete-hand-over':
+        // The hello comes first, so that a former master that waits for it can answer its paused clients.
+        sentinel.hellos.runDue(master, master, sentinel.nowMs());
         completeHandOver(master, action.replica);
         return;
       case 'persist':

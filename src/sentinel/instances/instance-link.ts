@@ -18,7 +18,7 @@ import { isNumericAddress } from '../../platform/numeric-address.js';
 import { isConnectionRefused } from '../../platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
-import { HELLO_CHANNEL } from '../hello.js';
+import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
 
 /** An instance that uses the link. */

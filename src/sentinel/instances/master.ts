@@ -155,10 +155,25 @@ export class MonitoredMaster extends ServerInstance {
   }
 
   /**
-   * The replica that leads the durable group already; null if there is none. An operator, a signal or a failover that was
+   * The replica that is the group's master already; null if there is none. An operator, a signal or a failover that was
    * broken off can have made it master.
    */
   get successor(): Replica | null {
+    return this.leadingReplica ?? this.plainSuccessor;
+  }
+
+  /** The server that this one follows, if it is a master that has continued this one's history, as after FAILOVER. */
+  private get plainSuccessor(): Replica | null {
+    if (this.reportedRole === 'master' || this.isDurable) return null;
+    const ownId = this.replicationIds.slice(0, 1);
+    for (const replica of this.replicas.values()) {
+      if (replica.reportedRole !== 'master' || replica.suspected || !replica.link.isUp) continue;
+      if (this.follows(replica.address) && replica.hasHistory(ownId)) return replica;
+    }
+    return null;
+  }
+
+  private get leadingReplica(): Replica | null {
     let latest: Replica | null = null;
     let latestTerm = -1;
     for (const replica of this.replicas.values()) {

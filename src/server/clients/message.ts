@@ -1,6 +1,6 @@
 /** Encoding of push messages. Their receivers are chosen in pubsub.ts and tracking.ts. */
 import type { Client } from './client.js';
-import { SENTINEL_CHANNEL } from './plain-replies.js';
+import { HELLO_CHANNEL } from '../hello-channel.js';
 
 /** A pub/sub message. */
 export interface Message {
@@ -26,7 +26,7 @@ export function writeMessage(
   if (pattern !== null) reply.bulk(pattern);
   reply.bulk(channel);
   reply.bulk(text);
-  if (channel === SENTINEL_CHANNEL) client.plainReplyBytes += reply.pendingBytes - pendingBytes;
+  if (channel === HELLO_CHANNEL) client.plainReplyBytes += reply.pendingBytes - pendingBytes;
   reply.isMuted = isMuted;
   client.scheduleFlush();
 }

@@ -4,10 +4,8 @@
  */
 import type { Request } from '../../resp/request.js';
 import type { Command } from '../dispatch/command.js';
+import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Client } from './client.js';
-
-/** Sentinels make themselves known to each other here. */
-export const SENTINEL_CHANNEL = '__sentinel__:hello';
 
 /**
  * Whether the reply to this call may depend on what clients have written. EXEC is judged by its queue, and by the watched
@@ -18,7 +16,7 @@ export function tellsOfData(client: Client, command: Command, request: Request):
   if (command.name === 'exec') {
     return client.transaction?.tellsOfData === true || client.watched !== null;
   }
-  return !command.isPubSub || request.count < 2 || !request.is(1, SENTINEL_CHANNEL);
+  return !command.isPubSub || request.count < 2 || !request.is(1, HELLO_CHANNEL);
 }
 
 /** Whether a refusal tells of the dataset: these redirections say that a key is not on this node. */

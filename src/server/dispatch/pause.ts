@@ -6,6 +6,7 @@ import type { Request } from '../../resp/request.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Client } from '../clients/client.js';
 import { tellsOfData } from '../clients/plain-replies.js';
+import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
@@ -79,9 +80,19 @@ export class Pause {
       if (pause.holdsReads) reads = true;
     }
     if (everything || (reads && tellsOfData(client, command, request))) return true;
+    if (command.name === 'publish' && this.letsHelloPass(request)) return false;
     if (command.name === 'exec') return client.transaction?.hasWrites === true;
     const judged = command.effectiveCommand(request);
     return judged.isWrite || judged.mayReplicate;
+  }
+
+  /**
+   * A waiting hello would block the sentinel's PING and INFO behind it, just when the roles change. It is not propagated
+   * meanwhile, and need not be, because sentinels publish it on each server.
+   */
+  letsHelloPass(request: Request): boolean {
+    const isChangingRoles = this.active.has('failover') || this.active.has('shutdown');
+    return isChangingRoles && request.text(1) === HELLO_CHANNEL;
   }
 
   /** Keeps a command until the pause ends. The client reads no further input meanwhile. */

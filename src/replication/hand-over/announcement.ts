@@ -1,0 +1,100 @@
+/**
+ * Reads the hellos that sentinels publish on this server. They show where the sentinels are, and when they tell clients
+ * about a new master.
+ *
+ * After a hand-over the old master keeps its paused clients waiting for that. Each client then finds the new master at
+ * its first attempt.
+ */
+import type { Timer } from '../../platform/platform.js';
+import { HELLO_CHANNEL } from '../../server/hello-channel.js';
+import type { PubSub } from '../../server/pubsub.js';
+import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { Server } from '../../server/server.js';
+
+/** Longer than sentinels need to agree. */
+const LONGEST_WAIT_MS = 1000;
+/** Sentinels publish a hello at least every six seconds. */
+const HELLO_VALID_MS = 15_000;
+/** Any client may publish a hello, so their number and their size need a limit. */
+const MOST_SENTINELS = 16;
+const LONGEST_HELLO_BYTES = 2048;
+/** The address of the sentinel, its run id and epoch, then name, host, port and epoch of the master. */
+const HELLO = /^([^,]+),([0-9]{1,5}),[^,]+,[0-9]+,(.+),([^,]+),([0-9]{1,5}),([0-9]+)$/;
+
+export interface HeardSentinel {
+  readonly address: MemberAddress;
+  readonly masterName: string;
+  readonly master: MemberAddress;
+  readonly heardMs: number;
+}
+
+/** Tells sentinels, which are subscribed to this channel, to ask the servers for their state now. */
+export function announceChange(pubsub: PubSub): void {
+  pubsub.publish(HELLO_CHANNEL, 'durable-group-changed');
+}
+
+export class Announcement {
+  private readonly heard = new Map<string, HeardSentinel>();
+  private awaited: {
+    readonly master: MemberAddress;
+    readonly timer: Timer;
+    readonly then: () => void;
+  } | null = null;
+  /** A sentinel has announced the master of the last {@link waitFor}. */
+  isMade = false;
+
+  constructor(private readonly server: Server) {
+    server.pubsub.observe(HELLO_CHANNEL, (message) => this.take(message));
+  }
+
+  /** The sentinels that have published a hello lately. */
+  get sentinels(): HeardSentinel[] {
+    const sinceMs = this.server.steadyNowMs - HELLO_VALID_MS;
+    return [...this.heard.values()].filter(({ heardMs }) => heardMs > sinceMs);
+  }
+
+  /** Calls back when a sentinel has announced the master, after a second at the latest, and at once without sentinels. */
+  waitFor(master: MemberAddress, then: () => void): void {
+    this.cancel();
+    const { pubsub, platform } = this.server;
+    if (pubsub.countSubscribers(HELLO_CHANNEL) === 0) then();
+    else
+      this.awaited = {
+        master,
+        then,
+        timer: platform.timers.after(LONGEST_WAIT_MS, () => this.finish(false)),
+      };
+  }
+
+  cancel(): void {
+    this.awaited?.timer.cancel();
+    this.awaited = null;
+    this.isMade = false;
+  }
+
+  private finish(isMade: boolean): void {
+    const { awaited } = this;
+    this.cancel();
+    this.isMade = isMade;
+    awaited?.then();
+  }
+
+  private take(message: string): void {
+    const fields = message.length > LONGEST_HELLO_BYTES ? null : HELLO.exec(message);
+    if (fields === null) return;
+    const [, host, port, masterName, masterHost, masterPort] = fields;
+    if (Number(port) === 0 || Number(port) > 65535) return;
+    const master = { host: masterHost, port: Number(masterPort) };
+    const key = `${host},${port},${masterName}`;
+    const before = this.heard.get(key)?.master;
+    this.heard.delete(key);
+    const address = { host, port: Number(port) };
+    this.heard.set(key, { address, masterName, master, heardMs: this.server.steadyNowMs });
+    for (const oldest of this.heard.keys()) if (this.heard.size > MOST_SENTINELS) this.heard.delete(oldest);
+    // A sentinel may know the new master by another host than this server does. Then the change of the host tells.
+    const awaited = this.awaited?.master;
+    if (awaited?.port !== master.port) return;
+    const hasChanged = before !== undefined && (before.host !== master.host || before.port !== master.port);
+    if (hasChanged || awaited.host === master.host) this.finish(true);
+  }
+}

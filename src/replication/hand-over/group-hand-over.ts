@@ -1,0 +1,250 @@
+/**
+ * The hand-over of a master outside a cluster before its shutdown. Writes are paused throughout, so no acknowledged write is
+ * lost.
+ *
+ * The master exchanges roles with its best replica, as with FAILOVER, and tries the next one if that fails. Vedette's
+ * sentinels see that at once and announce the successor. A stock sentinel is ordered to fail over instead.
+ */
+import { ReplyError } from '../../client/reply.js';
+import type { Timer } from '../../platform/platform.js';
+import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { Server } from '../../server/server.js';
+import type { CoordinatedFailover } from '../coordinated-failover.js';
+import type { History } from '../history.js';
+import type { ReplicaSession } from '../master/replica-session.js';
+import type { Replicas } from '../master/replicas.js';
+import type { Announcement } from './announcement.js';
+import type { HandOverWay } from './shutdown-hand-over.js';
+import { StockSentinel } from './stock-sentinel.js';
+import { ANSWER_MS, PREFERENCE_MS, Successors, type Successor } from './successors.js';
+
+/** The hand-over ends a little before the wait of the shutdown, so that the final work finds a settled role. */
+const SHARE_OF_TIMEOUT = 0.9;
+
+export interface GroupHandOverParts {
+  readonly server: Server;
+  readonly history: History;
+  readonly replicas: Replicas;
+  readonly failover: CoordinatedFailover;
+  readonly announcement: Announcement;
+  readonly isMaster: () => boolean;
+  readonly isDurable: () => boolean;
+  readonly addressOf: (session: ReplicaSession) => MemberAddress;
+  /** Makes this server a replica of the master that a sentinel has promoted, and sends waiting clients away. */
+  readonly stepDown: (master: MemberAddress) => void;
+  /** Lets {@link GroupHandOver.onProgress} be called at the end of this turn. */
+  readonly noteProgress: () => void;
+}
+
+type Stage =
+  | { readonly name: 'choosing' }
+  /** A stock sentinel is at work. */
+  | { readonly name: 'ordered' }
+  | { readonly name: 'exchanging'; target: Successor | null }
+  /** No sentinel has announced the successor. It saves its role, and the other replicas get the last writes. */
+  | { readonly name: 'settling'; readonly successor: Successor; isSaved: boolean };
+
+interface Attempt {
+  readonly done: (problem: string | null) => void;
+  readonly beganMs: number;
+  readonly successors: Successors;
+  readonly sentinel: StockSentinel;
+  readonly timers: readonly Timer[];
+  stage: Stage;
+  hasOrdered: boolean;
+  /** The replicas that lacked writes when the roles were exchanged, with the offset that they need. */
+  lagging: ReadonlyMap<string, number>;
+}
+
+export class GroupHandOver implements HandOverWay {
+  private attempt: Attempt | null = null;
+
+  constructor(private readonly parts: GroupHandOverParts) {}
+
+  get isUnderWay(): boolean {
+    return this.attempt !== null || this.parts.failover.isActive;
+  }
+
+  begin(done: (problem: string | null) => void): void {
+    const { server, replicas, announcement, addressOf, isDurable, noteProgress } = this.parts;
+    const { timers } = server.platform;
+    const beganMs = server.steadyClock.nowMs();
+    const successors = new Successors(server, noteProgress);
+    for (const session of replicas.list) {
+      if (!session.isOnline || session.port === 0) continue;
+      const isOutsider = isDurable() && session.memberId === null;
+      successors.ask(session, addressOf(session), isOutsider ? 'is no member of the durable group' : null);
+    }
+    const after = (ms: number, action: () => void): Timer =>
+      timers.after(ms, () => {
+        server.beginTurn();
+        action();
+      });
+    this.attempt = {
+      done,
+      beganMs,
+      successors,
+      sentinel: new StockSentinel(server, announcement.sentinels, noteProgress),
+      timers: [
+        after(ANSWER_MS + 1, noteProgress),
+        after(PREFERENCE_MS + 1, noteProgress),
+        after((server.shutdown.remainingMs ?? 0) * SHARE_OF_TIMEOUT, () =>
+          this.end(`no replica has taken over in time (${successors.obstacles})`),
+        ),
+      ],
+      stage: { name: 'choosing' },
+      hasOrdered: false,
+      lagging: new Map(),
+    };
+    noteProgress();
+  }
+
+  /** Takes the next step. Called after answers, acknowledgements and waits. */
+  onProgress(): void {
+    const { attempt } = this;
+    if (attempt === null) return;
+    const { stage, successors } = attempt;
+    switch (stage.name) {
+      case 'choosing':
+        return this.choose(attempt);
+      case 'ordered':
+        return;
+      case 'exchanging': {
+        const { failover, server } = this.parts;
+        if (stage.target !== null) {
+          if (stage.target.link === null) failover.abort('Failover target cannot be reached');
+        } else if (successors.remaining.length === 0) failover.abort('No replica can take over');
+        else if (!server.shutdown.isInProgress) failover.abort('Shutdown aborted');
+        return;
+      }
+      case 'settling':
+        if ((stage.isSaved || stage.successor.link === null) && !this.isAnyLagging(attempt)) this.end(null);
+    }
+  }
+
+  close(): void {
+    const { attempt } = this;
+    this.attempt = null;
+    for (const timer of attempt?.timers ?? []) timer.cancel();
+    attempt?.successors.close();
+    attempt?.sentinel.close();
+  }
+
+  private choose(attempt: Attempt): void {
+    const { server, replicas, failover, isMaster } = this.parts;
+    const { successors, sentinel } = attempt;
+    // An operator or a sentinel has begun a hand-over meanwhile.
+    if (failover.isActive) return;
+    if (!isMaster()) return this.end(null);
+    if (!server.shutdown.isInProgress) return this.end('the shutdown was aborted');
+    if (successors.remaining.length === 0)
+      return this.end(`no replica can take over (${successors.obstacles})`);
+    const waitedMs = server.steadyClock.nowMs() - attempt.beganMs;
+    if (!sentinel.isSettled(waitedMs)) return;
+    if (sentinel.isNeeded && !attempt.hasOrdered) {
+      // The sentinel may choose any replica, by offsets that are seconds old.
+      if (this.laggingReplicas().size === 0) return this.order(attempt);
+      if (waitedMs < PREFERENCE_MS) return;
+    }
+    // A failed exchange has disconnected the replicas, and they cannot return during the next one.
+    const online = new Set(replicas.list.filter(({ isOnline }) => isOnline).map(({ name }) => name));
+    const isBack = ({ name }: Successor): boolean => online.has(name);
+    if (successors.remaining.some(isBack)) this.exchange(attempt);
+  }
+
+  private order(attempt: Attempt): void {
+    const { server, stepDown, noteProgress } = this.parts;
+    server.log.notice('Ordering a sentinel to fail over.');
+    attempt.stage = { name: 'ordered' };
+    attempt.hasOrdered = true;
+    // This pause outlasts an aborted shutdown, because the order cannot be taken back.
+    server.pause.begin('failover', Infinity, true);
+    attempt.sentinel.orderFailover((outcome) => {
+      server.beginTurn();
+      if (typeof outcome === 'string') {
+        server.log.warning(`The sentinel does not fail over: ${outcome}.`);
+        attempt.sentinel.close();
+        attempt.stage = { name: 'choosing' };
+        server.pause.end('failover');
+        noteProgress();
+        return;
+      }
+      // The password goes only to a server that was this one's replica.
+      const successor = attempt.successors.all.find(
+        ({ address, link }) =>
+          address.port === outcome.port && [address.host, link?.remoteAddress].includes(outcome.host),
+      );
+      if (successor !== undefined) stepDown(outcome);
+      this.end(null);
+    });
+  }
+
+  private exchange(attempt: Attempt): void {
+    const { history, failover, announcement, isDurable, noteProgress } = this.parts;
+    const { successors } = attempt;
+    // A plain replica acknowledges only once a second unless it is asked. Its answer does not count the question.
+    const { offset } = history;
+    if (!isDurable()) history.stream.appendAckRequest();
+    const stage: Stage = { name: 'exchanging', target: null };
+    attempt.stage = stage;
+    const choose = (session: ReplicaSession): boolean => {
+      const needed = isDurable() ? history.offset : Math.max(offset, history.stream.lastWriteOffset);
+      if (!session.isOnline || !session.hasApplied(needed) || !successors.accepts(session)) return false;
+      stage.target = successors.remaining.find(({ name }) => name === session.name) ?? null;
+      attempt.lagging = this.laggingReplicas();
+      return true;
+    };
+    const onEnd = (problem: string | null): void => {
+      const { target } = stage;
+      if (this.attempt !== attempt) return;
+      if (target === null) this.end(`no replica can take over (${successors.obstacles})`);
+      else if (problem !== null) {
+        target.obstacle ??= `has not taken over: ${problem}`;
+        attempt.stage = { name: 'choosing' };
+      } else if (announcement.isMade || isDurable()) this.end(null);
+      else this.settle(attempt, target);
+      noteProgress();
+    };
+    failover.begin({ target: null, force: false, timeoutMs: 0, shutdown: { choose, onEnd } });
+    noteProgress();
+  }
+
+  private settle(attempt: Attempt, successor: Successor): void {
+    const { server, noteProgress } = this.parts;
+    const stage: Stage = { name: 'settling', successor, isSaved: false };
+    attempt.stage = stage;
+    successor.link?.send(['CONFIG', 'REWRITE'], (reply) => {
+      server.beginTurn();
+      if (reply instanceof ReplyError)
+        server.log.notice(`The new master has not saved its role: ${reply.message}`);
+      stage.isSaved = true;
+      noteProgress();
+    });
+  }
+
+  private laggingReplicas(): Map<string, number> {
+    const { replicas, history } = this.parts;
+    const offset = history.stream.lastWriteOffset;
+    const lagging = replicas.list.filter(({ isOnline, ackOffset }) => isOnline && ackOffset < offset);
+    return new Map(lagging.map(({ name }) => [name, offset]));
+  }
+
+  /** Sentinels that have missed the hand-over may still promote any replica that is alive. */
+  private isAnyLagging({ lagging, successors }: Attempt): boolean {
+    return successors.all.some(({ name, link }) => {
+      const offset = lagging.get(name);
+      if (offset === undefined || link === null) return false;
+      return !this.parts.replicas.list.some((session) => session.name === name && session.hasApplied(offset));
+    });
+  }
+
+  private end(problem: string | null): void {
+    const { attempt } = this;
+    const { server, failover, isMaster } = this.parts;
+    if (attempt === null) return;
+    this.close();
+    if (attempt.stage.name === 'exchanging') failover.abort('The shutdown cannot wait any longer');
+    if (attempt.stage.name === 'ordered') server.pause.end('failover');
+    attempt.done(isMaster() ? problem : null);
+  }
+}

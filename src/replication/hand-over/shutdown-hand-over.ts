@@ -1,0 +1,52 @@
+/**
+ * A master that is told to shut down hands over to a replica first, so that clients find a new master instead of an error.
+ * Any master does so with the option FAILOVER, and that of a durable group also with `shutdown-hand-over`.
+ */
+import type { Server } from '../../server/server.js';
+import type { ShutdownOptions, ShutdownParticipant } from '../../server/shutdown.js';
+
+/** A way to hand over: a cluster has another one than a group with sentinels. */
+export interface HandOverWay {
+  readonly isUnderWay: boolean;
+  /** @param done gets null after a hand-over, or the reason why this server is still the master */
+  begin(done: (problem: string | null) => void): void;
+}
+
+export interface HandOverFacts {
+  readonly way: () => HandOverWay;
+  readonly isMaster: () => boolean;
+  readonly isDurable: () => boolean;
+  /** This server is a master with a replica that may be able to take over. */
+  readonly isPossible: () => boolean;
+  /** Lets the shutdown go on at the end of this turn. */
+  readonly onEnd: () => void;
+}
+
+export function shutdownHandOver(server: Server, facts: HandOverFacts): ShutdownParticipant {
+  const { config, log } = server;
+  let hasBegun = false;
+  const isDue = ({ failover = false }: ShutdownOptions): boolean =>
+    (failover || (facts.isDurable() && config.values['shutdown-hand-over'])) && facts.isPossible();
+  return {
+    isReady(options) {
+      // An earlier shutdown may have been aborted, or may have failed.
+      if (server.shutdown.remainingMs === null) hasBegun = false;
+      return hasBegun ? !facts.way().isUnderWay : !isDue(options);
+    },
+    waitingStarted(options) {
+      if (!isDue(options)) return;
+      log.notice('Handing over to a replica before the shutdown.');
+      hasBegun = true;
+      if (facts.way().isUnderWay) return;
+      facts.way().begin((problem) => {
+        if (problem !== null) log.warning(`This server shuts down as a master: ${problem}.`);
+        facts.onEnd();
+      });
+    },
+    report({ failover = false }) {
+      if (!failover || hasBegun || !facts.isMaster()) return;
+      const reason = facts.isPossible() ? 'the shutdown may not wait' : 'no replica can take over';
+      log.warning(`This server shuts down as a master: ${reason}.`);
+    },
+  };
+}

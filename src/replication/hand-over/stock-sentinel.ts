@@ -1,0 +1,106 @@
+/**
+ * A stock sentinel as the one that replaces a master that shuts down.
+ *
+ * Sentinels of Redis and Valkey do not notice a hand-over between the servers, and would tell clients nothing before
+ * `down-after-milliseconds`. So the master orders SENTINEL FAILOVER instead, while its writes are paused and its replicas have
+ * all of them. It sends no password, because any client can publish the hello that names a sentinel.
+ */
+import type { CommandLink } from '../../client/command-link.js';
+import { infoFields } from '../../client/info.js';
+import { fieldsOf, ReplyError } from '../../client/reply.js';
+import type { Timer } from '../../platform/platform.js';
+import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { Server } from '../../server/server.js';
+import { openLink } from '../peer-link.js';
+import type { HeardSentinel } from './announcement.js';
+import { ANSWER_MS, PREFERENCE_MS } from './successors.js';
+
+const ASK_AGAIN_MS = 20;
+
+interface Found {
+  readonly link: CommandLink;
+  readonly masterName: string;
+  /** This server, as the sentinel knows it. */
+  readonly master: string;
+}
+
+export class StockSentinel {
+  private readonly links: CommandLink[] = [];
+  private readonly awaited = new Set<CommandLink>();
+  private found: Found | null = null;
+  private hasOwnSentinel = false;
+  private hasAnswer = false;
+  private timer: Timer | null = null;
+  private onLost: (() => void) | null = null;
+
+  /** Asks the sentinels for their kind. */
+  constructor(
+    private readonly server: Server,
+    sentinels: readonly HeardSentinel[],
+    private readonly onChange: () => void,
+  ) {
+    for (const sentinel of sentinels) this.ask(sentinel);
+  }
+
+  /** Whether further answers are not worth waiting for. Without any answer the wait is longer, because a wrong guess costs more. */
+  isSettled(waitedMs: number): boolean {
+    if (this.hasOwnSentinel || this.awaited.size === 0) return true;
+    return waitedMs >= (this.hasAnswer ? ANSWER_MS : PREFERENCE_MS);
+  }
+
+  /** A stock sentinel takes orders about this server, and no sentinel is known that notices a hand-over. */
+  get isNeeded(): boolean {
+    return this.found !== null && !this.hasOwnSentinel;
+  }
+
+  /** @param done gets the new master, or the reason why the sentinel names none */
+  orderFailover(done: (outcome: MemberAddress | string) => void): void {
+    const { found, server } = this;
+    if (found === null) return done('it cannot be reached');
+    const { link, masterName, master } = found;
+    this.onLost = () => done('the connection was lost');
+    const askForMaster = (): void =>
+      link.send(['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', masterName], (reply) => {
+        if (!Array.isArray(reply)) done('it does not know this master any more');
+        else if (reply.join(' ') !== master) done({ host: String(reply[0]), port: Number(reply[1]) });
+        else this.timer = server.platform.timers.after(ASK_AGAIN_MS, askForMaster);
+      });
+    link.send(['SENTINEL', 'FAILOVER', masterName], (reply) => {
+      if (reply instanceof ReplyError && reply.code !== 'INPROG') done(reply.message);
+      else askForMaster();
+    });
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    for (const link of this.links) link.close();
+  }
+
+  private ask({ address, masterName }: HeardSentinel): void {
+    const answered = (): void => {
+      this.server.beginTurn();
+      this.awaited.delete(link);
+      this.onChange();
+    };
+    const link = openLink(this.server, address, () => {
+      if (this.found?.link === link) {
+        this.found = null;
+        this.onLost?.();
+      }
+      answered();
+    });
+    this.links.push(link);
+    this.awaited.add(link);
+    let isOwn = false;
+    link.send(['INFO', 'server'], (reply) => (isOwn = infoFields(reply).has('vedette_version')));
+    link.send(['SENTINEL', 'MASTER', masterName], (reply) => {
+      this.hasAnswer = true;
+      const fields = fieldsOf(reply);
+      if (fields?.get('runid') === this.server.runId) {
+        if (isOwn) this.hasOwnSentinel = true;
+        else this.found ??= { link, masterName, master: `${fields.get('ip')} ${fields.get('port')}` };
+      }
+      answered();
+    });
+  }
+}

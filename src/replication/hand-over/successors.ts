@@ -1,0 +1,112 @@
+/**
+ * The replicas that may take over from a master that shuts down.
+ *
+ * The master asks each one on a connection of its own. That shows before any change of role that the master can reach the
+ * replica and log in, tells its `replica-priority`, and shows at once when the replica's process ends.
+ */
+import type { CommandLink } from '../../client/command-link.js';
+import { infoFields } from '../../client/info.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+
+import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { Server } from '../../server/server.js';
+import type { ReplicaSession } from '../master/replica-session.js';
+import { openPeerLink } from '../peer-link.js';
+
+/** A replica that has not answered after this time delays no other one. */
+export const ANSWER_MS = 100;
+/** A replica with a better priority has this time to catch up. */
+export const PREFERENCE_MS = 1000;
+/** The priority of a replica that may not tell it. It comes last. */
+const UNKNOWN_PRIORITY = Number.MAX_SAFE_INTEGER;
+
+export interface Successor {
+  /** As {@link ReplicaSession.name}. */
+  readonly name: string;
+  readonly address: MemberAddress;
+  link: CommandLink | null;
+  /** Null until it has answered. */
+  priority: number | null;
+  /** Why it does not take over; null without such a reason. */
+  obstacle: string | null;
+}
+
+export class Successors {
+  readonly all: Successor[] = [];
+  private readonly askedMs: number;
+
+  constructor(
+    private readonly server: Server,
+    private readonly onChange: () => void,
+  ) {
+    this.askedMs = server.steadyClock.nowMs();
+  }
+
+  /** @param obstacle known before the question */
+  ask({ name }: ReplicaSession, address: MemberAddress, obstacle: string | null): void {
+    const successor: Successor = { name, address, link: null, priority: null, obstacle };
+    this.all.push(successor);
+    this.connect(successor);
+  }
+
+  get remaining(): Successor[] {
+    return this.all.filter(({ obstacle }) => obstacle === null);
+  }
+
+  /** The reasons against the replicas, for the log. */
+  get obstacles(): string {
+    return this.all.map(({ name, obstacle }) => `${name} ${obstacle ?? 'has not caught up'}`).join(', ');
+  }
+
+  /** Whether a replica that has all writes may take over now, or a better one is worth waiting for. */
+  accepts({ name }: ReplicaSession): boolean {
+    const { remaining } = this;
+    const own = remaining.find((each) => each.name === name)?.priority ?? null;
+    const waitedMs = this.server.steadyClock.nowMs() - this.askedMs;
+    return (
+      own !== null &&
+      remaining.every(({ priority }) =>
+        priority === null ? waitedMs >= ANSWER_MS : priority >= own || waitedMs >= PREFERENCE_MS,
+      )
+    );
+  }
+
+  close(): void {
+    for (const { link } of this.all) link?.close();
+  }
+
+  private connect(successor: Successor): void {
+    let hasAnswered = false;
+    const settle = (change: Partial<Successor>): void => {
+      this.server.beginTurn();
+      Object.assign(successor, change, { obstacle: successor.obstacle ?? change.obstacle ?? null });
+      this.onChange();
+    };
+    const takePriority = (priority: number): void =>
+      settle({ priority, obstacle: priority === 0 ? 'has priority 0' : null });
+    const takeError = (reply: Reply): void => {
+      if (reply instanceof ReplyError && reply.code !== 'NOPERM')
+        settle({ obstacle: `replies ${reply.message}` });
+    };
+    const onClose = (): void => {
+      // Sentinels disconnect the clients of a replica whenever they reconfigure it.
+      if (hasAnswered && successor.obstacle === null) this.connect(successor);
+      else settle({ link: null, obstacle: 'cannot be reached' });
+    };
+    const link = openPeerLink(this.server, successor.address, onClose, takeError);
+    successor.link = link;
+    link.send(['PING'], takeError);
+    link.send(['INFO', 'replication'], (reply) => {
+      hasAnswered = true;
+      const fields = infoFields(reply);
+      if (fields.get('role') === 'slave') takePriority(priorityIn(fields.get('slave_priority')));
+      else if (fields.has('role')) settle({ priority: UNKNOWN_PRIORITY });
+      // The user for replication is often allowed nothing but PING, REPLCONF and PSYNC.
+      else link.send(['REPLCONF', 'replica-priority', '?'], (told) => takePriority(priorityIn(told)));
+    });
+  }
+}
+
+function priorityIn(value: Reply | undefined): number {
+  return /^[0-9]{1,10}$/.test(String(value)) ? Number(value) : UNKNOWN_PRIORITY;
+}

@@ -1,0 +1,201 @@
+import { describe, expect, it } from 'vitest';
+import { CommandLink } from '../../../src/client/command-link.js';
+import type { Reply } from '../../../src/client/reply.js';
+import { MASTER_NAME, SERVER_PORT, SentinelWorld } from '../../support/sentinel-world.js';
+
+const SERVERS = ['server-1', 'server-2', 'server-3'];
+const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+const MODES = { plain: [], durable: ['min-replicas-to-acknowledge 1'] } as const;
+
+function startGroup(
+  lines: readonly string[],
+  own: Record<string, string[]> = {},
+  sentinels = SENTINELS,
+): SentinelWorld {
+  const group = new SentinelWorld();
+  for (const name of SERVERS) {
+    const all = ['shutdown-on-sigterm failover', ...lines, ...(own[name] ?? [])];
+    group.startServer(name, name === 'server-1' ? null : 'server-1', all);
+  }
+  for (const name of sentinels) group.startSentinel(name, { downAfterMs: 30_000 });
+  group.untilReady(2, sentinels.length - 1);
+  group.advance(3000);
+  return group;
+}
+
+/** Increments a counter at a server until the connection closes, and collects the replies. */
+function keepWriting(group: SentinelWorld, name: string): Reply[] {
+  const replies: Reply[] = [];
+  const link = new CommandLink(
+    group.virtualWorld.createProcess(`writer-${group.nowMs}`).network,
+    { host: group.address(name), port: SERVER_PORT },
+    {},
+    { onConnect: () => undefined, onClose: () => undefined },
+  );
+  const write = (): void =>
+    link.send(['INCR', 'counter'], (reply) => {
+      replies.push(reply);
+      if (typeof reply === 'number') write();
+    });
+  write();
+  group.advance(20);
+  return replies;
+}
+
+/** Returns the time until the process has ended. */
+function terminate(group: SentinelWorld, name: string): number {
+  group.processOf(name).signal('SIGTERM');
+  return group.until(() => !group.member(name).isRunning);
+}
+
+function announcedBy(group: SentinelWorld, sentinel: string): string {
+  return group.nameOf(group.sentinel(sentinel).masters.get(MASTER_NAME)!.currentAddress.host);
+}
+
+describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER', (_mode, lines) => {
+  it('hands over with all writes, and the sentinels announce the successor within milliseconds, time after time', () => {
+    const group = startGroup(lines);
+    let master = 'server-1';
+    for (let round = 0; round < 4; round++) {
+      const replies = keepWriting(group, master);
+      const former = master;
+      group.processOf(former).signal('SIGTERM');
+      expect(group.until(() => SENTINELS.every((name) => announcedBy(group, name) !== former))).toBeLessThan(
+        50,
+      );
+      expect(group.until(() => !group.member(former).isRunning)).toBeLessThan(30);
+      master = announcedBy(group, 'sentinel-1');
+      group.advance(50);
+      expect(String(replies.at(-1))).toMatch(/READONLY|NOTLEADING/);
+      expect(group.call(master, 'INCR', 'counter')).toBe(Number(replies.at(-2)) + 1);
+      group.restart(former);
+      group.advance(2500);
+      expect(SERVERS.filter((name) => group.role(name) === 'master')).toEqual([master]);
+    }
+  });
+
+  it('prefers the better priority, and never chooses priority 0', () => {
+    for (const [priority, expected] of [
+      [1, 'server-3'],
+      [0, 'server-2'],
+    ] as const) {
+      const group = startGroup(lines, { 'server-3': [`replica-priority ${priority}`] });
+      terminate(group, 'server-1');
+      expect(group.masterAt('sentinel-2')).toBe(expected);
+    }
+  });
+
+  it('learns the priorities with a user that may do nothing but replicate', () => {
+    const user = ['user copier on >secret +ping +replconf +psync', 'masteruser copier', 'masterauth secret'];
+    const group = startGroup([...lines, ...user], {
+      'server-2': ['replica-priority 0'],
+      'server-3': ['replica-priority 0'],
+    });
+    expect(terminate(group, 'server-1')).toBeLessThan(100);
+    expect(group.linesOf('server-1').join()).toContain('has priority 0');
+    expect([group.role('server-2'), group.role('server-3')]).toEqual(['slave', 'slave']);
+  });
+
+  it('passes over a frozen replica', () => {
+    const group = startGroup(lines, { 'server-2': ['replica-priority 1'] });
+    group.pause('server-2');
+    keepWriting(group, 'server-1');
+    expect(terminate(group, 'server-1')).toBeLessThan(200);
+    expect(group.masterAt('sentinel-1')).toBe('server-3');
+  });
+
+  it('tries the next replica if the first one dies in the hand-over', () => {
+    const group = startGroup(lines, { 'server-2': ['replica-priority 1'] });
+    group.processOf('server-1').signal('SIGTERM');
+    group.until(() => group.service('server-1').replication.failover.isHandingOver);
+    group.kill('server-2');
+    expect(group.until(() => !group.member('server-1').isRunning)).toBeLessThan(2500);
+    expect(group.role('server-3')).toBe('master');
+  });
+
+  it('ends within shutdown-timeout when all replicas are frozen', () => {
+    const group = startGroup(lines);
+    for (const name of SERVERS.slice(1)) group.pause(name);
+    keepWriting(group, 'server-1');
+    expect(terminate(group, 'server-1')).toBeLessThan(10_100);
+  });
+
+  it.each([0, 2, 5, 10])('ends soon when all members stop, the others %s ms later', (ms) => {
+    const group = startGroup([...lines, 'appendonly yes', 'appendfsync always']);
+    const replies = keepWriting(group, 'server-1');
+    group.processOf('server-1').signal('SIGTERM');
+    group.advance(ms);
+    for (const name of group.runningNames) if (name !== 'server-1') group.processOf(name).signal('SIGTERM');
+    expect(group.until(() => group.runningNames.length === 0)).toBeLessThan(1200);
+    for (const name of SERVERS) group.restart(name);
+    group.advance(100);
+    const acknowledged = replies.filter((reply) => typeof reply === 'number').length;
+    expect(group.service('server-1').server.keyspace.size).toBe(Math.min(acknowledged, 1));
+  });
+
+  it('gives the client of SHUTDOWN FAILOVER no error', () => {
+    const group = startGroup(lines);
+    expect(group.call('server-1', 'SHUTDOWN', 'FAILOVER')).toMatch(/^closed/);
+    group.advance(50);
+    expect(group.masterAt('sentinel-3')).not.toBe('server-1');
+  });
+
+  it('stays the master if the shutdown is aborted before a replica has taken over', () => {
+    const group = startGroup(lines);
+    for (const name of SERVERS.slice(1)) group.pause(name);
+    group.processOf('server-1').signal('SIGTERM');
+    group.advance(150);
+    expect(group.call('server-1', 'SHUTDOWN', 'ABORT')).toBe('OK');
+    for (const name of SERVERS.slice(1)) group.resume(name);
+    group.advance(2000);
+    expect(group.call('server-1', 'SET', 'k', 'v')).toBe('OK');
+  });
+});
+
+describe('a plain master', () => {
+  it('does not hand over without the option', () => {
+    const group = startGroup(['shutdown-on-sigterm default']);
+    terminate(group, 'server-1');
+    expect([group.role('server-2'), group.role('server-3')]).toEqual(['slave', 'slave']);
+  });
+
+  it('saves both roles without sentinels, and stays until a lagging replica has the last writes', () => {
+    const group = startGroup([], {}, []);
+    group.pause('server-3');
+    group.call('server-1', 'SET', 'k', 'v');
+    group.processOf('server-1').signal('SIGTERM');
+    group.advance(2000);
+    expect(group.role('server-2')).toBe('master');
+    expect(group.member('server-1').isRunning).toBe(true);
+    group.resume('server-3');
+    expect(group.until(() => !group.member('server-1').isRunning)).toBeLessThan(1500);
+    expect(group.call('server-3', 'GET', 'k')).toBe('v');
+    expect(group.member('server-1').fileText('/server-1/redis.conf')).toContain(
+      `replicaof ${group.address('server-2')}`,
+    );
+    expect(group.file('server-2')).not.toContain('replicaof');
+  });
+
+  it('has the sentinels follow its command FAILOVER', () => {
+    const group = startGroup([]);
+    expect(group.call('server-1', 'FAILOVER', 'TO', group.address('server-3'), SERVER_PORT)).toBe('OK');
+    expect(
+      group.until(() => SENTINELS.every((name) => announcedBy(group, name) === 'server-3')),
+    ).toBeLessThan(1050);
+  });
+});
+
+it('a replica whose snapshot has failed passes messages on, and ends only at a write', () => {
+  const group = startGroup([], { 'server-2': ['save 3600 1', 'dbfilename ""'] }, []);
+  group.call('server-2', 'BGSAVE');
+  group.advance(500);
+  expect(String(group.call('server-2', 'PING'))).toContain('MISCONF');
+  group.call('server-1', 'PUBLISH', 'channel', 'message');
+  group.call('server-1', 'SPUBLISH', 'channel', 'message');
+  group.call('server-1', 'EVAL', "redis.call('publish', 'a', 'b'); redis.call('publish', 'c', 'd')", 0);
+  group.advance(11_000);
+  expect(group.member('server-2').isRunning).toBe(true);
+  group.call('server-1', 'SET', 'k', 'v');
+  group.advance(50);
+  expect(group.member('server-2').isRunning).toBe(false);
+});
