@@ -28,6 +28,8 @@ export const LINES = {
       "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
     'rdb-version':
       '10 (Redis 7.0) or 11 (7.2): the [format](compatibility.md#which-format-is-written) of snapshots',
+    'rdb-back-lengths':
+      'the form of stream elements of exactly 16 378, 2 097 146 or 268 435 450 bytes: `short` for Redis 8.8 and Valkey 9.1, `long` for older servers',
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {

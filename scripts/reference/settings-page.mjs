@@ -21,7 +21,10 @@ export function mismatchesOf(names) {
     const missing = names[kind].filter((name) => !described.includes(name) && !STOCK_NAMES.has(name));
     const stale = described.filter((name) => !names[kind].includes(name));
     return [
-      ...missing.map((name) => `${name} needs a line under ${kind} in scripts/reference/lines.mjs`),
+      ...missing.map(
+        (name) =>
+          `${name} needs a line under ${kind} in scripts/reference/lines.mjs, or belongs in stock-names.txt`,
+      ),
       ...stale.map((name) => `${name} has a line under ${kind}, but is not in the code`),
     ];
   });
