@@ -31,7 +31,8 @@ export interface SubscriptionOptions {
   readonly count?: number;
   /** Timeout until the subscription is confirmed. */
   readonly timeoutMs: number;
-  readonly pingIntervalMs: number;
+  /** Null: no pings. */
+  readonly pingIntervalMs: number | null;
   /** Delay before another server replaces one that failed. */
   readonly retryDelayMs: number;
   /** The servers to choose from, the preferred ones first. */
@@ -39,7 +40,7 @@ export interface SubscriptionOptions {
   /** The server reported a change of a master. */
   onHint(server: HostAndPort, channel: string, payload: string): void;
   /** A subscription has started. Earlier messages may have been missed. */
-  onListening(): void;
+  onListening(server: HostAndPort): void;
 }
 
 /** Keeps {@link SUBSCRIPTIONS} subscriptions, if there are that many servers. The keys of its maps are addresses. */
@@ -153,8 +154,9 @@ class Subscription {
 
   private subscribed(): void {
     this.subscribeDeadline.cancel();
-    this.ping = this.options.platform.timers.every(this.options.pingIntervalMs, () => this.probe());
-    this.options.onListening();
+    const { platform, pingIntervalMs } = this.options;
+    if (pingIntervalMs !== null) this.ping = platform.timers.every(pingIntervalMs, () => this.probe());
+    this.options.onListening(this.address);
   }
 
   private probe(): void {

@@ -5,7 +5,12 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import { describeChain } from '../failover/early-suspicion.js';
-import type { FailoverEvent, FailoverOccurrence, HoldReason } from '../failover/events.js';
+import {
+  logFieldsOf,
+  type FailoverEvent,
+  type FailoverOccurrence,
+  type HoldReason,
+} from '../failover/events.js';
 import { FailoverHistory } from '../failover/history.js';
 import { toNodeId, type PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
@@ -57,7 +62,11 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
 
   publish(occurrence: FailoverOccurrence): void {
     const { level, line, message } = render(occurrence);
-    if (line !== null) this.log[level](line);
+    if (this.log.hasFields === true) {
+      // Programs read such a log, so it also has the steps for which Redis writes no line.
+      const fields = logFieldsOf(occurrence, this.view.currentEpoch);
+      this.log[level === 'debug' ? 'notice' : level](line ?? message ?? occurrence.kind, fields);
+    } else if (line !== null) this.log[level](line);
     if (message !== null) this.pubsub.publish(FAILOVER_CHANNEL, message);
     const shard = 'master' in occurrence ? this.shardOf(occurrence.master.name) : '';
     for (const { channel, payload } of sentinelMessages(occurrence, shard))

@@ -163,7 +163,7 @@ export class FailureDetector {
     const toleranceMs = timeoutMs + 1;
     const finding = this.parts.deadMasters.check(node, nowMs);
     if (finding === 'dead' || (node.health === 'alive' && suspicion.isOverdue(nowMs, toleranceMs)))
-      this.suspect(node);
+      this.suspect(node, Math.round(nowMs - (suspicion.silentSinceMs ?? nowMs)));
     const pingMs = node.pingSentMs === 0 ? node.pongReceivedMs + pingIntervalMs + 1 : Infinity;
     const suspectMs = node.health === 'alive' ? (suspicion.deadlineMs(toleranceMs) ?? Infinity) : Infinity;
     return Math.min(pingMs, suspectMs, this.linkReplacementMs(node), finding === 'dead' ? Infinity : finding);
@@ -206,10 +206,10 @@ export class FailureDetector {
     return this.nextSampleMs;
   }
 
-  private suspect(node: KnownNode): void {
+  private suspect(node: KnownNode, silentMs: number): void {
     const { context, messenger, events } = this.parts;
     node.health = 'suspected';
-    events.publish({ kind: 'suspected', ...peerAndMaster(node) });
+    events.publish({ kind: 'suspected', ...peerAndMaster(node), silentMs });
     if (context.view.myself.isMaster) messenger.broadcastPongToMasters(node);
     this.countReports(node);
   }

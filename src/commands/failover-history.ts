@@ -4,8 +4,9 @@ import type { ReplySink } from '../resp/reply-sink.js';
 
 export function writeHistory(reply: ReplySink, { steps }: FailoverHistory): void {
   reply.arrayHeader(steps.length);
-  for (const { timeMs, ...texts } of steps) {
+  for (const { timeMs, silentMs, ...texts } of steps) {
     const fields = Object.entries({ time: String(timeMs), ...texts });
+    if (silentMs !== undefined) fields.push(['silent-ms', String(silentMs)]);
     reply.mapHeader(fields.length);
     for (const word of fields.flat()) reply.bulk(word);
   }

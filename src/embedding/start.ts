@@ -7,10 +7,8 @@
 import { readOptions } from '../client/options.js';
 import { hasFakeTicks } from '../platform/node/fake-ticks.js';
 import { TestClock } from '../platform/node/test-clock.js';
-import { ClusterWatch } from '../topologies/cluster/cluster-watch.js';
 import { startClusterTopology } from '../topologies/cluster/cluster-topology.js';
 import { LabError } from '../topologies/errors.js';
-import { FailoverWatch } from '../topologies/failover-watch.js';
 import { executablePath } from '../topologies/programs.js';
 import { repeatEngine, startTopology } from '../topologies/topology.js';
 import { startSentinelTopology as startSentinelMembers } from '../topologies/sentinel-topology.js';
@@ -95,9 +93,7 @@ export async function startSentinelTopology(
       ...(parallelSyncs === undefined ? {} : { parallelSyncs }),
       ...(sentinelDirectives === undefined ? {} : { sentinelDirectives }),
     });
-    if (options.processes === true && sentinels > 0) {
-      environment.listenTo(new FailoverWatch(environment.platform, topology));
-    }
+    if (options.processes === true && sentinels > 0) environment.observe(topology);
     return new StartedSentinelTopology(environment, topology);
   });
 }
@@ -122,7 +118,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
       isFast: options.fast ?? false,
       ...(nodeTimeoutMs === undefined ? {} : { nodeTimeoutMs }),
     });
-    if (options.processes === true) environment.listenTo(new ClusterWatch(environment.platform, topology));
+    if (options.processes === true) environment.observe(topology);
     return new StartedCluster(environment, topology);
   });
 }

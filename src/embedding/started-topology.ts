@@ -123,7 +123,7 @@ export abstract class StartedTopology {
       environment.healQuietly();
       await topology.startAnew();
     }
-    environment.timeline.clear();
+    environment.clearTimeline();
     await this.noteMasters();
   }
 

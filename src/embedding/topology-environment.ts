@@ -2,10 +2,10 @@
  * The environment of a started topology: the platform of its members (this process or separate processes), link
  * faults, the timeline, and the resources to free at the end.
  */
+import { LocalObserver, type LocalTopology } from '../monitoring/live/local-observer.js';
 import { LabError } from '../topologies/errors.js';
 import { FaultNetwork } from '../topologies/fault-network.js';
 import { ReservedPorts } from '../topologies/ports/reserved-ports.js';
-import type { Watch } from '../topologies/sighting.js';
 import { writeCertificates, type TlsCertificates, type TopologyTls } from '../topologies/topology-tls.js';
 import { temporaryDirectory, type TopologySettings } from '../topologies/topology.js';
 import type { Platform } from '../platform/platform.js';
@@ -31,7 +31,7 @@ export class TopologyEnvironment {
   private exported: { readonly directory: string; readonly files: Readonly<TlsCertificates> } | null = null;
   private readonly ports: ReservedPorts;
   private readonly closeLinks: () => void;
-  private watch: Watch | null = null;
+  private observer: LocalObserver | null = null;
 
   constructor(
     private readonly base: Platform,
@@ -87,16 +87,26 @@ export class TopologyEnvironment {
     return this.exported.files;
   }
 
-  /** Records the observations of a watch in the timeline. For members that are separate processes. */
-  listenTo(watch: Watch): void {
-    this.watch = watch;
-    watch.on('sighting', (sighting) => this.timeline.sighting(sighting));
-    watch.start();
+  /** Records the steps of failovers in the timeline. For members that are separate processes. */
+  observe(topology: LocalTopology): void {
+    const observer = (this.observer = new LocalObserver(this.platform, topology));
+    observer.on('step', (step) => {
+      const sighting = observer.sightingOf(step);
+      if (sighting !== null) this.timeline.sighting(sighting);
+    });
+    // A test may end the master before the observer has found it. The observer then finds the next one.
+    observer.start().catch(() => undefined);
+  }
+
+  /** Empties the timeline, also of the steps that are only in the logs so far. */
+  clearTimeline(): void {
+    this.observer?.readLogs();
+    this.timeline.clear();
   }
 
   /** Frees all resources. Resolves when the sockets are closed. */
   async close(): Promise<void> {
-    this.watch?.stop();
+    this.observer?.stop();
     this.closeLinks();
     this.ports.release();
     if (this.exported !== null) this.base.disk.removeTreeSync(this.exported.directory);

@@ -6,7 +6,7 @@
  * is on disk.
  */
 import type { Epoch } from './epoch.js';
-import type { NodeId, PeerReference } from './identity.js';
+import { addressOf, type NodeId, type PeerReference } from './identity.js';
 import type { ReplicaRefusal } from './replica-ranking.js';
 
 /** Where and when the event was seen. */
@@ -82,7 +82,13 @@ export interface NamedRefusal {
 
 /** An event without its origin. `master` is the group's master as the reporting node knows it. */
 export type FailoverOccurrence =
-  | { readonly kind: 'suspected'; readonly master: PeerReference; readonly peer: PeerReference }
+  | {
+      readonly kind: 'suspected';
+      readonly master: PeerReference;
+      readonly peer: PeerReference;
+      /** How long the peer has not answered. */
+      readonly silentMs?: number;
+    }
   | { readonly kind: 'cleared'; readonly master: PeerReference; readonly peer: PeerReference }
   | {
       readonly kind: 'confirmed';
@@ -169,3 +175,24 @@ export type FailoverOccurrence =
 
 /** An event with its origin. */
 export type FailoverEvent = EventOrigin & FailoverOccurrence;
+
+/** The fields of an event in the JSON log. Members become addresses, and the parts of a reason become fields of their own. */
+export function logFieldsOf(
+  { kind, ...parts }: FailoverOccurrence,
+  epoch: Epoch,
+): Record<string, string | number | boolean> {
+  const fields: ReturnType<typeof logFieldsOf> = { event: kind };
+  const master = 'master' in parts ? { name: parts.master.name } : {};
+  const all: object = { epoch, ...master, ...parts, ...('reason' in parts ? parts.reason : {}) };
+  for (const [name, value] of Object.entries(all) as [
+    string,
+    string | number | boolean | bigint | object | null,
+  ][]) {
+    // As in replies, an integer above 2^53 is text, so that it is never rounded.
+    if (typeof value === 'bigint')
+      fields[name] = Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+    else if (typeof value !== 'object') fields[name] = value;
+    else if (value !== null && 'port' in value) fields[name] = addressOf(value as PeerReference);
+  }
+  return fields;
+}

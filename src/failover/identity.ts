@@ -21,3 +21,7 @@ export interface PeerReference {
   readonly host: string;
   readonly port: number;
 }
+
+export function addressOf({ host, port }: Pick<PeerReference, 'host' | 'port'>): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}

@@ -32,6 +32,8 @@ export interface Logger {
   warning(text: string, fields?: LogFields): void;
   /** False when lines of this level are dropped, so that the caller need not build the text. */
   isEnabled(level: LineLevel): boolean;
+  /** True if the format shows the fields of a line. */
+  readonly hasFields?: boolean;
 }
 
 export interface LoggerOptions {
@@ -97,25 +99,29 @@ export class ServerLog implements Logger {
     this.destination.role = role;
   }
 
+  get hasFields(): boolean {
+    return this.destination.format === 'json';
+  }
+
   setFormat(format: LogFormat, timestampFormat: TimestampFormat): void {
     this.destination.format = format;
     this.destination.timestampFormat = timestampFormat;
   }
 
   debug(text: string, fields?: LogFields): void {
-    if (this.isEnabled('debug')) this.pino.debug(fields, this.message(text));
+    if (this.isEnabled('debug')) this.pino.debug(fields && asText(fields), this.message(text));
   }
 
   verbose(text: string, fields?: LogFields): void {
-    if (this.isEnabled('verbose')) this.pino.verbose(fields, this.message(text));
+    if (this.isEnabled('verbose')) this.pino.verbose(fields && asText(fields), this.message(text));
   }
 
   notice(text: string, fields?: LogFields): void {
-    if (this.isEnabled('notice')) this.pino.notice(fields, this.message(text));
+    if (this.isEnabled('notice')) this.pino.notice(fields && asText(fields), this.message(text));
   }
 
   warning(text: string, fields?: LogFields): void {
-    if (this.isEnabled('warning')) this.pino.warning(fields, this.message(text));
+    if (this.isEnabled('warning')) this.pino.warning(fields && asText(fields), this.message(text));
   }
 
   isEnabled(level: LineLevel): boolean {
@@ -128,6 +134,12 @@ export class ServerLog implements Logger {
     const bytes = hasOnlyBytes(text) ? text : bytesFromText(text);
     return this.destination.format === 'json' ? textFromBytes(bytes) : oneLine(bytes);
   }
+}
+
+function asText(fields: LogFields): LogFields {
+  const decoded = (value: LogFields[string]) =>
+    typeof value === 'string' && hasOnlyBytes(value) ? textFromBytes(value) : value;
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, decoded(value)]));
 }
 
 function pinoLevel(level: LogLevel): string {

@@ -1,4 +1,5 @@
 /** The latest failover as a timeline that grows, and the earlier ones folded below it. */
+import { STEPS } from '../failover/steps.js';
 import { formatDuration } from '../monitoring/format.js';
 import { joinedSteps, titleOf, type Failover } from '../monitoring/history/failovers.js';
 
@@ -31,13 +32,26 @@ export function Failovers({ failovers }: { failovers: readonly Failover[] }) {
             {joinedSteps(failover).map(({ timeMs, event, text, observer, others }) => (
               <li data-event={event} data-time={timeMs}>
                 <span>+{timeMs - failover.startMs} ms</span>
-                <span>
-                  {text}{' '}
-                  <span class="quiet">
-                    {observer}
-                    {others > 0 && ` and ${others} more`}
+                {STEPS[event].hasSubject ? (
+                  <span>
+                    {text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1))}{' '}
+                    {observer !== failover.master && (
+                      <span class="quiet">
+                        seen by {observer}
+                        {others > 0 && ` and ${others} more`}
+                      </span>
+                    )}
                   </span>
-                </span>
+                ) : (
+                  <span>
+                    {observer} {text}{' '}
+                    {others > 0 && (
+                      <span class="quiet">
+                        and so {others === 1 ? 'does' : 'do'} {others} more
+                      </span>
+                    )}
+                  </span>
+                )}
               </li>
             ))}
           </ol>

@@ -57,7 +57,6 @@ function Page() {
           <Topology status={status} lab={lab} act={act} />
         </div>
         <aside>
-          <Failovers failovers={failovers} />
           <h2>Findings</h2>
           {status.findings.length === 0 && <p class="quiet">None.</p>}
           {status.findings.map(({ severity, title, members, reason, commands: mend }) => (
@@ -71,6 +70,7 @@ function Page() {
               <pre>{mend.join('\n')}</pre>
             </section>
           ))}
+          <Failovers failovers={failovers} />
         </aside>
         <div>
           {lab !== null && <Load lab={lab} act={act} />}

@@ -58,7 +58,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
   );
 }
 
-export function Load({ lab: { isLoaded, samples, pauses }, act }: { lab: LabState; act: Act }) {
+export function Load({ lab: { isLoaded, samples, pauses, proxy }, act }: { lab: LabState; act: Act }) {
   const line = (label: 'acknowledged' | 'failed', color: string): Line => ({
     label,
     color,
@@ -66,7 +66,7 @@ export function Load({ lab: { isLoaded, samples, pauses }, act }: { lab: LabStat
   });
   return (
     <>
-      <h2>Writes of a small load</h2>
+      <h2>Writes of a small load{proxy !== null && ' through the proxy'}</h2>
       <div class="card">
         <button onClick={() => act(isLoaded ? 'stop-load' : 'start-load')}>
           {isLoaded ? 'Stop the load' : 'Start the load'}
@@ -77,7 +77,7 @@ export function Load({ lab: { isLoaded, samples, pauses }, act }: { lab: LabStat
             Pause of <b>{formatDuration(ms)}</b> at {TIME.format(startMs)}:{' '}
             {Object.entries(errors)
               .map(([code, count]) => `${count} × ${code}`)
-              .join(', ')}
+              .join(', ') || 'the writes waited, and there was no error'}
           </p>
         ))}
       </div>

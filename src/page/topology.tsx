@@ -1,5 +1,5 @@
-/** The picture: each master above its replicas, with its verdict, then the sentinels. */
-import { formatBytes } from '../monitoring/format.js';
+/** The picture: the proxy, each master above its replicas, with its verdict, then the sentinels. */
+import { counted, formatBytes } from '../monitoring/format.js';
 import type { MemberStatus, Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 
@@ -57,6 +57,19 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
               {name}
               {isDurable && ' (durable)'}
             </h3>
+            {lab?.proxy && (
+              <div class="row">
+                <article class="member proxy" aria-label={lab.proxy.address}>
+                  <header>
+                    <b>{lab.proxy.address}</b>
+                    <span class="tone">proxy</span>
+                  </header>
+                  <div class="quiet">
+                    clients {lab.proxy.clients} · {counted(lab.proxy.failovers, 'failover')}
+                  </div>
+                </article>
+              </div>
+            )}
             <div class="row">{cards(({ address, group }) => group === name && address === master)}</div>
             {replicas.length > 0 && (
               <div class="row branches">

@@ -6,11 +6,11 @@
  * log and the listeners for steps of a failover get each event at once, because they do not leave this machine.
  */
 import { EventEmitter } from 'eventemitter3';
-import type { FailoverEvent, FailoverOccurrence } from '../failover/events.js';
+import { logFieldsOf, type FailoverEvent, type FailoverOccurrence } from '../failover/events.js';
 import { FailoverHistory } from '../failover/history.js';
 import type { NodeId } from '../failover/identity.js';
 import type { VoteLedger } from '../failover/vote-ledger.js';
-import type { Logger } from '../log/logger.js';
+import type { LogFields, Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
 import type { PubSub } from '../server/pubsub.js';
 import type { Disclosure } from './configuration/persistent-state.js';
@@ -62,8 +62,11 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
 
   /** Publishes a step of a failover. */
   publishFailover(occurrence: FailoverOccurrence): void {
-    const { clock, ledger, myId } = this.parts;
-    this.#announce(occurrence);
+    const { clock, ledger, log, myId } = this.parts;
+    this.#announce(
+      occurrence,
+      log.hasFields === true ? logFieldsOf(occurrence, ledger.currentEpoch) : undefined,
+    );
     this.emit('failover', {
       ...occurrence,
       timeMs: clock.nowMs(),
@@ -77,11 +80,11 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     this.#announce(occurrence);
   }
 
-  #announce(occurrence: Occurrence): void {
+  #announce(occurrence: Occurrence, fields?: LogFields): void {
     const { clock, ledger } = this.parts;
     const nowMs = clock.nowMs();
     const rendering = renderEvent(occurrence, ledger.currentEpoch, nowMs + clock.utcOffsetMs(nowMs));
-    this.#log(rendering);
+    this.#log(rendering, fields);
     const { level, channel, payload } = rendering;
     // Events of level debug are only logged.
     if (channel === null || level === 'debug') return;
@@ -113,8 +116,8 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     }
   }
 
-  #log({ level, channel, payload }: Rendering): void {
+  #log({ level, channel, payload }: Rendering, fields: LogFields | undefined): void {
     const text = channel === null ? payload : `${channel} ${payload}`;
-    this.parts.log[level](text);
+    this.parts.log[level](text, fields);
   }
 }

@@ -50,6 +50,7 @@ export type MemberState = 'running' | 'paused' | 'down';
 interface MemberEvents {
   /** The process has ended, for any reason. */
   exit: [exit: ChildExit];
+  change: [change: 'paused' | 'resumed' | 'restarted'];
 }
 
 /** Limit to the terminal output that is kept for error messages. */
@@ -158,18 +159,21 @@ export class Member extends EventEmitter<MemberEvents> {
       throw new LabError('NOT_SUPPORTED', `${this.name} cannot be paused here: ${(error as Error).message}`);
     }
     this.isPaused = true;
+    this.emit('change', 'paused');
   }
 
   resume(): void {
     if (this.state !== 'paused') throw new LabError('WRONG_STATE', `${this.name} is not paused`);
     this.child?.kill('SIGCONT');
     this.isPaused = false;
+    this.emit('change', 'resumed');
   }
 
   /** Starts the process again with its present configuration file. A running process is killed first. */
   async restart(limitMs = 10_000): Promise<void> {
     if (this.child !== null) await this.kill();
     await this.start(limitMs);
+    this.emit('change', 'restarted');
   }
 
   /** Sends a command on a shared connection, which is opened again after a failure. Rejects on an error reply. */

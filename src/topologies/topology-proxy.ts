@@ -9,6 +9,7 @@ export interface TopologyProxy {
   readonly address: HostAndPort;
   /** How often the master behind it has changed. */
   readonly failovers: number;
+  readonly clients: number;
   /** Closes its port and its connections at once. */
   close(): Promise<void>;
 }
@@ -49,6 +50,9 @@ export async function startTopologyProxy(
     address: proxy.address!,
     get failovers() {
       return proxy.counters.failovers;
+    },
+    get clients() {
+      return proxy.counters.clients;
     },
     close: () => new Promise((resolve) => proxy.stop(resolve)),
   };

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
+import { LocalObserver } from '../../src/monitoring/live/local-observer.js';
 import { clusterInfo } from '../../src/topologies/cluster/cluster-readiness.js';
 import {
   startClusterTopology,
   type ClusterTopology,
   type ClusterTopologySettings,
 } from '../../src/topologies/cluster/cluster-topology.js';
-import { ClusterWatch } from '../../src/topologies/cluster/cluster-watch.js';
 import type { Member } from '../../src/topologies/member.js';
 import { isPortFree } from '../../src/topologies/ports/ports.js';
 import { repeatEngine } from '../../src/topologies/topology.js';
@@ -64,10 +64,12 @@ describe.each(clusterEngines)('a cluster of %s nodes', (engine) => {
     const topology = await start({ masters: engines, replicas: engines, nodeTimeoutMs: 2000 });
     const [master, , , replica] = topology.nodes as [Member, Member, Member, Member];
     const events: string[] = [];
-    const watch = new ClusterWatch(platform, topology);
-    watch.on('sighting', ({ observer, event }) => events.push(`${observer} ${event}`));
-    watch.start();
-    await waitUntil(platform, 20_000, () => Promise.resolve(watch.isInPlace ? null : 'not in place'));
+    const observer = new LocalObserver(platform, topology);
+    observer.on('step', (step) => {
+      const sighting = observer.sightingOf(step);
+      if (sighting !== null) events.push(`${sighting.observer} ${sighting.event}`);
+    });
+    await observer.start();
     await master.kill();
     await waitUntil(platform, 20_000, async () =>
       (await topology.ownerOf(0)) === replica ? null : 'still the old one',
@@ -90,7 +92,7 @@ describe.each(clusterEngines)('a cluster of %s nodes', (engine) => {
     await master.restart();
     await topology.waitReady();
     expect(await topology.replicasOf(replica)).toEqual([master]);
-    watch.stop();
+    observer.stop();
   });
 
   test('of three masters replaces one that dies', async () => {

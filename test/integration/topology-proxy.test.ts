@@ -57,7 +57,7 @@ test('the counter of `vedette up` reports a gap', OPTIONS, async () => {
   const reports: string[] = [];
   const counter = new RunningCounter(platform, topology, topology.proxy!, {
     onState: (text) => (state = text),
-    onSighting: ({ detail }) => reports.push(detail),
+    onReport: (text) => reports.push(text),
   });
   onTestFinished(() => counter.stop());
   const shows = (text: string): Promise<void> =>

@@ -1,4 +1,5 @@
 /** Observations of invented trials, for tests of the analysis and the reports. */
+import { signOfMessage, stepOf } from '../../src/monitoring/live/signs.js';
 import type { Observation } from '../../src/tool/compare/observation.js';
 import type { Operation } from '../../src/tool/compare/operations.js';
 import {
@@ -36,12 +37,13 @@ export function writesAround(recoveredMs: number): Operation[] {
 }
 
 export function observationOf(mode: Mode, changes: Partial<Observation> = {}): Observation {
-  const at = (ms: number, observer: string, event: string, detail = '') => ({
-    atMs: FAULT_MS + ms,
-    observer,
-    event,
-    detail,
-  });
+  const at = (ms: number, observer: string, sign: string, detail = '') => {
+    const given =
+      mode === 'sentinel'
+        ? signOfMessage(sign, detail)
+        : { sign, detail, master: detail === 'node-1' ? OLD : '' };
+    return { ...stepOf(given, observer, 0), atMs: FAULT_MS + ms };
+  };
   const sentinelEvents = [
     at(1010, 'sentinel-1', '+sdown', 'master mymaster 127.0.0.1 7000'),
     at(1020, 'sentinel-2', '+sdown', 'master mymaster 127.0.0.1 7000'),
@@ -71,7 +73,7 @@ export function observationOf(mode: Mode, changes: Partial<Observation> = {}): O
     isMeasured: () => true,
     stallMs: 12,
     events: mode === 'sentinel' ? sentinelEvents : clusterEvents,
-    faulted: { name: mode === 'sentinel' ? 'server-1' : 'node-1', address: OLD },
+    faulted: { address: OLD },
     faultMs: FAULT_MS,
     repairMs: FAULT_MS + 2000,
     rejoinedMs: FAULT_MS + 2500,

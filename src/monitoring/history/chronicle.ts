@@ -1,8 +1,9 @@
 /** Collects the steps of failovers from all members, and keeps those of members that restart. */
+import { kindOf } from '../../failover/steps.js';
 import { addressIn, fieldsOfMap, numberIn } from '../reading/member-text.js';
 import type { Probe } from '../reading/probe.js';
 import { elementsOf } from '../reading/questions.js';
-import type { Readings } from '../reading/reading.js';
+import type { Reading, Readings } from '../reading/reading.js';
 import { failoversOf, isFalseAlarm, type Failover, type Step } from './failovers.js';
 
 const MOST_OWN_STEPS = 2000;
@@ -27,7 +28,9 @@ export class Chronicle {
         const [name, master, event, replica, text] = ['name', 'master', 'event', 'replica', 'text'].map(
           (field) => fields.get(field) ?? '',
         );
-        return { timeMs: numberIn(fields, 'time') ?? 0, name, master, event, replica, text, observer };
+        const [timeMs, silentMs] = [numberIn(fields, 'time') ?? 0, numberIn(fields, 'silent-ms')];
+        const step = { timeMs, name, master, event: kindOf(event), replica, text, observer };
+        return silentMs === null ? step : { ...step, silentMs };
       });
     this.told.set(info.get('run_id') ?? observer, steps);
     if (this.told.size > MOST_PROCESSES) this.told.delete(this.told.keys().next().value!);
@@ -50,6 +53,9 @@ export class Chronicle {
     const steps = [...this.own, ...[...this.told.values()].flat()]
       .filter(({ name }) => mode === 'cluster' || name === '' || names.includes(name))
       .map((step) => ({
+        ...(step.event === 'suspected'
+          ? { silentMs: timeoutOf(byAddress.get(step.observer), step.name) }
+          : {}),
         ...step,
         text: step.text.replace(/\b[0-9a-f]{40}\b/g, (id) => addresses.get(id) ?? id.slice(0, 8)),
       }));
@@ -57,4 +63,14 @@ export class Chronicle {
       (failover) => !isFalseAlarm(failover, Boolean(byAddress.get(failover.master)?.answer)),
     );
   }
+}
+
+/** The silence before a suspicion, for members that do not tell it: Redis, Valkey and older releases. */
+function timeoutOf(voter: Reading | undefined, masterName: string): number {
+  const view = voter?.lastAnswer?.masters.find(({ name }) => name === masterName);
+  return (
+    numberIn(view?.fields, 'down-after-milliseconds') ??
+    numberIn(voter?.lastAnswer?.settings, 'cluster-node-timeout') ??
+    0
+  );
 }

@@ -1,5 +1,6 @@
 /** Joins the steps that the members have seen into failovers. Pure. Each time is that of the member's own clock. */
 import type { HistoryStep } from '../../failover/history.js';
+import { STEPS } from '../../failover/steps.js';
 
 export interface Step extends HistoryStep {
   /** The address of the member that has seen it. */
@@ -17,22 +18,6 @@ export interface Failover {
   readonly steps: readonly Step[];
 }
 
-/** Each phase with the step that ends it. */
-const PHASES = {
-  detection: 'confirmed',
-  election: 'elected',
-  promotion: 'promoted',
-  announcement: 'switched',
-};
-const OPENING = [
-  'fault',
-  'suspected',
-  'found-dead',
-  'master-refused',
-  'confirmed',
-  'attempt-started',
-  'switched',
-];
 /** A member that hears of a failover within this time adds its steps to that failover. */
 const LATE_STEPS_MS = 60_000;
 
@@ -52,14 +37,15 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
     // A member that is cut off may have suspected the master long before it failed.
     const isNewFault = step.event === 'fault' && draft !== undefined && isOnlySuspicion(draft);
     if (draft === undefined || isNewFault || (isLate && step.event === 'attempt-started')) {
-      if (!OPENING.includes(step.event)) continue;
+      if (STEPS[step.event].opens !== true) continue;
       drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
       current.set(step.master, draft);
     }
-    if (draft.switched !== null && step.event === 'cleared') continue;
+    const isRecovery = step.event === 'cleared' || step.event === 'repaired';
+    if (draft.switched !== null && isRecovery) continue;
     draft.steps.push(step);
     if (step.event === 'suspected' || step.event === 'fault') draft.suspecting.add(step.observer);
-    if (step.event === 'cleared' && draft.suspecting.delete(step.observer) && draft.suspecting.size === 0)
+    if (isRecovery && draft.suspecting.delete(step.observer) && draft.suspecting.size === 0)
       current.delete(step.master);
     if (step.event === 'switched' && draft.switched === null) {
       draft.switched = step;
@@ -68,11 +54,14 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
     }
   }
   return drafts.map(({ steps: own, switched }) => {
+    const [first] = own;
+    // The outage has begun with the master's silence, a whole timeout before the suspicion.
+    if (first.event === 'suspected' && (first.silentMs ?? 0) > 0) own.unshift(silenceBefore(first));
     const [{ master, timeMs: startMs }] = own;
     let lastMs = startMs;
-    const phases = Object.entries(PHASES).flatMap(([phase, event]) => {
+    const phases = Object.entries(STEPS).flatMap(([event, { ends: phase }]) => {
       const end = own.find((step) => step.event === event);
-      if (end === undefined) return [];
+      if (phase === undefined || end === undefined) return [];
       // Nodes of Redis reveal no election. The time up to their switch is not that of the announcement.
       if (event === 'switched' && !own.some((step) => step.event === 'promoted')) return [];
       const ms = Math.max(0, end.timeMs - lastMs);
@@ -85,9 +74,18 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
   });
 }
 
+function silenceBefore({ silentMs = 0, ...suspicion }: Step): Step {
+  return {
+    ...suspicion,
+    timeMs: suspicion.timeMs - silentMs,
+    event: 'silent',
+    text: 'the master stops answering',
+  };
+}
+
 /** Whether members have missed the master, and nothing has come of it. */
 function isOnlySuspicion({ steps }: Pick<Failover, 'steps'>): boolean {
-  return steps.every(({ event }) => ['suspected', 'held-back', 'cleared'].includes(event));
+  return steps.every(({ event }) => ['silent', 'suspected', 'held-back', 'cleared'].includes(event));
 }
 
 /**
@@ -101,15 +99,14 @@ export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): bo
     : !failover.steps.some(({ event }) => event === 'held-back');
 }
 
-/** Joins equal steps of several members into one, at the time of the first. */
+/** Joins equal steps into one, at the time of the first. `others` counts the further members that have seen it. */
 export function joinedSteps({ steps }: Failover): (Step & { readonly others: number })[] {
-  const joined = new Map<string, Step & { others: number }>();
+  const joined = new Map<string, { first: Step; observers: Set<string> }>();
   for (const step of steps) {
-    const first = joined.get(step.text);
-    if (first === undefined) joined.set(step.text, { ...step, others: 0 });
-    else if (first.observer !== step.observer) first.others++;
+    const { first, observers } = joined.get(step.text) ?? { first: step, observers: new Set<string>() };
+    joined.set(step.text, { first, observers: observers.add(step.observer) });
   }
-  return [...joined.values()];
+  return [...joined.values()].map(({ first, observers }) => ({ ...first, others: observers.size - 1 }));
 }
 
 export function titleOf({ master, successor, outcome }: Failover): string {

@@ -1,21 +1,19 @@
 /** Keeps the model and the history of a topology current. It polls the members, and their events make it look at once. */
 import { EventEmitter } from 'eventemitter3';
-import type { ClientConnection } from '../../client/connection.js';
+import type { HostAndPort } from '../../client/address.js';
+import { STEPS } from '../../failover/steps.js';
 import type { Timer } from '../../platform/platform.js';
 import { Chronicle } from '../history/chronicle.js';
-import type { Failover, Step } from '../history/failovers.js';
+import type { Failover } from '../history/failovers.js';
 import { assess } from '../model/assess.js';
 import type { Status } from '../model/status.js';
-import { printable } from '../reading/member-text.js';
+import { partsOf } from '../reading/member-text.js';
 import type { Probe, ProbePlatform } from '../reading/probe.js';
 import type { Reading } from '../reading/reading.js';
 import { Survey, type Target } from '../reading/survey.js';
-import { SENTINEL_STEPS, stepOfMessage, stepsBetween } from './stock-steps.js';
+import { Observer } from './observer.js';
+import type { LiveStep } from './signs.js';
 
-const CHANNELS = {
-  sentinel: [...SENTINEL_STEPS.keys(), '+vote-for-leader', '-failover-refused', '+empty-master'],
-  node: ['__vedette__:failover'],
-};
 const SHORTEST_ROUND_MS = 1000;
 /** A round is longer with many members, so that the cost stays the same. */
 const ROUND_MS_PER_MEMBER = 20;
@@ -29,17 +27,22 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   status: Status;
   failovers: readonly Failover[] = [];
   private readonly chronicle = new Chronicle();
-  private readonly subscriptions = new Map<Probe, ClientConnection>();
+  private readonly observer: Observer;
   private readonly timers = new Map<string, Timer>();
   private rounds = 0;
   private isStopped = false;
 
+  /** @param observer that of a topology which this program has started; the monitor stops it */
   constructor(
     private readonly platform: ProbePlatform,
     target: Target,
     private readonly cli: readonly string[],
+    observer?: Observer,
   ) {
     super();
+    const { mode, sentinelCredentials, serverCredentials } = target;
+    const credentials = mode === 'sentinel' ? sentinelCredentials : serverCredentials;
+    this.observer = observer ?? new Observer(platform, { mode, credentials, voters: () => this.voters() });
     this.survey = new Survey(platform, target);
     this.status = assess(this.survey.readings, cli);
   }
@@ -48,8 +51,13 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   async start(): Promise<void> {
     this.status = assess(await this.survey.readAll(), this.cli);
     this.survey.on('reading', (probe, previous) => this.take(probe, previous));
-    this.survey.on('forgotten', (probe) => this.subscriptions.get(probe)?.close());
-    for (const probe of this.survey.probes.values()) this.subscribe(probe);
+    this.survey.on('forgotten', ({ options }) => this.observer.forget(options.address));
+    this.observer.on('step', (step) => this.note(step));
+    this.observer.on('heard', (voter, isMessage) => {
+      if (isMessage) this.readAllSoon();
+      this.fetchHistory(voter);
+    });
+    for (const probe of this.survey.probes.values()) this.take(probe, null);
     this.planRound();
   }
 
@@ -57,13 +65,39 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     this.isStopped = true;
     this.survey.close();
     for (const timer of this.timers.values()) timer.cancel();
-    for (const connection of this.subscriptions.values()) connection.close();
+    this.observer.stop();
   }
 
-  /** Adds a step that has happened now. */
-  note(step: Omit<Step, 'timeMs'>): void {
-    this.chronicle.add({ ...step, timeMs: Math.round(this.platform.clock.nowMs()) });
+  /** Those that answer. If the host of a voter has restarted, its old subscription is dead without a sign. */
+  private voters(): Map<string, HostAndPort> {
+    const answering = [...this.survey.probes].filter(
+      ([, { options, reading }]) => options.kind !== 'server' && reading?.answer,
+    );
+    return new Map(answering.map(([address]) => [address, partsOf(address)]));
+  }
+
+  private tellsHistory(voter: string): boolean {
+    return this.survey.probes.get(voter)?.reading?.lastAnswer?.info.has('vedette_version') === true;
+  }
+
+  /** Keeps the faults of masters, and the steps of members that have no history of their own. */
+  private note({ sign: _sign, detail: _detail, member: _member, ...step }: LiveStep): void {
+    const isKept =
+      step.event === 'fault' || step.event === 'repaired'
+        ? this.status.groups.some(({ master }) => master === step.master)
+        : step.master !== '' &&
+          step.text !== '' &&
+          'told' in STEPS[step.event] &&
+          !this.tellsHistory(step.observer);
+    if (!isKept) return;
+    this.chronicle.add({ ...step, timeMs: Math.round(step.timeMs) });
     this.showFailovers();
+  }
+
+  private fetchHistory(voter: string): void {
+    const probe = this.survey.probes.get(voter);
+    if (probe === undefined || !this.tellsHistory(voter)) return;
+    this.plan(`history ${voter}`, 0, () => void this.chronicle.fetch(probe).then(() => this.showFailovers()));
   }
 
   private planRound(): void {
@@ -74,50 +108,25 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
       [...probes.values()].forEach(
         (probe, index) => void this.survey.read(probe, (index + this.rounds) % turns !== 0),
       );
+      this.observer.update();
       this.planRound();
     });
   }
 
   private take(probe: Probe, previous: Reading | null): void {
-    const { address: observer, answer } = probe.reading!;
-    const before = previous?.answer?.cluster;
-    if (before && answer?.cluster && before !== answer.cluster && !answer.info.has('vedette_version')) {
-      for (const step of stepsBetween(before, answer.cluster)) this.note({ ...step, observer });
+    const { address, answer } = probe.reading!;
+    if (answer?.cluster) this.observer.takeView(address, answer.cluster.nodes);
+    if (Boolean(previous?.answer) !== Boolean(answer)) {
+      // The others may know why it has stopped answering.
+      if (answer === null) this.readAllSoon();
+      else this.fetchHistory(address);
+      this.observer.update();
+      // A suspicion is shown only while the master does not answer.
+      this.showFailovers();
     }
-    // The others may know why it has stopped answering.
-    if (previous?.answer && answer === null) this.readAllSoon();
-    // If its host has restarted, the subscription is dead without a sign.
-    if (previous?.problem && answer !== null) this.subscriptions.get(probe)?.close();
-    // A suspicion is shown only while the master does not answer.
-    if (!previous?.answer !== !answer) this.showFailovers();
-    this.subscribe(probe);
     this.plan('status', SETTLING_MS.status + this.survey.probes.size, () => {
       this.status = assess(this.survey.readings, this.cli);
       this.emit('status');
-    });
-  }
-
-  private subscribe(probe: Probe): void {
-    const { address: observer, kind } = probe.options;
-    const info = probe.reading?.answer?.info;
-    if (info === undefined || kind === 'server' || this.subscriptions.has(probe) || this.isStopped) return;
-    const connection = probe.open();
-    this.subscriptions.set(probe, connection);
-    connection.once('close', () => this.subscriptions.delete(probe)).subscribe(CHANNELS[kind]);
-    // The confirmation of SUBSCRIBE also comes here, and brings the history up to that moment.
-    connection.on('message', (message) => {
-      const [type, channel, payload] = [message].flat().map((part) => printable(String(part)));
-      if (type === 'message') this.readAllSoon();
-      if (info.has('vedette_version')) {
-        this.plan(
-          `history ${observer}`,
-          0,
-          () => void this.chronicle.fetch(probe).then(() => this.showFailovers()),
-        );
-        return;
-      }
-      const step = type === 'message' ? stepOfMessage(channel, payload ?? '') : null;
-      if (step !== null) this.note({ ...step, observer });
     });
   }
 

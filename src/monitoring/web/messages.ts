@@ -6,6 +6,8 @@ export type Fault = 'kill' | 'freeze' | 'resume' | 'cut' | 'heal' | 'restart';
 export interface LabState {
   /** The faults that are possible now, by the addresses of the members. */
   readonly faults: Readonly<Record<string, readonly Fault[]>>;
+  /** The load goes through the proxy. Null without one. */
+  readonly proxy: { readonly address: string; readonly clients: number; readonly failovers: number } | null;
   readonly isLoaded: boolean;
   /** The writes of the load in the last intervals, each as a rate per second. */
   readonly samples: readonly {
@@ -13,7 +15,7 @@ export interface LabState {
     readonly acknowledged: number;
     readonly failed: number;
   }[];
-  /** The last times in which writes have failed, with the numbers of the errors by their codes. */
+  /** The last times in which writes have failed or waited, with the numbers of the errors by their codes. */
   readonly pauses: readonly {
     readonly startMs: number;
     readonly ms: number;

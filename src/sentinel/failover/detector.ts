@@ -29,7 +29,8 @@ export class Detector {
     if (suspected) {
       instance.suspectedSinceMs = nowMs;
       instance.lastSuspectedMs = nowMs;
-      this.events.publishFailover({ kind: 'suspected', master: master.reference, peer });
+      const silentMs = Math.round(nowMs - (instance.link.suspicion.silentSinceMs ?? nowMs));
+      this.events.publishFailover({ kind: 'suspected', master: master.reference, peer, silentMs });
     } else {
       instance.suspectedSinceMs = null;
       instance.scriptKillSent = false;

@@ -3,7 +3,7 @@ import { build } from 'hdr-histogram-js';
 import { maxOf, minOf } from '../../platform/arrays.js';
 import type { Observation } from './observation.js';
 import type { Operation } from './operations.js';
-import { attemptsIn, phasesOf, promotionsIn } from './phases.js';
+import { phasesOf, promotionsIn } from './phases.js';
 import { rounded } from './statistics.js';
 import type { LatencyPoint, PhaseMark, Throughput, TrialResult } from './results.js';
 
@@ -20,7 +20,7 @@ export function analyse(seen: Observation): TrialResult {
   const others = writes.filter(({ number }) => !seen.isAffected(number));
   const isMeasured = ({ client }: Operation): boolean => seen.isMeasured(client);
   const phases = [
-    ...phasesOf(seen.mode, seen.events, faulted, faultMs),
+    ...phasesOf(seen.mode, seen.events, faulted.address, faultMs),
     ...clientPhases(seen, affected.filter(isMeasured)),
   ];
   const promotedAtMs = phases.find(({ phase }) => phase === 'promoted')?.atMs ?? Infinity;
@@ -52,7 +52,7 @@ export function analyse(seen: Observation): TrialResult {
     latency: latencyOf(operations),
     phases,
     promotions: promotionsIn(seen.mode, afterFault),
-    attempts: attemptsIn(seen.mode, afterFault),
+    attempts: afterFault.filter(({ event }) => event === 'attempt-started').length,
     repairAtMs: rounded(seen.repairMs - faultMs),
     stallMs: rounded(seen.stallMs),
     throughput: throughputOf(operations, faultMs),

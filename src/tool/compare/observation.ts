@@ -1,4 +1,5 @@
 /** The raw observations of one trial. Times are monotonic milliseconds. */
+import type { Step } from '../../monitoring/history/failovers.js';
 import type { Operation } from './operations.js';
 import type { Mode } from './settings.js';
 
@@ -18,8 +19,8 @@ export interface Observation {
   /** The longest time for which the measuring process itself was blocked. */
   readonly stallMs: number;
   readonly events: readonly TimedEvent[];
-  /** Name and address of the master that the fault was applied to. */
-  readonly faulted: { readonly name: string; readonly address: string };
+  /** The master that the fault was applied to. */
+  readonly faulted: { readonly address: string };
   readonly faultMs: number;
   /** The end of the fault: killed processes were started again, cut links were restored. */
   readonly repairMs: number;
@@ -29,10 +30,5 @@ export interface Observation {
   readonly writesPerSecond: number | null;
 }
 
-/** An event that the watch reported. */
-export interface TimedEvent {
-  readonly atMs: number;
-  readonly observer: string;
-  readonly event: string;
-  readonly detail: string;
-}
+/** A step with the name of its observer. */
+export type TimedEvent = Pick<Step, 'observer' | 'event' | 'master' | 'replica'> & { readonly atMs: number };

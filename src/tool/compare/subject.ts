@@ -7,13 +7,10 @@ import type { Platform } from '../../platform/platform.js';
 import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
 import { startClusterTopology, type ClusterTopology } from '../../topologies/cluster/cluster-topology.js';
 import { coversSlot } from '../../topologies/cluster/cluster-view.js';
-import { ClusterWatch } from '../../topologies/cluster/cluster-watch.js';
 import { LabError } from '../../topologies/errors.js';
-import { FailoverWatch } from '../../topologies/failover-watch.js';
 import type { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Member } from '../../topologies/member.js';
 import { startSentinelTopology, type SentinelTopology } from '../../topologies/sentinel-topology.js';
-import type { Watch } from '../../topologies/sighting.js';
 import { repeatEngine, type Topology } from '../../topologies/topology.js';
 import { ClusterClient } from './cluster-client.js';
 import { keyOf } from './operations.js';
@@ -24,7 +21,6 @@ import type { WorkloadClient } from './workload.js';
 
 export interface Subject {
   readonly topology: Topology;
-  readonly watch: Watch;
   /** The master that the fault is applied to. */
   readonly master: Member;
   readonly replicas: readonly Member[];
@@ -67,25 +63,18 @@ export async function startSubject(
   if (mode === 'sentinel') {
     const proxy = variant === 'proxied' ? { proxyPort: 0 } : {};
     const options = { ...common, ...proxy, servers: engines, sentinels: engines, downAfterMs };
-    return new SentinelSubject(platform, await startSentinelTopology(platform, options));
+    return new SentinelSubject(await startSentinelTopology(platform, options));
   }
   // A durable master needs a replica also after a failover. Both modes are compared with the same number of servers.
   const replicas = durability === null ? engines : [...engines, ...engines];
   const serverDirectives = electionDelay === 'fast' ? ['cluster-election-delay fast'] : [];
   const options = { ...common, masters: engines, replicas, nodeTimeoutMs: downAfterMs, serverDirectives };
   const topology = await startClusterTopology(platform, options);
-  return ClusterSubject.of(platform, topology);
+  return ClusterSubject.of(topology);
 }
 
 class SentinelSubject implements Subject {
-  readonly watch: Watch;
-
-  constructor(
-    platform: Platform,
-    readonly topology: SentinelTopology,
-  ) {
-    this.watch = new FailoverWatch(platform, topology);
-  }
+  constructor(readonly topology: SentinelTopology) {}
 
   get master(): Member {
     return this.topology.servers[0]!;
@@ -141,26 +130,22 @@ class SentinelSubject implements Subject {
 }
 
 class ClusterSubject implements Subject {
-  readonly watch: Watch;
   readonly sentinel = null;
 
   private constructor(
-    platform: Platform,
     readonly topology: ClusterTopology,
     readonly master: Member,
     readonly replicas: readonly Member[],
     private readonly ownsSlot: (slot: number) => boolean,
-  ) {
-    this.watch = new ClusterWatch(platform, topology);
-  }
+  ) {}
 
-  static async of(platform: Platform, topology: ClusterTopology): Promise<ClusterSubject> {
+  static async of(topology: ClusterTopology): Promise<ClusterSubject> {
     const [master] = topology.nodes as [Member, ...Member[]];
     const itself = (await viewOf(master)).find(({ flags }) => flags.has('myself'));
     if (itself === undefined)
       throw new LabError('NOT_READY', `${master.name} has no entry for itself in CLUSTER NODES`);
     const replicas = await topology.replicasOf(master);
-    return new ClusterSubject(platform, topology, master, replicas, (slot) => coversSlot(itself, slot));
+    return new ClusterSubject(topology, master, replicas, (slot) => coversSlot(itself, slot));
   }
 
   isAffected(number: number): boolean {

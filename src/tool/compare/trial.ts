@@ -3,10 +3,11 @@
  * which writes are missing.
  */
 import type { ClientPlatform } from '../../client/connection.js';
+import { LocalObserver } from '../../monitoring/live/local-observer.js';
+import type { LiveStep } from '../../monitoring/live/signs.js';
 import { pushAll } from '../../platform/arrays.js';
 import type { Platform } from '../../platform/platform.js';
 import { FaultNetwork } from '../../topologies/fault-network.js';
-import type { Sighting } from '../../topologies/sighting.js';
 import { sleep, waitUntil } from '../../topologies/wait.js';
 import {
   CUT_OFF_SIDE,
@@ -58,6 +59,7 @@ export async function runTrial(
 ): Promise<Trial> {
   const network = needsNetwork(settings.fault) ? new FaultNetwork(platform) : undefined;
   const subject = await startSubject(platform, column, settings, network);
+  const observer = new LocalObserver(platform, subject.topology);
   const groups: ClientGroup[] = [];
   try {
     interruption.check();
@@ -65,12 +67,12 @@ export async function runTrial(
     const field = column.engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
     const version = (await subject.master.info(field, 'server')) ?? 'unknown';
     const observation = await interruption.unless(
-      observe(platform, column, settings, subject, network, groups, interruption),
+      observe(platform, column, settings, subject, observer, network, groups, interruption),
     );
     return { observation, version };
   } finally {
     for (const group of groups) group.close();
-    subject.watch.stop();
+    observer.stop();
     await subject.topology.close();
   }
 }
@@ -80,6 +82,7 @@ async function observe(
   column: Column,
   { fault, downAfterMs, rate, clients: clientCount, variants }: CompareSettings,
   subject: Subject,
+  observer: LocalObserver,
   network: FaultNetwork | undefined,
   groups: ClientGroup[],
   interruption: Interruption,
@@ -95,9 +98,9 @@ async function observe(
   const measuredGroup = fault === 'partition-client' ? 1 : 0;
   const measured = new Set(groups[measuredGroup]!.clients);
 
-  const sightings: Sighting[] = [];
-  subject.watch.on('sighting', (sighting) => sightings.push(sighting));
-  subject.watch.start();
+  const steps: LiveStep[] = [];
+  observer.on('step', (step) => step.detail !== null && steps.push(step));
+  await observer.start();
   const writesPerSecond = durability === null ? null : await measureFullSpeed(platform, clients);
   const countsRepeats = variants.includes('proxied');
   const workload = new Workload(platform, clients, rate, countsRepeats ? 'APPEND' : 'SET');
@@ -148,7 +151,7 @@ async function observe(
     Promise.resolve(workload.pendingCount === 0 ? null : `${workload.pendingCount} operations unanswered`),
   );
   const rejoinedMs = await rejoined;
-  subject.watch.stop();
+  observer.stop();
 
   const toMonotonicMs = nowMs() - platform.clock.nowMs();
   return {
@@ -158,13 +161,12 @@ async function observe(
     isAffected: (number) => subject.isAffected(number),
     isMeasured: (client) => measured.has(clients[client]!),
     stallMs: workload.stallMs,
-    events: sightings.map(({ timeMs, observer, event, detail }) => ({
-      atMs: timeMs + toMonotonicMs,
-      observer,
-      event,
-      detail,
+    events: steps.map((step) => ({
+      ...step,
+      atMs: step.timeMs + toMonotonicMs,
+      observer: observer.nameOf(step.observer),
     })),
-    faulted: { name: subject.master.name, address: oldMaster },
+    faulted: { address: oldMaster },
     faultMs,
     repairMs,
     rejoinedMs,

@@ -1,16 +1,14 @@
 /** The parts of a topology that `vedette up` shows. */
+import type { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
-import type { Watch } from '../../topologies/sighting.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
 
 export interface Demonstration {
   readonly topology: Topology;
-  readonly watch: Watch;
+  readonly observer: LocalObserver;
   readonly proxy: TopologyProxy | null;
-  /** Resolves when the watch, which was started before, has seen all members. */
-  waitUntilObserved(): Promise<unknown>;
   /** A master at the start. */
   readonly firstMaster: Member;
   /** Environment variables for a command that --exec runs. Several addresses are separated by commas. */

@@ -2,23 +2,13 @@
  * Prints a line for each step of a failover, with the time since the last fault. A step that several members report is
  * printed once, unless the output is verbose.
  */
-import { formatAddress } from '../../client/address.js';
-import type { Platform } from '../../platform/platform.js';
-import type { Member } from '../../topologies/member.js';
+import { STEPS } from '../../failover/steps.js';
+import type { LocalObserver, Sighting } from '../../monitoring/live/local-observer.js';
+import { wordsOf, type LiveStep } from '../../monitoring/live/signs.js';
 import type { Screen } from '../screen.js';
-import type { Sighting } from '../../topologies/sighting.js';
-import { textOfEvent } from '../event-texts.js';
 import { COLUMNS, wrap } from '../wrap.js';
 
-const GOOD_EVENTS: ReadonlySet<string> = new Set([
-  ...['+switch-master', '+promoted-slave', 'master'],
-  ...['promoted', 'state-ok', 'recovered'],
-]);
-const BAD_EVENTS: ReadonlySet<string> = new Set([
-  ...['+sdown', '+odown', 'lost', 'exit'],
-  ...['pfail', 'fail', 'state-fail'],
-]);
-const FAILED_ATTEMPT = /^-failover-abort|^election-held-back$|^vote-denied$/;
+const COLORS = { good: 'green', bad: 'red', doubtful: 'yellow', plain: 'cyan' } as const;
 const TIME_WIDTH = 9;
 const OBSERVER_WIDTH = 10;
 const EVENT_WIDTH = 16;
@@ -31,35 +21,11 @@ export class EventPrinter {
 
   /** @param isVerbose print every event, with the time of day */
   constructor(
-    private readonly platform: Platform,
     private readonly screen: Screen,
+    private readonly observer: LocalObserver,
     private readonly isVerbose: boolean,
-  ) {}
-
-  /** Prints a fault. The times of the following steps count from it. */
-  fault(member: Member, event: string, detail: string): void {
-    const timeMs = this.platform.clock.nowMs();
-    this.faultMs = timeMs;
-    this.shownSteps.clear();
-    const text = `${formatAddress(member.announced)} ${detail}`.trimEnd();
-    this.show({ timeMs, observer: member.name, event, detail: text });
-  }
-
-  show(sighting: Sighting): void {
-    if (this.screen.isJson) {
-      this.screen.json(sighting);
-      return;
-    }
-    if (this.isVerbose) {
-      this.print(sighting, sighting.detail);
-      return;
-    }
-    const words = textOfEvent(sighting);
-    if (words === null) return;
-    const step = `${sighting.event} ${words}`;
-    if (this.shownSteps.has(step)) return;
-    this.shownSteps.add(step);
-    this.print(sighting, words);
+  ) {
+    observer.on('step', (step) => this.show(step));
   }
 
   /** Prints an explanation below the steps. */
@@ -67,21 +33,34 @@ export class EventPrinter {
     if (!this.screen.isJson) this.screen.indented(text, TIME_WIDTH + 2);
   }
 
-  private print({ timeMs, observer, event }: Sighting, detail: string): void {
-    const { colors } = this.screen;
+  private show(step: LiveStep): void {
+    const { observer } = this;
+    const sighting = observer.sightingOf(step);
+    if (sighting === null) return;
+    if (step.event === 'fault' || step.event === 'repaired') {
+      this.faultMs = step.timeMs;
+      this.shownSteps.clear();
+    }
+    if (this.screen.isJson) return this.screen.json(sighting);
+    if (this.isVerbose) return this.print(step, sighting, sighting.detail);
+    const words = wordsOf(
+      step,
+      observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member,
+    );
+    if (words === null || this.shownSteps.has(`${step.sign} ${words}`)) return;
+    this.shownSteps.add(`${step.sign} ${words}`);
+    this.print(step, sighting, words);
+  }
+
+  private print(step: LiveStep, { timeMs, observer, event }: Sighting, detail: string): void {
+    const colored = this.screen.colors[COLORS[STEPS[step.event].tone ?? 'plain']];
     const before = `${this.timeOf(timeMs)}  ${observer.padEnd(OBSERVER_WIDTH)}  `;
     // The event column becomes narrower if the text then fits into one line.
     const room = COLUMNS - before.length - detail.length - 1;
     const name = event.padEnd(Math.min(EVENT_WIDTH, room));
     const used = before.length + name.length + 1;
     const text = wrap(detail, TIME_WIDTH + DETAIL_INDENT, used);
-    this.screen.line(`${before}${colorOf(event)(name)} ${text}`.trimEnd());
-
-    function colorOf(step: string): (text: string) => string {
-      if (GOOD_EVENTS.has(step)) return colors.green;
-      if (BAD_EVENTS.has(step)) return colors.red;
-      return FAILED_ATTEMPT.test(step) ? colors.yellow : colors.cyan;
-    }
+    this.screen.line(`${before}${colored(name)} ${text}`.trimEnd());
   }
 
   /** The time since the last fault; the time of day before the first fault. Verbose output shows both. */

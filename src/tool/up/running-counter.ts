@@ -5,7 +5,6 @@
 import { ClientConnection } from '../../client/connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Platform, Timer } from '../../platform/platform.js';
-import type { Sighting } from '../../topologies/sighting.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
 
@@ -15,7 +14,8 @@ const INTERVAL_MS = 20;
 export interface CounterOutput {
   /** Shows the present state in one line. */
   readonly onState: (text: string) => void;
-  readonly onSighting: (sighting: Sighting) => void;
+  /** Tells of a failover, a gap or an error. */
+  readonly onReport: (text: string) => void;
 }
 
 export class RunningCounter {
@@ -49,7 +49,7 @@ export class RunningCounter {
     const sentMs = clock.monotonicMs();
     this.connection.ask(['INCR', COUNTER_KEY], (error, reply) => {
       if (this.isStopped) return;
-      if (error !== null) return this.report(`has ended: ${error.message}`);
+      if (error !== null) return this.output.onReport(`has ended: ${error.message}`);
       this.take(reply, Math.round(clock.monotonicMs() - sentMs));
       this.timer = timers.after(INTERVAL_MS, () => this.increment());
     });
@@ -60,22 +60,17 @@ export class RunningCounter {
       const isGap = this.value !== null && reply !== this.value + 1;
       if (isGap) this.gaps++;
       if (isGap || this.proxy.failovers !== this.failovers)
-        this.report(`${this.value ?? 0}, ${reply} after ${tookMs} ms: ${isGap ? 'a gap' : 'no gap'}`);
+        this.output.onReport(
+          `${this.value ?? 0}, ${reply} after ${tookMs} ms: ${isGap ? 'a gap' : 'no gap'}`,
+        );
       this.value = reply;
       this.failovers = this.proxy.failovers;
     } else {
       this.errors++;
-      this.report(`gets the error ${reply instanceof ReplyError ? reply.code : 'of an unexpected reply'}`);
+      this.output.onReport(
+        `gets the error ${reply instanceof ReplyError ? reply.code : 'of an unexpected reply'}`,
+      );
     }
     this.output.onState(`  counter ${this.value ?? 0}   gaps ${this.gaps}   errors ${this.errors}`);
-  }
-
-  private report(detail: string): void {
-    this.output.onSighting({
-      timeMs: this.platform.clock.nowMs(),
-      observer: 'client',
-      event: 'counter',
-      detail,
-    });
   }
 }

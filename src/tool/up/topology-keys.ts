@@ -76,7 +76,6 @@ export class TopologyKeys {
     if (paused.length > 0) {
       for (const member of paused) {
         member.resume();
-        this.printer.fault(member, 'resumed', '');
         this.explain('resumed', [member]);
       }
       return;
@@ -88,7 +87,6 @@ export class TopologyKeys {
     }
     const group = await this.demonstration.groupOf(master);
     master.pause();
-    this.printer.fault(master, 'paused', '');
     this.explain('paused', group);
   }
 
@@ -104,7 +102,6 @@ export class TopologyKeys {
     if (down.length === 0) this.screen.line('Nothing is down.');
     for (const member of down) {
       await member.restart();
-      this.printer.fault(member, 'restarted', `process ${member.pid}`);
       const explanation = await this.demonstration.explainRestart(member);
       if (explanation !== null) this.printer.explain(explanation);
     }

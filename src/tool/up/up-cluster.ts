@@ -1,4 +1,5 @@
 /** Shows a cluster in `vedette up cluster`: the masters, which share the slots, and their replicas. */
+import { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { Platform } from '../../platform/platform.js';
 import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
 import {
@@ -6,15 +7,11 @@ import {
   type ClusterTopology,
   type ClusterTopologySettings,
 } from '../../topologies/cluster/cluster-topology.js';
-import { ClusterWatch } from '../../topologies/cluster/cluster-watch.js';
 import { addressesOf, type Demonstration } from './demonstration.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
-import { waitUntil } from '../../topologies/wait.js';
 import { typedCommand } from '../typed-command.js';
 import { introduceTls, tlsFlagsFor } from './tls-notes.js';
-
-const WATCH_LIMIT_MS = 10_000;
 
 export async function demonstrateCluster(
   platform: Platform,
@@ -25,23 +22,17 @@ export async function demonstrateCluster(
 
 class ClusterDemonstration implements Demonstration {
   readonly proxy = null;
-  readonly watch: ClusterWatch;
+  readonly observer: LocalObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: ClusterTopology,
   ) {
-    this.watch = new ClusterWatch(platform, topology);
+    this.observer = new LocalObserver(platform, topology);
   }
 
   get firstMaster(): Member {
     return this.topology.firstMasters[0]!;
-  }
-
-  waitUntilObserved(): Promise<unknown> {
-    const condition = (): Promise<string | null> =>
-      Promise.resolve(this.watch.isInPlace ? null : 'not all nodes have answered');
-    return waitUntil(this.platform, WATCH_LIMIT_MS, condition);
   }
 
   environment(): Record<string, string> {

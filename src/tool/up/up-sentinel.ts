@@ -2,9 +2,9 @@
  * Shows a sentinel topology in `vedette up sentinel`: one master, its replicas, and the sentinels that monitor them.
  */
 import { formatAddress } from '../../client/address.js';
+import { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { Platform } from '../../platform/platform.js';
 import { addressesOf, type Demonstration } from './demonstration.js';
-import { FailoverWatch } from '../../topologies/failover-watch.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
 import {
@@ -24,13 +24,13 @@ export async function demonstrateSentinel(
 }
 
 class SentinelDemonstration implements Demonstration {
-  readonly watch: FailoverWatch;
+  readonly observer: LocalObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: SentinelTopology,
   ) {
-    this.watch = new FailoverWatch(platform, topology);
+    this.observer = new LocalObserver(platform, topology);
   }
 
   get firstMaster(): Member {
@@ -39,10 +39,6 @@ class SentinelDemonstration implements Demonstration {
 
   get proxy(): TopologyProxy | null {
     return this.topology.proxy;
-  }
-
-  waitUntilObserved(): Promise<unknown> {
-    return this.watch.discovery.resolve();
   }
 
   environment(): Record<string, string> {
@@ -94,7 +90,7 @@ class SentinelDemonstration implements Demonstration {
   }
 
   async masterToFault(): Promise<Member | null> {
-    const { discovery } = this.watch;
+    const discovery = this.observer.discovery!;
     const found = discovery.master ?? (await discovery.resolve().catch(() => null));
     const master = this.topology.servers.find((server) => server.address.port === found?.address.port);
     return master !== undefined && master.state === 'running' ? master : null;
@@ -120,7 +116,7 @@ class SentinelDemonstration implements Demonstration {
 
   /** Whether clients find another master. */
   private isReplaced(member: Member): boolean {
-    const { master } = this.watch.discovery;
+    const { master } = this.observer.discovery!;
     return master !== null && master.address.port !== member.address.port;
   }
 

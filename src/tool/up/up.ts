@@ -77,20 +77,24 @@ async function show(
   tookMs: number,
   askedToEnd: Promise<void>,
 ): Promise<number> {
-  const { topology, watch, proxy } = demonstration;
-  const printer = new EventPrinter(platform, screen, isVerbose);
-  watch.on('sighting', (sighting) => printer.show(sighting));
+  const { topology, observer, proxy } = demonstration;
+  const printer = new EventPrinter(screen, observer, isVerbose);
   for (const member of topology.members) {
-    member.on('exit', ({ code, signal }) => {
-      const how = signal === null ? ` with status ${code}` : ` by ${signal}`;
-      printer.fault(member, 'exit', `process ended${how}`);
-    });
+    member.on('exit', ({ code, signal }) =>
+      observer.reportFault(
+        member,
+        'exit',
+        `process ended ${signal === null ? `with status ${code}` : `by ${signal}`}`,
+      ),
+    );
+    member.on('change', (change) =>
+      observer.reportFault(member, change, change === 'restarted' ? `process ${member.pid}` : ''),
+    );
   }
   const hasKeys = terminal.isInputTerminal && terminal.isOutputTerminal && !screen.isJson;
   const page =
-    wanted && (await (await import('./up-page.js')).openPage(platform, topology, printer, wanted.port));
-  watch.start();
-  await demonstration.waitUntilObserved();
+    wanted && (await (await import('./up-page.js')).openPage(platform, demonstration, wanted.port));
+  await observer.start();
   if (screen.isJson) {
     const { directory } = topology;
     screen.json({
@@ -117,7 +121,7 @@ async function show(
     hasKeys && hasCounter && proxy !== null
       ? new RunningCounter(platform, topology, proxy, {
           onState: (text) => screen.footer(text),
-          onSighting: (sighting) => printer.show(sighting),
+          onReport: (text) => observer.reportClient('counter', text),
         })
       : null;
   await Promise.race([askedToEnd, ...(keys === null ? [] : [keys.untilQuit()])]);
@@ -125,7 +129,7 @@ async function show(
   screen.footer('');
   keys?.stop();
   page?.close();
-  watch.stop();
+  observer.stop();
   for (const member of topology.members) member.removeAllListeners('exit');
   return 0;
 }

@@ -1,9 +1,14 @@
 /** Steps of members become failovers, and the counters count each one once, whatever the members remember. */
 import { expect, test } from 'vitest';
-import { failoversOf, isFalseAlarm, type Step } from '../../../src/monitoring/history/failovers.js';
+import {
+  failoversOf,
+  isFalseAlarm,
+  joinedSteps,
+  type Step,
+} from '../../../src/monitoring/history/failovers.js';
 import { FailoverCounters } from '../../../src/monitoring/web/failover-counters.js';
 
-function step(timeMs: number, observer: string, event: string, master = 'a:1', replica = 'b:1'): Step {
+function step(timeMs: number, observer: string, event: Step['event'], master = 'a:1', replica = 'b:1'): Step {
   return { timeMs, observer, event, master, replica, name: 'm', text: event };
 }
 
@@ -52,4 +57,18 @@ test('a sentinel without a quorum raises a false alarm only while the master ans
 test('an old suspicion does not lengthen the detection of a later fault', () => {
   const steps = [step(0, 's:1', 'suspected'), step(9000, 'a:1', 'fault'), step(9500, 's:2', 'confirmed')];
   expect(failoversOf(steps).at(-1)?.phases).toEqual([{ phase: 'detection', ms: 500 }]);
+});
+
+test('the detection begins with the silence of the master, unless an earlier step tells more', () => {
+  const steps = [{ ...step(5000, 's:1', 'suspected'), silentMs: 3000 }, step(5040, 's:1', 'confirmed')];
+  expect(failoversOf(steps)).toMatchObject([{ startMs: 2000, phases: [{ phase: 'detection', ms: 3040 }] }]);
+  for (const first of [step(4990, 'a:1', 'fault'), step(4990, 's:1', 'found-dead')])
+    expect(failoversOf([first, ...steps])).toMatchObject([{ phases: [{ phase: 'detection', ms: 50 }] }]);
+});
+
+test('a member that repeats a step counts once', () => {
+  const repeats = ['s:1', 's:2', 's:2', 's:1', 's:2'].map((observer, index) =>
+    step(index, observer, 'confirmed'),
+  );
+  expect(joinedSteps(failoversOf(repeats)[0])).toMatchObject([{ observer: 's:1', others: 1 }]);
 });

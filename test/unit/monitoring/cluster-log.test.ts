@@ -1,21 +1,20 @@
 import { describe, expect, test } from 'vitest';
-import { readClusterLogLine } from '../../../../src/topologies/cluster/cluster-log.js';
-import { LogFollower } from '../../../../src/topologies/log-follower.js';
+import { readClusterLogLine } from '../../../src/monitoring/live/cluster-log.js';
+import { LogFollower } from '../../../src/monitoring/live/log-follower.js';
 
 const ID = 'd5a96cde5829bfe8beb75848e83d57bf23f56d2f';
 const OTHER = 'a9d15d8974170a46f0a2f9e9f82bc5c1c21e30a5';
-const nameOf = (id: string): string => (id === ID ? 'node-4' : 'node-1');
 
 function read(text: string) {
-  return readClusterLogLine(`26689:S 23 Nov 2026 02:45:15.645 # ${text}`, 3_600_000, nameOf);
+  return readClusterLogLine(`26689:S 23 Nov 2026 02:45:15.645 # ${text}`, 3_600_000);
 }
 
 describe("events in a node's log", () => {
   test.each([
-    [`Marking node ${OTHER} as failing (quorum reached).`, 'fail', 'node-1'],
-    [`Marking node ${OTHER} (blue) as failing (quorum reached).`, 'fail', 'node-1'],
-    [`FAIL message received from ${ID} about ${OTHER}`, 'fail', 'node-1'],
-    [`FAIL message received from ${ID} (red) about ${OTHER} (blue)`, 'fail', 'node-1'],
+    [`Marking node ${OTHER} as failing (quorum reached).`, 'fail', OTHER],
+    [`Marking node ${OTHER} (blue) as failing (quorum reached).`, 'fail', OTHER],
+    [`FAIL message received from ${ID} about ${OTHER}`, 'fail', OTHER],
+    [`FAIL message received from ${ID} (red) about ${OTHER} (blue)`, 'fail', OTHER],
     ['Cluster state changed: fail', 'state-fail', ''],
     ['Cluster state changed: ok', 'state-ok', ''],
     [
@@ -24,13 +23,13 @@ describe("events in a node's log", () => {
       '894 milliseconds, rank #0',
     ],
     ['Starting a failover election for epoch 7.', 'election-started', 'epoch 7'],
-    [`Failover auth granted to ${ID} for epoch 7`, 'vote', 'node-4'],
+    [`Failover auth granted to ${ID} for epoch 7`, 'vote', ID],
     ["Failover election won: I'm the new master.", 'promoted', ''],
     ["Failover election won: I'm the new primary.", 'promoted', ''],
     ['Taking over the master (user request).', 'manual-failover', ''],
     ["Taking over the primary (user request from 'id=3').", 'manual-failover', ''],
     ['Forced failover user request accepted.', 'manual-failover', ''],
-    [`Configuration change detected. Reconfiguring myself as a replica of ${ID}`, 'follows', 'node-4'],
+    [`Configuration change detected. Reconfiguring myself as a replica of ${ID}`, 'follows', ID],
     [
       'Currently unable to failover: Waiting for votes, but majority still not reached.',
       'election-held-back',
@@ -42,7 +41,7 @@ describe("events in a node's log", () => {
 
   test('lines about other things and malformed lines are ignored', () => {
     expect(read('Background saving started by pid 5')).toBeNull();
-    expect(readClusterLogLine('Cluster state changed: ok', 0, nameOf)).toBeNull();
+    expect(readClusterLogLine('Cluster state changed: ok', 0)).toBeNull();
   });
 });
 
@@ -65,4 +64,6 @@ test('a log is read from where it was, in whole lines', () => {
   expect(follower.newLines()).toEqual([]);
   content = Buffer.from('old\none\ntwo\n');
   expect(follower.newLines()).toEqual(['two']);
+  content = Buffer.from('anew\n');
+  expect(follower.newLines()).toEqual(['anew']);
 });

@@ -1,5 +1,5 @@
 /** Reads the lines that a program appends to its log file. */
-import type { Disk } from '../platform/platform.js';
+import type { Disk } from '../../platform/platform.js';
 
 export class LogFollower {
   private readBytes = 0;
@@ -14,7 +14,10 @@ export class LogFollower {
 
   /** The lines that were completed since the last call. */
   newLines(): string[] {
-    if (this.sizeBytes() <= this.readBytes) return [];
+    const sizeBytes = this.sizeBytes();
+    // A member that starts anew has a new log.
+    if (sizeBytes < this.readBytes) this.readBytes = 0;
+    if (sizeBytes === this.readBytes) return [];
     const added = this.disk.readFileSync(this.path).subarray(this.readBytes);
     const end = added.lastIndexOf('\n') + 1;
     this.readBytes += end;

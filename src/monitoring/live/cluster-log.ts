@@ -3,24 +3,10 @@
  * writes the same lines.
  */
 
-/** The reported steps, in their usual order. */
-export type ClusterEvent =
-  | 'fail'
-  | 'state-fail'
-  | 'manual-failover'
-  | 'election-scheduled'
-  | 'election-held-back'
-  | 'election-started'
-  | 'vote'
-  | 'vote-denied'
-  | 'promoted'
-  | 'state-ok'
-  | 'follows'
-  | 'recovered';
-
 export interface ClusterLogEntry {
   readonly timeMs: number;
-  readonly event: ClusterEvent;
+  /** A sign in the table of steps. */
+  readonly event: string;
   readonly detail: string;
 }
 
@@ -28,7 +14,7 @@ const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', '
 const LINE = /^\d+:[A-Z] (\d{2}) ([A-Z][a-z]{2}) (\d{4}) (\d{2}):(\d{2}):(\d{2})\.(\d{3}) [.\-*#] (.*)$/;
 
 /** Later versions write a node's name in parentheses after its id. Valkey says `primary` for `master`. */
-const STEPS: readonly (readonly [ClusterEvent, RegExp])[] = [
+const STEPS: readonly (readonly [sign: string, RegExp])[] = [
   ['fail', /^Marking node ([0-9a-z]{40})(?: \(.*\))? as failing/],
   ['fail', /^FAIL message received from [0-9a-z]{40}(?: \(.*?\))? about ([0-9a-z]{40})/],
   ['state-fail', /^Cluster state changed: fail()/],
@@ -50,21 +36,16 @@ const STEPS: readonly (readonly [ClusterEvent, RegExp])[] = [
 
 /**
  * @param localOffsetMs local time minus UTC; logs have local time
- * @param nameOf returns the name to show for the node with an id
  * @returns null for a line that is no step of a failover
  */
-export function readClusterLogLine(
-  line: string,
-  localOffsetMs: number,
-  nameOf: (id: string) => string,
-): ClusterLogEntry | null {
+export function readClusterLogLine(line: string, localOffsetMs: number): ClusterLogEntry | null {
   const parts = LINE.exec(line);
   if (parts === null) return null;
   const text = parts[8]!;
   for (const [event, pattern] of STEPS) {
     const match = pattern.exec(text);
     if (match === null) continue;
-    const detail = match[1]!.replace(/[0-9a-z]{40}/, nameOf).replace(/ \(rank/, ', rank');
+    const detail = match[1]!.replace(/ \(rank/, ', rank');
     return { timeMs: localTimeMs(parts) - localOffsetMs, event, detail };
   }
   return null;

@@ -1,0 +1,207 @@
+/**
+ * The steps of a failover, as one table. Histories, the terminal, the page and comparisons all read it, so a new step is
+ * added here. Every kind of {@link FailoverEvent} must have a row. Pure.
+ */
+import type { AbortReason, FailoverEvent, HoldReason } from './events.js';
+import { addressOf } from './identity.js';
+
+/** The events of members, then the steps that only an observer knows. */
+export type StepKind =
+  | FailoverEvent['kind']
+  | 'silent'
+  | 'fault'
+  | 'repaired'
+  | 'requested'
+  | 'demoted'
+  | 'tilted'
+  | 'client'
+  | 'other';
+
+/** Sentinel and Cluster have their own words for these reasons. */
+export interface Wording {
+  hold(reason: HoldReason): string;
+  abort(reason: AbortReason): string;
+}
+
+type EventOf<Kind> = Extract<FailoverEvent, { kind: Kind }>;
+
+export interface StepRule<Kind extends StepKind = StepKind> {
+  /**
+   * The names under which an observer learns of the step: a channel of Sentinel (with + or -), a line in the log of a node
+   * (monitoring/live/cluster-log.ts), or a fault. Each has its words, or null if only verbose output shows it. `{member}`
+   * is the member that the step is about, and `{detail}` is the reason or another detail.
+   */
+  readonly signs: Readonly<Record<string, string | null>>;
+  /** The words for a member's own history. Steps without them are in no history. */
+  readonly told?: (event: EventOf<Kind>, wording: Wording) => string | null;
+  /** The words have a subject. Otherwise their subject is the member that reports the step. */
+  readonly hasSubject?: true;
+  /** The step can be the first of a failover. */
+  readonly opens?: true;
+  /** The phase of a failover that ends with the step. */
+  readonly ends?: 'detection' | 'election' | 'promotion' | 'announcement';
+  readonly tone?: 'good' | 'bad' | 'doubtful';
+}
+
+const verbose = (...signs: string[]) => ({ signs: Object.fromEntries(signs.map((sign) => [sign, null])) });
+
+/** In the usual order. */
+export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
+  fault: {
+    signs: {
+      exit: '{detail}',
+      paused: '{member} is frozen',
+      cut: '{member} is cut off from the other members',
+    },
+    hasSubject: true,
+    opens: true,
+    tone: 'bad',
+  },
+  silent: { signs: {}, hasSubject: true },
+  requested: { signs: { 'manual-failover': 'is asked to take over' } },
+  'found-dead': {
+    signs: { '+down-when-refused': '{member} is dead' },
+    told: () => 'the process of the master has ended',
+    hasSubject: true,
+    opens: true,
+  },
+  'chain-stopped': { signs: { '-down-when-refused': 'masters die in turn: the timeout applies' } },
+  'master-refused': {
+    signs: { '+empty-master': 'the master has come back empty' },
+    told: () => 'the master has come back empty',
+    hasSubject: true,
+    opens: true,
+  },
+  suspected: {
+    signs: { '+sdown': '{member} does not answer', pfail: '{member} does not answer' },
+    told: ({ peer }) => (peer.role === 'master' ? 'the master does not answer' : null),
+    hasSubject: true,
+    opens: true,
+    tone: 'bad',
+  },
+  confirmed: {
+    signs: { '+odown': '{member} is confirmed as down', fail: '{member} is confirmed as down' },
+    told: ({ agreeing, quorum }) => `the master is confirmed as down: ${agreeing} agree, ${quorum} needed`,
+    hasSubject: true,
+    opens: true,
+    ends: 'detection',
+    tone: 'bad',
+  },
+  'held-back': {
+    signs: { '-failover-refused': 'does not fail over: {detail}', 'election-held-back': '{detail}' },
+    told: ({ reason }, wording) => `does not fail over: ${wording.hold(reason)}`,
+    tone: 'doubtful',
+  },
+  delayed: verbose('election-scheduled'),
+  'epoch-advanced': verbose('+new-epoch'),
+  'attempt-started': {
+    signs: { '+try-failover': 'begins an attempt', 'election-started': 'asks for votes ({detail})' },
+    told: ({ epoch, reasons }) =>
+      `begins an attempt in epoch ${epoch}${reasons === undefined ? '' : `: ${reasons}`}`,
+    opens: true,
+  },
+  'vote-cast': {
+    ...verbose('+vote-for-leader', 'vote'),
+    told: ({ candidate, votedEpoch }) => `votes for ${candidate} in epoch ${votedEpoch}`,
+  },
+  'vote-received': {
+    signs: {},
+    told: ({ candidate, node, voter }) => (candidate === node ? `has the vote of ${voter}` : null),
+  },
+  elected: {
+    signs: { '+elected-leader': 'wins the election' },
+    told: ({ forced, electedEpoch }) =>
+      forced ? 'acts on the order of an operator' : `wins epoch ${electedEpoch}`,
+    ends: 'election',
+  },
+  'stage-entered': verbose(
+    '+failover-state-select-slave',
+    '+failover-state-send-slaveof-noone',
+    '+failover-state-wait-promotion',
+    '+failover-state-reconf-slaves',
+  ),
+  'replica-chosen': {
+    signs: { '+selected-slave': 'chooses {member}' },
+    told: ({ peer, reasons }) => `chooses ${addressOf(peer)}: ${reasons ?? 'it leads the durable group'}`,
+  },
+  'choice-refused': {
+    signs: {},
+    told: ({ peer, text }) => `${addressOf(peer)} refuses: ${text}`,
+    hasSubject: true,
+  },
+  promoted: {
+    signs: { '+promoted-slave': '{member} is a master', promoted: '{member} is a master' },
+    told: ({ peer }) => `${addressOf(peer)} is a master`,
+    hasSubject: true,
+    ends: 'promotion',
+    tone: 'good',
+  },
+  'configuration-adopted': verbose('+config-update-from'),
+  switched: {
+    signs: { '+switch-master': 'sends clients to {member}' },
+    told: ({ to }) => `sends clients to ${addressOf(to)}`,
+    opens: true,
+    ends: 'announcement',
+    tone: 'good',
+  },
+  client: { signs: { master: '{detail}', lost: null, counter: '{detail}' } },
+  reconfiguration: verbose(
+    '+slave-reconf-sent',
+    '+slave-reconf-inprog',
+    '+slave-reconf-done',
+    '-slave-reconf-sent-timeout',
+    '+slave-reconf-sent-be',
+  ),
+  ended: {
+    signs: {
+      '+failover-end': 'the failover is complete',
+      '+failover-end-for-timeout': 'not all replicas follow yet',
+    },
+    told: ({ timedOut }) => (timedOut ? 'not all replicas follow yet' : 'the failover is complete'),
+    hasSubject: true,
+  },
+  aborted: {
+    signs: {
+      '-failover-abort-not-elected': 'gives up: too few votes',
+      '-failover-abort-no-good-slave': 'gives up: no replica is eligible',
+      '-failover-abort-slave-timeout': 'gives up: the replica did not take over',
+    },
+    told: ({ reason }, wording) => `gives up: ${wording.abort(reason)}`,
+    tone: 'doubtful',
+  },
+  repaired: {
+    signs: {
+      resumed: '{member} runs again',
+      restarted: '{member} runs again',
+      healed: '{member} is connected again',
+    },
+    hasSubject: true,
+  },
+  cleared: {
+    signs: { '-sdown': '{member} answers again', recovered: '{member} answers again' },
+    told: ({ peer }) => (peer.role === 'master' ? 'the master answers again' : null),
+    hasSubject: true,
+    tone: 'good',
+  },
+  lapsed: verbose('-odown'),
+  demoted: {
+    signs: { '+convert-to-slave': '{member} becomes a replica', follows: 'is a replica of {member}' },
+  },
+  tilted: { signs: { '+tilt': 'waits: its clock has jumped', '-tilt': null } },
+  'node-forgotten': { signs: {} },
+  other: verbose('+fix-slave-config', '+reboot', 'vote-denied', 'state-fail', 'state-ok'),
+};
+
+/** A member's own words for one of its events; null if its history leaves the event out. */
+export function toldOf<Kind extends StepKind>(
+  kind: Kind,
+  event: EventOf<Kind>,
+  wording: Wording,
+): string | null {
+  return STEPS[kind].told?.(event, wording) ?? null;
+}
+
+/** A member of a later release may tell of a step that this one does not know. */
+export function kindOf(name: string): StepKind {
+  return Object.hasOwn(STEPS, name) ? (name as StepKind) : 'other';
+}
