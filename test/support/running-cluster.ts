@@ -35,6 +35,12 @@ export class RunningCluster {
       nodeTimeoutMs: nodeTimeoutMs ?? 5000,
       serverDirectives: ['enable-debug-command yes'],
     });
+    // A node lists an incoming link only after a message on it that follows the handshake.
+    for (const node of topology.nodes)
+      await until(
+        async () => ((await node.call('CLUSTER', 'LINKS')) as unknown[]).length === 2 * (programs.length - 1),
+        node,
+      );
     const servers = topology.nodes.map((node) => new RunningServer(node));
     const clients = await Promise.all(servers.map((server) => server.connect()));
     return new RunningCluster(topology, await Promise.all(topology.nodes.map(idOf)), servers, clients);
