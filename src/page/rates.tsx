@@ -34,7 +34,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
       options: {
         animation: false,
         maintainAspectRatio: false,
-        plugins: { legend: { display: lines.length > 1 } },
+        plugins: { legend: { display: lines.length > 1, labels: { boxHeight: 0 } } },
         scales: { x: { type: 'linear', bounds: 'data', grid, ticks }, y: { min: 0, grid } },
       },
     });

@@ -48,8 +48,8 @@ export interface MemberOptions {
 export type MemberState = 'running' | 'paused' | 'down';
 
 interface MemberEvents {
-  /** The process has ended, for any reason. */
-  exit: [exit: ChildExit];
+  /** The process has ended, for any reason. Other members may notice a kill before the system reports it, so the time is that of the kill. */
+  exit: [exit: ChildExit, timeMs: number];
   change: [change: 'paused' | 'resumed' | 'restarted'];
 }
 
@@ -75,6 +75,7 @@ export class Member extends EventEmitter<MemberEvents> {
   readonly startTasks: (() => Promise<void>)[] = [];
   private child: ChildProcess | null = null;
   private isPaused = false;
+  private killedAtMs: number | null = null;
   private output = '';
   private connection: Promise<ClientConnection> | null = null;
 
@@ -119,6 +120,7 @@ export class Member extends EventEmitter<MemberEvents> {
   async start(limitMs: number): Promise<void> {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.output = '';
+    this.killedAtMs = null;
     const { command, environment } = this.options;
     const [program, ...args] = command ?? [programOf(this.engine, this.role), this.configurationFile];
     this.child = this.platform.processes.spawn(
@@ -143,6 +145,7 @@ export class Member extends EventEmitter<MemberEvents> {
     if (child === null) return Promise.resolve();
     return new Promise((resolve) => {
       this.once('exit', () => resolve());
+      this.killedAtMs ??= this.platform.clock.nowMs();
       child.kill('SIGKILL');
     });
   }
@@ -274,6 +277,6 @@ export class Member extends EventEmitter<MemberEvents> {
       (connection) => connection.close(),
       () => undefined,
     );
-    this.emit('exit', exit);
+    this.emit('exit', exit, this.killedAtMs ?? this.platform.clock.nowMs());
   }
 }

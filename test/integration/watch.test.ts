@@ -166,10 +166,10 @@ test('listening beyond this machine needs a password', async () => {
 
 test('a master is killed by its button, and each phase appears', async () => {
   needs('chromium');
-  const sentinelPort = await freePort();
+  const [sentinelPort, proxyPort] = await freePorts(2);
   const port = await freeFirstPort(2, 0);
   const url = await serve(
-    `vedette up sentinel --watch --replicas 1 --sentinels 1 --port ${port} --sentinel-port ${sentinelPort}`,
+    `vedette up sentinel --watch --proxy --proxy-port ${proxyPort} --replicas 1 --sentinels 1 --port ${port} --sentinel-port ${sentinelPort}`,
   );
   const browser = await chromium.launch({ executablePath: pathOf('chromium')! });
   onTestFinished(() => browser.close());
@@ -191,7 +191,12 @@ test('a master is killed by its button, and each phase appears', async () => {
   ]) {
     await page.locator(`[data-event=${event}]`).first().waitFor();
   }
+  await page.getByLabel(`127.0.0.1:${proxyPort}`).getByText('1 failover').waitFor();
   await page.getByText('Pause of').first().waitFor();
+  expect(await page.locator('aside h2').allTextContents()).toEqual(['Findings', 'Failovers']);
+  expect(await page.locator('[data-event=elected]').textContent()).toContain(
+    `ms127.0.0.1:${sentinelPort} wins`,
+  );
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
   expect(errors).toEqual([]);
 });

@@ -112,9 +112,9 @@ export class LocalObserver extends Observer {
   }
 
   /** Reports a fault of a member, or the end of one. */
-  reportFault({ announced }: LocalMember, sign: string, detail = ''): void {
+  reportFault({ announced }: LocalMember, sign: string, detail: string, timeMs?: number): void {
     const member = formatAddress(announced);
-    this.report(member, { sign, detail: `${member} ${detail}`.trimEnd(), master: member, member });
+    this.report(member, { sign, detail: `${member} ${detail}`.trimEnd(), master: member, member }, timeMs);
   }
 
   /** Reports the steps that the nodes have logged since the last look. */

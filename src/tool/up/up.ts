@@ -80,13 +80,10 @@ async function show(
   const { topology, observer, proxy } = demonstration;
   const printer = new EventPrinter(screen, observer, isVerbose);
   for (const member of topology.members) {
-    member.on('exit', ({ code, signal }) =>
-      observer.reportFault(
-        member,
-        'exit',
-        `process ended ${signal === null ? `with status ${code}` : `by ${signal}`}`,
-      ),
-    );
+    member.on('exit', ({ code, signal }, timeMs) => {
+      const how = signal === null ? `with status ${code}` : `by ${signal}`;
+      observer.reportFault(member, 'exit', `process ended ${how}`, timeMs);
+    });
     member.on('change', (change) =>
       observer.reportFault(member, change, change === 'restarted' ? `process ${member.pid}` : ''),
     );
