@@ -6,13 +6,28 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const ROOT = fileURLToPath(new URL('.', import.meta.url));
 
-/** Tests that replace modules or timers. Each one needs a new process, and modules that Vitest has loaded itself. */
-const WITH_MOCKS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
+const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .map((name) => ['test', ...name.split(sep)].join('/'))
   .filter((path) => path.endsWith('.test.ts'))
-  .filter((path) =>
-    /\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(readFileSync(join(ROOT, path), 'utf8')),
+  .map((path) => {
+    const text = readFileSync(join(ROOT, path), 'utf8');
+    const marked = /^\/\/ Suite: (short|long)\b/m.exec(text)?.[1];
+    return {
+      path,
+      /** `npm test` runs the short suite, and `npm run test:long` the long one. The folder decides unless a line in the file does. */
+      suite: marked ?? (path.startsWith('test/unit/') ? 'short' : 'long'),
+      /** A file that replaces modules or timers needs a new process, and modules that Vitest has loaded itself. */
+      hasMocks: /\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(text),
+    };
+  });
+
+/** The files of one project in a mode. A mode that names no suite has all files. */
+function filesOf(mode: string, project: { readonly hasMocks: boolean }): string[] {
+  const isChosen = (suite: string): boolean => suite === mode || !['short', 'long'].includes(mode);
+  return FILES.filter(({ suite, hasMocks }) => isChosen(suite) && hasMocks === project.hasMocks).map(
+    ({ path }) => path,
   );
+}
 
 /**
  * Gives tests the modules of dist/ for those of src/. Node loads them once for all files of a worker. Vitest would
@@ -52,7 +67,7 @@ const common = {
   hookTimeout: 180_000,
 };
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   test: {
     globalSetup: ['test/support/fresh-build.ts'],
     // Tests with real processes wait for about half of their time, so three files at once fill two cores.
@@ -65,13 +80,12 @@ export default defineConfig({
         test: {
           ...common,
           name: 'built',
-          include: ['test/**/*.test.ts'],
-          exclude: WITH_MOCKS,
+          include: filesOf(mode, { hasMocks: false }),
           isolate: false,
           server: { deps: { external: [/\/dist\//] } },
         },
       },
-      { test: { ...common, name: 'mocked', include: WITH_MOCKS } },
+      { test: { ...common, name: 'mocked', include: filesOf(mode, { hasMocks: true }) } },
     ],
   },
-});
+}));

@@ -1,5 +1,5 @@
 /**
- * `npm run explore -- MINUTES`: tries seeds that `npm test` does not have. One process runs the simulator, and another
+ * `npm run explore -- MINUTES`: tries seeds that the tests do not have. One process runs the simulator, and another
  * one runs the property tests. Each failure is printed with the command that replays it.
  */
 import { spawn } from 'node:child_process';

@@ -1,7 +1,7 @@
 /**
  * `npm run release:installs`: installs the last commit with each package manager, from the tarball and from git, in a project
  * and globally, and starts its commands. It also runs `vedette/setup` in Jest 30. This needs the registry, and the releases of
- * `npm run fetch-node-releases`. Arguments select the installations whose titles contain them all.
+ * `npm run fetch-node-releases`. Arguments select the installations whose titles have all these words.
  */
 import { execSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -28,8 +28,8 @@ const MANAGERS = {
   'npm@10': npm,
   'npm@11': npm,
   'npm@12': { ...npm, forGit: '--allow-git=all' },
-  'pnpm@10': { ...pnpm, forGit: '--config.dangerouslyAllowAllBuilds=true' },
-  'pnpm@12': { ...pnpm, forGit: '--config.dangerouslyAllowAllBuilds=true' },
+  'pnpm@10': { ...pnpm, forGit: `--allow-build='vedette@${SOURCES.git}'` },
+  'pnpm@12': { ...pnpm, forGit: `--allow-build='vedette@${SOURCES.git}'` },
   'yarn@1': {
     project: 'yarn add',
     global: 'yarn global add --prefix "$PWD" --global-folder global',
@@ -62,7 +62,7 @@ try {
 }
 
 function check(title, action) {
-  if (!process.argv.slice(2).every((word) => title.includes(word))) return;
+  if (!process.argv.slice(2).every((word) => title.split(' ').includes(word))) return;
   const directory = mkdtempSync(join(work, 'project-'));
   writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
   try {

@@ -1,11 +1,34 @@
 /**
- * Ends a run with a line for each outside program that was missing (test/support/programs.ts), and with the numbers of
- * tests in one plain line. With VEDETTE_REQUIRE_PROGRAMS a test without its program counts as failed.
+ * Ends a run with its dearest files, with a line for each process or folder that it left (leftovers.mjs) and for each outside
+ * program that was missing (test/support/programs.ts), and with the numbers of tests in one plain line. Each thing that was left
+ * counts as a failed test. With VEDETTE_REQUIRE_PROGRAMS so does a test without its program.
  */
+import { RunDirectory } from './leftovers.mjs';
+
+const SHOWN_FILES = 25;
+
 export default class SummaryReporter {
-  onTestRunEnd(modules, unhandledErrors) {
+  #directory = null;
+
+  onInit() {
+    // An interrupted run does not reach its end.
+    process.once('exit', () => this.#directory?.remove());
+  }
+
+  onTestRunStart() {
+    this.#directory = new RunDirectory();
+    process.env.VEDETTE_RUN_DIRECTORY = this.#directory.path;
+  }
+
+  async onTestRunEnd(modules, unhandledErrors) {
+    if (modules.length > 1) printCpuTimes(modules);
+    const withSkips = modules.filter((module) => !module.children.allTests('skipped').next().done);
+    const leftovers =
+      (await this.#directory?.clear(withSkips.map((module) => module.relativeModuleId))) ?? [];
+    this.#directory = null;
+    for (const line of leftovers) console.log(`FAIL ${line}`);
     const areProgramsRequired = process.env.VEDETTE_REQUIRE_PROGRAMS !== undefined;
-    const counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
+    const counts = { passed: 0, failed: unhandledErrors.length + leftovers.length, skipped: 0 };
     const missing = new Map();
     for (const module of modules) {
       const failedBefore = counts.failed;
@@ -29,6 +52,18 @@ export default class SummaryReporter {
     console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
     if (counts.failed > 0) process.exitCode = 1;
   }
+}
+
+function printCpuTimes(modules) {
+  const times = modules.map((module) => ({
+    name: module.relativeModuleId,
+    seconds: module.meta().cpuSeconds ?? 0,
+  }));
+  const total = times.reduce((sum, { seconds }) => sum + seconds, 0);
+  if (total === 0) return;
+  console.log(`CPU time of the test files: ${total.toFixed(0)} s. The dearest:`);
+  for (const { name, seconds } of times.sort((a, b) => b.seconds - a.seconds).slice(0, SHOWN_FILES))
+    console.log(`${seconds.toFixed(1).padStart(8)} s  ${name}`);
 }
 
 function missingProgramOf(task) {

@@ -14,6 +14,7 @@ export class MemberPool {
   readonly members: Member[] = [];
   private readonly ports: ReservedPorts;
   private readonly guard: ProcessGuard;
+  private closeCount = 0;
 
   constructor(
     protected readonly platform: Platform,
@@ -36,7 +37,10 @@ export class MemberPool {
     directives: readonly string[] = [],
     options: Partial<MemberOptions> = {},
   ): Promise<Member> {
+    const { closeCount } = this;
     const { address = { host: HOST, port: await this.freePort() }, password } = options;
+    // The pool may have been closed during the search for a port, and would not end this member.
+    if (this.closeCount !== closeCount) throw new Error('The pool of members was closed during a start');
     const name = `member-${this.members.length + 1}`;
     const { directory = `${this.directory}/${name}` } = options;
     const configuration = serverConfiguration({ address, directory, master: null, password, directives });
@@ -49,6 +53,7 @@ export class MemberPool {
 
   /** Ends all members. */
   async close(): Promise<void> {
+    this.closeCount++;
     await Promise.all(this.members.map((member) => member.kill()));
     this.guard.close();
     this.ports.release();

@@ -1,4 +1,5 @@
 /** The executables get their arguments as the shell gave them. */
+// Suite: short
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// Suite: short
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
 import { LocalObserver } from '../../src/monitoring/live/local-observer.js';

@@ -1,4 +1,5 @@
 /** Every command that logs in takes the same flags, variables and files. The commands run in this process. */
+// Suite: short
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 /** Replication between real processes: Vedette with Redis in both roles, and Vedette with itself. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { needsEngines } from '../support/programs.js';
 import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
 import { digest, follow, offset, RealServers, settle, syncCounts, until } from '../support/real-servers.js';
@@ -216,6 +217,8 @@ describe('a chain of Redis and Vedette servers', () => {
     ['stock', 'vedette', 'stock'],
     ['vedette', 'stock', 'vedette'],
   ] as const)('has one history, so that any server can follow any other: %s, %s, %s', async (...engines) => {
+    // A skip during the starts would end the test before the other servers have started.
+    needsEngines(...engines);
     const [head, middle, end] = await Promise.all(engines.map((engine) => servers.start(engine)));
     await fill(head);
     await follow(middle, head);

@@ -1,3 +1,4 @@
+// Suite: short
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';

@@ -14,6 +14,8 @@ import { ScriptedTerminal } from '../support/scripted-terminal.js';
 const platform = createNodePlatform();
 const ENGINES = ['vedette', 'stock'] as const;
 const SMALL = ['--replicas', '1', '--sentinels', '3', '--down-after', '500'];
+/** For tests without a failover. A single sentinel does not wait for hello messages. */
+const SMALLEST = ['--replicas', '1', '--sentinels', '1'];
 
 let root = '';
 let directory = '';
@@ -86,7 +88,7 @@ describe.each(ENGINES)('with %s servers', (engine) => {
 
 test('a second run in the same directory is refused, and a run after a killed one continues', async () => {
   const port = await freeFirstPort(2, 20_000);
-  const flags = ['up', 'sentinel', '--dir', directory, ...SMALL, '--port', String(port), '--json'];
+  const flags = ['up', 'sentinel', '--dir', directory, ...SMALLEST, '--port', String(port), '--json'];
   const running = spawn('bin/vedette', flags, { stdio: ['ignore', 'pipe', 'inherit'] });
   await new Promise((resolve) => running.stdout.once('data', resolve));
   await expect(up('sentinel', 'true')).rejects.toThrow(`${directory} is in use by another vedette up`);
@@ -99,13 +101,13 @@ test('a second run in the same directory is refused, and a run after a killed on
 
 test('options that contradict the topology in the directory are refused', async () => {
   const port = await freeFirstPort(2, 20_000);
-  await up('sentinel', 'true', ...SMALL, '--port', String(port));
+  await up('sentinel', 'true', ...SMALLEST, '--port', String(port));
   await expect(up('sentinel', 'true', '--replicas', '2')).rejects.toThrow(
-    /holds a master, 1 replica, 3 sentinels with --replicas 1\.\nLeave these options out/,
+    /holds a master, 1 replica, 1 sentinel with --replicas 1\.\nLeave these options out/,
   );
   await expect(up('sentinel', 'true', '--port', '7000')).rejects.toThrow(`with --port ${port}.`);
   // Options with the same numbers are accepted.
-  expect(await up('sentinel', 'echo yes', ...SMALL, '--port', String(port))).toBe('yes\n');
+  expect(await up('sentinel', 'echo yes', ...SMALLEST, '--port', String(port))).toBe('yes\n');
 });
 
 test('an interrupted first start begins again', async () => {
@@ -119,8 +121,9 @@ test('an interrupted first start begins again', async () => {
 });
 
 test("a directory without logs is opened with its newest snapshot, even if it is a replica's", async () => {
+  needsEngines('stock');
   const port = await freeFirstPort(2, 20_000);
-  await up('sentinel', 'true', ...SMALL, '--port', String(port));
+  await up('sentinel', 'true', ...SMALLEST, '--port', String(port));
   // Earlier versions wrote no log. They left a snapshot that the replica had received from its master.
   for (const server of ['server-1', 'server-2']) {
     const place = join(directory, server);
@@ -149,7 +152,11 @@ test.each(['sentinel', 'cluster'])(
     const shell = `${CLI} ${port} -c`;
     const ask = `${shell} info replication | tr -d '\\r' | grep -E '^(durable_members|min_replicas)'`;
     const inMode = 'min_replicas_to_acknowledge:1\ndurable_members:3\ndurable_members_changing:0\n';
-    const start = ['--port', String(port), ...(kind === 'cluster' ? ['--replicas', '2'] : [])];
+    const start = [
+      '--port',
+      String(port),
+      ...(kind === 'cluster' ? ['--replicas', '2'] : ['--sentinels', '1']),
+    ];
     expect(await up(kind, `${shell} set {06S}key 1`, ...start)).toBe('OK\n');
     expect(await up(kind, ask, '--durable')).toContain(inMode);
     // A node that leads tells more than a replica does.

@@ -21,7 +21,7 @@ const { disk } = createNodePlatform();
 let directory: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'node-disk-'));
+  directory = mkdtempSync(join(tmpdir(), 'vedette-node-disk-'));
 });
 
 afterEach(() => {

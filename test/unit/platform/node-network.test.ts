@@ -23,7 +23,7 @@ function failOnBadHandshake(error: Error): void {
 }
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'node-network-'));
+  directory = mkdtempSync(join(tmpdir(), 'vedette-node-network-'));
 });
 
 afterEach(() => {

@@ -12,7 +12,7 @@ const platform = createNodePlatform();
 let directory: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'node-platform-'));
+  directory = mkdtempSync(join(tmpdir(), 'vedette-node-platform-'));
 });
 
 afterEach(() => {
