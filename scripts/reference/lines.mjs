@@ -88,6 +88,7 @@ export const LINES = {
     durable_answers_needed: 'the members that must answer in an election',
     durable_replicas_without_mode: 'replicas that are not in durable mode',
     durable_isolated: '1: the master reaches too few replicas',
+    durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_refusal: 'why the last promotion was refused',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     'master_link_problem master_link_problem_reason':

@@ -37,6 +37,7 @@ import { Standstill } from './standstill.js';
 import { StateMonitor } from './state-monitor.js';
 import { Voter } from './voter.js';
 import type { WorkScheduler } from './work-scheduler.js';
+import { shardAddresses } from './view/ports.js';
 
 /** The objects that exist before the parts. */
 export interface NodeFoundation {
@@ -140,6 +141,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const voter = new Voter(context, messenger, events);
   const fitness = new MasterFitness(context, group, replication.guard, persistence);
   group.hasLostMaster = () => fitness.hasLostMaster;
+  group.shardAddresses = () => shardAddresses(context.view);
   const candidate = new Candidate({
     context,
     election,

@@ -140,7 +140,7 @@ export const durableMutations: readonly Mutation[] = [
       ),
     plan: () => drawDurablePlan('sentinel', '7475', 'promised'),
     seeds: 1,
-    rules: [...RULES, 'liveness'],
+    rules: [...RULES, 'liveness', 'availability'],
   },
   {
     name: 'a candidate asks one member too few',
@@ -153,7 +153,7 @@ export const durableMutations: readonly Mutation[] = [
     plan: durable('replication'),
     seeds: 60,
     // A restarted master writes the wrong number into its next record, and may then wait for replicas that do not exist.
-    rules: [...RULES, 'liveness'],
+    rules: [...RULES, 'liveness', 'availability'],
   },
   {
     name: 'offsets of different histories are compared',
@@ -334,7 +334,7 @@ export const durableMutations: readonly Mutation[] = [
       ),
     plan: modeSwitchedOn,
     seeds: 1,
-    rules: ['liveness'],
+    rules: ['liveness', 'availability'],
   },
   {
     name: 'a replaced replica stays a member',

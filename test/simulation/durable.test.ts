@@ -81,6 +81,32 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ),
   );
 
+  it.each<[RunKind, string, string, string]>([
+    [
+      'sentinel',
+      '68',
+      'shutdowns,settings,durable-disks,partial-cuts,trials',
+      'only the server that the sentinels took for the master could lead, and it was a replica',
+    ],
+    [
+      'replication',
+      '9200334',
+      'names',
+      'a master with an announced name did not see that it had replaced a member',
+    ],
+    [
+      'replication',
+      '9200710',
+      'snapshot-races,failed-loads,durable-disks',
+      'the operator removed a guest that the group needed',
+    ],
+  ])('%s %s, with %s: %s', (kind, seed, families) =>
+    expectNothingBroken(
+      withOperator(drawDurablePlan(kind, seed, 'promised'), families.split(',')),
+      `--kind ${kind} --seed ${seed} --durable promised --operator ${families}`,
+    ),
+  );
+
   it.each([
     ['7475', 'sentinels promoted an empty server while the only one with the data hung'],
     ['9008546', 'a restarted master went on alone while the others chose another one'],

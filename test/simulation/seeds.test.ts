@@ -91,6 +91,20 @@ describe('no rule is broken by the seed that found a fault:', () => {
   );
 
   it.each([
+    ['389', 'settings,relocations', "the checker did not know the data at a replica's former address"],
+    [
+      '9100008',
+      'shutdowns,snapshot-races,settings,shared-addresses',
+      'a sentinel ran its due work without a pause while it was behind with its input',
+    ],
+  ])('sentinel %s, with %s: %s', (seed, families) =>
+    expectNothingBroken(
+      withOperator(drawPlan('sentinel', seed), families.split(',')),
+      `--kind sentinel --seed ${seed} --operator ${families}`,
+    ),
+  );
+
+  it.each([
     ['365', 'a master took slots with the epoch in which it had just granted others'],
     ['1472', "a former master's claims got the epoch of its successor"],
     ['1588', 'the source of a move key by key outbid the target, and then nobody had the slot'],

@@ -23,6 +23,7 @@ const FACTS: ServerFacts = {
   address: { host: 'self', port: 6379 },
   replicas: [],
   isClusterNode: false,
+  shardAddresses: [],
   mayAppend: true,
   isEmpty: true,
   logsEveryWrite: false,

@@ -21,3 +21,11 @@ export function setBusTls(view: ClusterView, isBusTls: boolean): void {
   view.isBusTls = isBusTls;
   for (const node of view.nodes) [node.port, node.secondaryPort] = [node.secondaryPort, node.port];
 }
+
+/** The addresses for replication of the other nodes in this node's shard. */
+export function shardAddresses(view: ClusterView): { readonly host: string; readonly port: number }[] {
+  const master = view.myself.master ?? view.myself;
+  return [master, ...master.replicas]
+    .filter((node) => node !== view.myself && node.host !== '')
+    .map((node) => ({ host: node.host, port: replicationPortOf(node, view) }));
+}

@@ -59,7 +59,11 @@ export interface GroupAnswer {
   /** In the introduction of a replica: the address to which it has connected. */
   readonly masterAddress?: MemberAddress;
   readonly dissolved?: readonly DissolvedGroup[];
+  /** The addresses of the group's replicas that have come to this server while it had no master to offer. */
+  readonly visitors?: readonly MemberAddress[];
 }
+
+export const MOST_VISITORS = 16;
 
 export function formerIdsOf({ formerId, formerIds }: GroupAnswer): readonly MemberId[] {
   return formerIds ?? (formerId === null ? [] : [formerId]);
@@ -79,6 +83,7 @@ export function formatAnswer(answer: GroupAnswer): string {
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
     masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
+    visitors: answer.visitors?.map(formatAddress),
     dissolved: dissolved?.map(({ group, term }) => ({ group, term: formatTerm(term) })),
   });
 }
@@ -111,7 +116,7 @@ export function parseAnswer(text: string): GroupAnswer | null {
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { formerIds, dissolved } = fields;
+  const { formerIds, dissolved, visitors } = fields;
   return {
     formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
     inheritedIds: parseMemberIds(fields.inheritedIds),
@@ -124,6 +129,9 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     hasLostMaster: fields.hasLostMaster === true,
     local: parseAddress(fields.local) ?? undefined,
     masterAddress: parseAddress(fields.masterAddress) ?? undefined,
+    visitors: Array.isArray(visitors)
+      ? visitors.slice(0, MOST_VISITORS).flatMap((each) => parseAddress(each) ?? [])
+      : undefined,
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
 }

@@ -28,6 +28,9 @@ const RETRIES = 5;
 /** Two candidates wait for random times below this one, so that they do not outbid each other again. */
 const LONGEST_BACKOFF_MS = 100;
 
+/** A replica finds its master in the first round, and learns of the other replicas from it. */
+const HINT_ROUNDS = 2;
+
 export interface Victory {
   readonly kind: 'won';
   readonly term: Term;
@@ -64,6 +67,9 @@ export class Candidacy {
   #phase: Phase = { kind: 'backoff', untilMs: -Infinity };
   #retriesLeft = RETRIES;
   readonly #ownAddresses: MemberAddress[] = [];
+  /** Further places at which members may be that have changed their addresses. */
+  #hints: readonly MemberAddress[] = [];
+  #hintRoundsLeft = HINT_ROUNDS;
 
   constructor(
     private readonly member: MemberState,
@@ -125,7 +131,13 @@ export class Candidacy {
       answers.map(({ promised }) => promised),
     );
     const decision = decideSuccession(own.id, term, answers, poll.isComplete);
-    if (decision.kind === 'refuse') return poll.isComplete ? defeat(decision.why, poll) : null;
+    if (decision.kind === 'refuse') {
+      if (!poll.isComplete) return null;
+      if (decision.why.kind !== 'too-few-answers' || !this.#takesHints(step, [own, ...peers]))
+        return defeat(decision.why, poll);
+      this.#beginPreVote(step);
+      return null;
+    }
     if (this.#learnsOfMembers(step, decision.record)) {
       this.#beginPreVote(step);
       return null;
@@ -143,9 +155,14 @@ export class Candidacy {
     const confirmed = poll.answers
       .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
       .map(({ address }) => address);
+    // A server of another group may have got the address of a member. A promise would depose its master.
+    const recorded = this.#addresses(step).filter(
+      (address) =>
+        !poll.answers.some((each) => isSameAddress(each.address, address) && isOtherGroup(own, each.answer)),
+    );
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, [...this.#addresses(step), ...confirmed], term, confirmed),
+      poll: this.poller.begin(step, [...recorded, ...confirmed], term, confirmed),
       term,
       revision,
     };
@@ -207,6 +224,21 @@ export class Candidacy {
     );
   }
 
+  /** Looks for addresses that the record does not have. Returns true if there are any. */
+  #takesHints(step: Step, answers: readonly GroupAnswer[]): boolean {
+    if (this.#hintRoundsLeft-- <= 0) return false;
+    const { master, shardAddresses } = step.facts;
+    const asked = this.#preVoteAddresses(step);
+    const upstream = master === null ? [] : [{ host: master.host, port: master.port }];
+    const hints = [
+      ...upstream,
+      ...shardAddresses,
+      ...answers.flatMap(({ visitors = [] }) => visitors),
+    ].filter((address) => !asked.some((other) => isSameAddress(address, other)));
+    this.#hints = [...this.#hints, ...hints];
+    return hints.length > 0;
+  }
+
   #noteOwnAddresses({ answers }: Poll): void {
     for (const { address, answer } of answers) {
       if (this.member.isOwn(answer.id) && !this.#ownAddresses.includes(address))
@@ -222,9 +254,9 @@ export class Candidacy {
     return addressesOf(this.record, this.#others, facts.master?.host ?? null);
   }
 
-  /** The vote uses a local address only if a member has answered there. */
+  /** The vote uses a local address or a hint only if a member has answered there. */
   #preVoteAddresses(step: Step): readonly MemberAddress[] {
-    return [...this.#addresses(step), ...localAddressesOf(this.#others)];
+    return [...this.#addresses(step), ...localAddressesOf(this.#others), ...this.#hints];
   }
 
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */

@@ -402,6 +402,7 @@ export class GroupMachine {
 
   #noteReplica(step: Step, replica: GroupAnswer): void {
     const { member, leader } = this;
+    if (leader === null && !step.facts.isLinkUp) member.noteVisitor(replica);
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step.facts), replica))
       return;
     const own = member.record;

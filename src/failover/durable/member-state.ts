@@ -1,6 +1,13 @@
 /** This server as a member of a durable group, in any role: its ids, its promise, and the last record in its history. */
-import type { GroupAnswer } from './answer.js';
-import { allMembers, compareRecords, hasMember, type GroupRecord } from './group-record.js';
+import { isSameAddress } from './addresses.js';
+import { MOST_VISITORS, type GroupAnswer } from './answer.js';
+import {
+  allMembers,
+  compareRecords,
+  hasMember,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
 import { mainFormerId, type PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
 import type { GroupRandom, LoadedDataset, ServerFacts } from './steps.js';
@@ -27,6 +34,9 @@ export class MemberState {
   record: GroupRecord | null = null;
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
+  /** As in {@link GroupAnswer}, the latest first. */
+  visitors: readonly MemberAddress[] = [];
+
   #recordOffset = 0;
   #termStarts: readonly TermStart[] = [];
   /** The place of a loaded dataset that is older than the record. */
@@ -107,6 +117,7 @@ export class MemberState {
       isRestored: this.#isRestored,
       cannotSave: this.cannotSave(facts),
       hasLostMaster: facts.hasLostMaster,
+      visitors: this.visitors.length === 0 ? undefined : this.visitors,
     };
   }
 
@@ -154,6 +165,15 @@ export class MemberState {
     const term = termAt(this.#termStarts, dataset) ?? (offset < this.#recordOffset ? NO_TERM : recordTerm);
     if (compareTerms(term, recordTerm) === 0) this.#frozenOffset = offset;
     else if (offset > 0) this.#olderHistory = { term, offset };
+  }
+
+  /** A replica has introduced itself. It may have come back at another address than the recorded one. */
+  noteVisitor({ record, local }: GroupAnswer): void {
+    if (local === undefined || record === null || record.group !== this.record?.group) return;
+    this.visitors = [local, ...this.visitors.filter((each) => !isSameAddress(each, local))].slice(
+      0,
+      MOST_VISITORS,
+    );
   }
 
   /** Ignores all masters before this term. Returns the revision that has the promise. */
@@ -234,6 +254,7 @@ export class MemberState {
 
   /** This server's stream is the group's again. */
   thawOffset(): void {
+    this.visitors = [];
     this.#frozenOffset = null;
     this.#olderHistory = undefined;
     this.#isRestored = false;

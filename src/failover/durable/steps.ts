@@ -57,6 +57,8 @@ export interface ServerFacts {
   readonly replicas: readonly ReplicaLink[];
   /** The cluster tells its nodes which master to follow. */
   readonly isClusterNode: boolean;
+  /** The addresses of the other nodes of this shard, as the cluster knows them. */
+  readonly shardAddresses: readonly MemberAddress[];
   /** False during a hand-over, in which the new master must reach the end of the stream. */
   readonly mayAppend: boolean;
   /** Every reply waits until the append-only log is on disk. */

@@ -5,7 +5,7 @@
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
-import type { GroupRecord } from '../../failover/durable/group-record.js';
+import type { GroupRecord, MemberAddress } from '../../failover/durable/group-record.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
 import type { CampaignCause, LoadedDataset, ServerFacts } from '../../failover/durable/steps.js';
@@ -36,6 +36,8 @@ const SETTINGS = [
 export class DurableGroup implements AcknowledgingGroup {
   /** A cluster node sets this to its failure detector. */
   hasLostMaster: () => boolean = () => false;
+  /** A cluster node sets this to its view. */
+  shardAddresses: () => readonly MemberAddress[] = () => [];
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
@@ -333,7 +335,11 @@ export class DurableGroup implements AcknowledgingGroup {
 
   private get facts(): ServerFacts {
     const boundForMs = Math.max(0, this.boundUntilMs - this.nowMs);
-    return readFacts(this.context, { boundForMs, hasLostMaster: this.hasLostMaster() });
+    return readFacts(this.context, {
+      boundForMs,
+      hasLostMaster: this.hasLostMaster(),
+      shardAddresses: this.shardAddresses(),
+    });
   }
 
   private get isMaster(): boolean {

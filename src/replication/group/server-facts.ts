@@ -22,7 +22,7 @@ export interface FactSources {
 
 export function readFacts(
   sources: FactSources,
-  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster'>,
+  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses'>,
 ): ServerFacts {
   const { server } = sources;
   const { values } = server.config;

@@ -204,6 +204,28 @@ it('a group of two takes its former master back empty under the name that it has
   group.untilWrites('b');
 });
 
+it('a master with an announced name sees that it has taken the place of a member', () => {
+  const group = new Group(['a']);
+  group.call('a', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 2);
+  group.addReplica('b', 'a', ['min-replicas-to-acknowledge 2', 'replica-announce-ip b']);
+  group.addReplica('c', 'a', ['min-replicas-to-acknowledge 2']);
+  group.untilWrites('a');
+  group.member('b').replaceMachine();
+  group.kill('a');
+  expect(group.call('c', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  group.restart('b');
+  group.point('b', 'c');
+  group.untilUp('b');
+  group.advance(100);
+  expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  group.point('c', 'b');
+  group
+    .member('a')
+    .appendConfiguration(['min-replicas-to-acknowledge 2', `replicaof ${group.address('b')} 6379`]);
+  group.restart('a');
+  group.untilWrites('b');
+});
+
 describe('a group in which every replica must acknowledge', () => {
   const NAMED = ['replica-announce-ip replica.example'];
 

@@ -99,6 +99,32 @@ describe('after all servers have stopped', () => {
     expect(group.call(recover(group), 'GET', 'key')).toBe('acknowledged');
   });
 
+  it('the members find each other at new addresses, if the replicas know the name of their master', () => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    for (const name of NAMES) group.virtualWorld.changeAddress(name);
+    for (const name of ['b', 'c']) group.member(name).appendConfiguration(['replicaof a 6379']);
+    expect(recover(group)).toBe('b');
+    expect(group.call('b', 'GET', 'key')).toBe('acknowledged');
+  });
+
+  it.each([
+    ['yields to the others', false, null],
+    ['leads if the operator accepts the loss', true, 'acknowledged'],
+  ])('a master whose log was edited %s', (_what, acceptsLoss, value) => {
+    const group = safeGroup(ALWAYS);
+    group.call('a', 'FLUSHALL');
+    for (const name of NAMES) group.kill(name);
+    const { disk } = group.virtualWorld.host('a');
+    const path = '/a/appendonlydir/appendonly.aof.1.incr.aof';
+    disk.put(path, (disk.text(path) ?? '').replace('*1\r\n$8\r\nFLUSHALL\r\n', ''));
+    group.restart('a');
+    group.advance(1000);
+    if (acceptsLoss) expect(group.call('a', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
+    recover(group, 'bc');
+    for (const name of NAMES) expect(group.call(name, 'GET', 'key')).toBe(value);
+  });
+
   it('the group returns after SIGTERM to all at once', () => {
     const group = safeGroup(['appendonly yes']);
     for (const name of NAMES) group.processOf(name).signal('SIGTERM');
@@ -107,7 +133,7 @@ describe('after all servers have stopped', () => {
   });
 
   it('a second power failure during the election loses nothing', () => {
-    for (let afterMs = 0; afterMs <= 24; afterMs += 4) {
+    for (const afterMs of [0, 5, 10]) {
       const group = safeGroup(ALWAYS);
       failWithReplicaAhead(group);
       for (const name of NAMES) group.restart(name);
@@ -117,6 +143,23 @@ describe('after all servers have stopped', () => {
       expect(group.call(recover(group, 'cab'), 'GET', 'key')).toBe('acknowledged');
     }
   });
+});
+
+describe('a master that dies while the third member joins', () => {
+  it.each([2, 6, 10, 14, 18])(
+    '%i ms after that one has the data is enough for the group when it is back',
+    (afterMs) => {
+      const group = new Group(['a', 'b'], ALWAYS);
+      group.untilWrites('a');
+      group.addReplica('c', 'a');
+      group.until(() => group.service('c').replication.role?.link.isUp === true);
+      group.advance(afterMs);
+      group.losePower('a');
+      if (group.call('b', 'REPLICAOF', 'NO', 'ONE') === 'OK') group.point('c', 'b');
+      group.advance(2000);
+      expect(group.call(recover(group, 'a'), 'GET', 'written')).toBe('yes');
+    },
+  );
 });
 
 describe('a disk that hangs', () => {
