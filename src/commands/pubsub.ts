@@ -39,6 +39,7 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause } = client.server;
+  pubsub.publishedCount++;
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);

@@ -59,7 +59,7 @@ export function pickRandom<Handle extends Scannable>(
     write(client, handle, withValues);
     if (i % ELEMENTS_PER_CHECK !== ELEMENTS_PER_CHECK - 1) continue;
     server.clients.checkOutputLimit(client);
-    if (client.pendingOutputBytes > MAX_REPLY_BYTES) client.close();
+    if (client.pendingOutputBytes > MAX_REPLY_BYTES) server.clients.dismiss(client, 'its reply is too large');
     if (client.closed) return;
   }
 }

@@ -2,12 +2,12 @@
 import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
-import type { ProxyClient } from './clients/proxy-client.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { ScriptStore } from './script-store.js';
 import type { Term } from './servers/watched-server.js';
 import type { CompleteSettings } from './settings.js';
+import type { TrackingPeer } from './state/tracking.js';
 
 export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash'>;
 
@@ -22,7 +22,7 @@ export interface ProxyContext {
   readonly memory: MemoryAccount;
   readonly scripts: ScriptStore;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
-  readonly clientsById: Map<number, ProxyClient>;
+  readonly clientsById: Map<number, TrackingPeer>;
   /** Servers that do not know the command SESSION. */
   readonly termsWithoutSessions: WeakSet<Term>;
 }

@@ -27,6 +27,18 @@ export const TRANSACTION_NOT_KEPT = errorReply(
 
 export const TRANSACTION_FAILED = errorReply('EXECABORT Transaction discarded because of previous errors.');
 
+export function transactionFailedFor(error: Buffer): Buffer {
+  return Buffer.concat([Buffer.from('-EXECABORT '), error.subarray(1)]);
+}
+
+export const REPLY_NOT_KEPT = errorReply(
+  'TRYAGAIN The reply is lost: the connection to the master broke, and the master had no room to keep the reply.',
+);
+
+export const SUBSCRIPTION_IN_TRANSACTION = errorReply(
+  'ERR The replica port of a proxy takes no subscriptions inside a transaction',
+);
+
 export const READ_ONLY_PORT = errorReply("READONLY You can't write against the replica port of a proxy.");
 
 export const RESERVED_COMMAND = errorReply('ERR This command cannot be sent through a proxy');

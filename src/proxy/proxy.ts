@@ -17,7 +17,7 @@ import { withDefaults, type ProxySettings } from './settings.js';
 
 /** How often the servers are asked for their role and offset. */
 const POLL_INTERVAL_MS = 100;
-const TRIM_INTERVAL_MS = 1000;
+const TICK_INTERVAL_MS = 1000;
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
 export class Proxy {
@@ -83,7 +83,7 @@ export class Proxy {
     const fail = (error: ProxyError): void => this.stop(() => callback(error));
     this.masterRoute.start();
     this.timers.push(
-      platform.timers.every(TRIM_INTERVAL_MS, () => this.clients.forEach((client) => client.trim())),
+      platform.timers.every(TICK_INTERVAL_MS, () => this.clients.forEach((client) => client.tick())),
     );
     this.listen(settings.port, this.masterRoute, fail, (address) => {
       this.address = address;

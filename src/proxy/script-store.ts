@@ -1,19 +1,33 @@
 /** The scripts that servers have accepted through this proxy. A new master gets them, so that EVALSHA goes on working. */
+import type { Platform } from '../platform/platform.js';
 import { BytesSet } from '../resp/bytes-map.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 /** A program that makes a new script for each call must not delay a failover. */
 const MAX_EVALUATED_SCRIPTS = 500;
 const MAX_LOADED_SCRIPTS = 5000;
+const MAX_FOUND_SCRIPTS = 100;
 
 export class ScriptStore {
   /** Sources, oldest first. Those of EVAL are apart, so that they cannot push out those of SCRIPT LOAD. */
   private readonly loaded = new BytesSet();
   private readonly evaluated = new BytesSet();
   private totalBytes = 0;
+  /** The results of {@link find}, because a refusal reaches many calls of the same script. */
+  private readonly found = new Map<string, string>();
 
   get sources(): readonly string[] {
     return [...this.loaded, ...this.evaluated];
+  }
+
+  /** The source of a script by its digest; null if it is not known. */
+  find(digest: string, hash: Platform['hash']): string | null {
+    const { found } = this;
+    const source =
+      found.get(digest) ?? this.sources.find((each) => hash.sha1(each).toString('hex') === digest);
+    if (found.size >= MAX_FOUND_SCRIPTS) found.clear();
+    if (source !== undefined) found.set(digest, source);
+    return source ?? null;
   }
 
   add(source: string, origin: 'SCRIPT LOAD' | 'EVAL'): void {

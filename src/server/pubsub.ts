@@ -19,6 +19,8 @@ const WORDS = {
 const NO_CLIENTS: ReadonlySet<Client> = new Set();
 
 export class PubSub {
+  /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
+  publishedCount = 0;
   readonly channels: SubscriberMap = new BytesMap();
   readonly patterns: SubscriberMap = new BytesMap();
   readonly shardChannels: SubscriberMap = new BytesMap();

@@ -7,13 +7,17 @@
  * Short commands that arrive together share one unit and one mark. The unit ends before any other command, and before a reply
  * is written.
  */
-import type { Request } from '../resp/request.js';
+import { allocateBytes } from '../resp/byte-ranges.js';
+import { NO_REQUEST, type Request } from '../resp/request.js';
 import type { ClientSession } from '../server/clients/client-session.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { UnitOwner } from '../server/dispatch/propagation.js';
 import type { Server } from '../server/server.js';
-import { StateEncoder, type Place } from './records.js';
+import { parseRecord, propagateRecord, StateEncoder, type Place } from './records.js';
+import { collectReads, LEAST_REFERENCED_BYTES, type References, type Source } from './references.js';
+import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
+import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from './secrets.js';
 import type { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 
@@ -25,6 +29,18 @@ const WRITE_COUNT = 64;
 /** After these errors the proxy sends a command again. */
 const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING) /;
 
+/** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
+const FEW_REPLY_BYTES = 1024;
+
+export interface RecorderOwner {
+  readonly table: SessionTable;
+  readonly references: References;
+  /** The proxy has ended the session. */
+  onEnded(session: Session): void;
+  /** The replicas hold many bytes of replies. */
+  onLargeMark(recorder: Recorder): void;
+}
+
 const enum State {
   Idle,
   Running,
@@ -34,9 +50,19 @@ const enum State {
 
 export class Recorder implements ClientSession, UnitOwner {
   private readonly server: Server;
+  private readonly table: SessionTable;
   private readonly encoder: StateEncoder;
   private state = State.Idle;
   private command: Command | undefined;
+  /** Valid while the state is {@link State.Running}. */
+  private request = NO_REQUEST;
+  /** Null unless the present command calls a script. */
+  private scriptStart: ScriptStart | null = null;
+  private secrecy: 'none' | 'repeatable' | 'secret' = 'none';
+  /** The reads of the present command, if it is an EXEC. */
+  private queuedReads: string[][] | null = null;
+  /** The reads that may give parts of the replies which are in no mark yet. */
+  private sources: Source[] = [];
   /** Counts from before the present command. */
   private outputBefore = 0;
   private dirtyBefore = 0;
@@ -49,14 +75,13 @@ export class Recorder implements ClientSession, UnitOwner {
   private hasWritten = false;
   private reportedWrites = 0;
 
-  /** @param onEnd called when the proxy has ended the session */
   constructor(
     private readonly client: Client,
     readonly session: Session,
-    private readonly table: SessionTable,
-    private readonly onEnd: () => void,
+    private readonly owner: RecorderOwner,
   ) {
     this.server = client.server;
+    this.table = owner.table;
     this.encoder = new StateEncoder(session);
   }
 
@@ -66,12 +91,18 @@ export class Recorder implements ClientSession, UnitOwner {
     this.endWait();
     const isOwn = command?.name === 'session';
     if (isOwn && this.takeNotice(request)) return false;
-    if (command?.isTimedInRuns !== true) this.endUnit();
+    this.scriptStart = this.queuedReads = null;
+    this.secrecy = 'none';
+    if (command?.isTimedInRuns !== true) {
+      this.endUnit();
+      this.examine(request, command);
+    }
     // While the script of another client is suspended, the unit is that client's.
     if (!dispatcher.isExecuting) propagation.owner = this;
     // The proxy's own commands have no numbers.
     this.state = isOwn ? State.Idle : State.Running;
     this.command = command;
+    this.request = request;
     this.outputBefore = client.totalBytesOut + client.heldBytes + client.reply.pendingBytes;
     this.dirtyBefore = keyspace.dirty;
     this.errorsBefore = client.reply.errorCount;
@@ -122,15 +153,56 @@ export class Recorder implements ClientSession, UnitOwner {
     }
     this.unitLengthBefore = 0;
     if (changed.number === marked.number) return false;
-    this.encoder.propagate(propagation, marked, changed);
+    if (this.sources.length === 0) this.encoder.propagate(propagation, marked, changed);
+    else propagateRecord(propagation, this.markWithReferences());
+    if (this.session.replies.sizeBytes > FEW_REPLY_BYTES) this.owner.onLargeMark(this);
     marked.number = changed.number;
     marked.position = changed.position;
     return true;
   }
 
-  /** A snapshot in the middle of a command (SAVE in a transaction) has changes of it, so the command counts as executed. */
-  beforeSnapshot(): void {
-    if (this.server.propagation.owner === this && this.hasChangedDataset) this.giveUpReply();
+  /** A snapshot in the middle of a command (FLUSHALL) has changes of it, so the command counts as executed there. */
+  stateForSnapshot(): string {
+    const isRunning = this.state !== State.Idle && this.server.propagation.owner === this;
+    return this.encoder.whole(isRunning && this.hasChangedDataset);
+  }
+
+  /** Notes what the record of a command must know from before its execution. */
+  private examine(request: Request, named: Command | undefined): void {
+    const { client } = this;
+    const { transaction } = client;
+    const command = named?.calledBy(request);
+    if (command === undefined || mayTellSecret(command)) {
+      this.secrecy = isRepeatable(command) ? 'repeatable' : 'secret';
+    } else if (command.name === 'exec' && transaction !== null) {
+      if (transaction.commands.some(mayTellSecret)) this.secrecy = 'secret';
+      const reads: string[][] = (this.queuedReads = []);
+      transaction.commands.forEach((queued, index) =>
+        collectReads(queued, transaction.requestAt(index), reads),
+      );
+    } else if (command.spec.group === 'scripting' && command.parent === null && this.session.version === 2) {
+      this.scriptStart = beforeScript(client);
+    }
+  }
+
+  private markWithReferences(): string {
+    const { marked, changed, sources } = this;
+    this.sources = sources.filter(({ number }) => number > changed.number);
+    const text = this.encoder.between(marked, changed);
+    const record = parseRecord(text);
+    // A command that is still running may change the keys again.
+    if (record?.kind !== 'state' || this.server.dispatcher.isExecuting) return text;
+    const head = text.slice(0, text.length - record.entries.length);
+    return head + this.owner.references.shorten(record.entries, record.first, sources);
+  }
+
+  private noteSources(isRequestValid: boolean): void {
+    const { client, command, session } = this;
+    const reads = this.queuedReads ?? [];
+    if (isRequestValid && command !== undefined) collectReads(command, this.request, reads);
+    const { protocol } = client.reply;
+    for (const words of reads)
+      this.sources.push({ number: session.replies.last, database: client.database.index, protocol, words });
   }
 
   private get hasChangedDataset(): boolean {
@@ -143,11 +215,12 @@ export class Recorder implements ClientSession, UnitOwner {
       const number = request.safeInteger(2);
       if (Number.isNaN(number)) return false;
       this.session.replies.dropBefore(number + 1);
+      if (this.sources.length > 0) this.sources = this.sources.filter((source) => source.number > number);
       return true;
     }
     if (request.count !== 2 || !request.isWord(1, 'end')) return false;
     this.endUnit();
-    this.onEnd();
+    this.owner.onEnded(this.session);
     return true;
   }
 
@@ -158,19 +231,48 @@ export class Recorder implements ClientSession, UnitOwner {
 
   private record(isWrite: boolean): void {
     const { client, session, table } = this;
-    const { pendingBytes, errorCount, lastError } = client.reply;
-    // Later commands of the pipeline must not overtake a command that is sent again.
-    if (errorCount !== this.errorsBefore && TEMPORARY_REFUSAL.test(lastError)) client.closeAfterReply = true;
-    let length = client.totalBytesOut + client.heldBytes + pendingBytes - this.outputBefore;
+    const { reply } = client;
+    let length = client.totalBytesOut + client.heldBytes + reply.pendingBytes - this.outputBefore;
     // Output that was written during a wait consists of messages.
-    if (this.state === State.Waiting && !client.mayHaveHalfReply) length = Math.min(length, pendingBytes);
+    if (this.state === State.Waiting && !client.mayHaveHalfReply)
+      length = Math.min(length, reply.pendingBytes);
+    if (reply.errorCount !== this.errorsBefore) length += this.noteError(length);
     if (isWrite) session.writes++;
+    const isRequestValid = this.state === State.Running;
     this.state = State.Idle;
-    if (!client.closed && length <= pendingBytes && table.mayKeep(session, length)) {
-      session.replies.append(client.reply, length);
+    if (client.closed || length > reply.pendingBytes) {
+      this.recordMissing();
+    } else if (this.secrecy !== 'none' && !this.isReplyHarmless(length)) {
+      const isKept = this.secrecy === 'repeatable' && session.version === 2 && table.mayKeep(session, 3);
+      if (isKept) session.replies.appendRepeatable();
+      else this.recordMissing();
+    } else if (table.mayKeep(session, length)) {
+      session.replies.append(reply, length);
+      if (length >= LEAST_REFERENCED_BYTES && session.version === 2) this.noteSources(isRequestValid);
     } else {
       this.recordMissing();
     }
+  }
+
+  /** Returns the bytes by which the reply has grown. */
+  private noteError(length: number): number {
+    const { client, scriptStart } = this;
+    const { lastError, pendingBytes } = client.reply;
+    if (!TEMPORARY_REFUSAL.test(lastError)) return 0;
+    // The error belongs to a command inside the transaction.
+    if (this.queuedReads !== null && !lastError.startsWith('EXECABORT ')) return 0;
+    const isWholeReply = length === `-${lastError}\r\n`.length && length <= pendingBytes;
+    if (scriptStart !== null && !(isWholeReply && wasRefused(client, scriptStart))) return 0;
+    // Later commands of the pipeline must not overtake a command that is sent again.
+    client.closeAfterReply = true;
+    return scriptStart === null ? 0 : markRefusal(client, scriptStart);
+  }
+
+  private isReplyHarmless(length: number): boolean {
+    if (length > LONGEST_HARMLESS_BYTES) return false;
+    const bytes = allocateBytes(length);
+    this.client.reply.copyLast(length, bytes, 0);
+    return isHarmless(bytes.latin1Slice());
   }
 
   private giveUpReply(): void {

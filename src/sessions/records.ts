@@ -91,11 +91,19 @@ export class StateEncoder {
     this.bytes = SCRATCH;
   }
 
-  /** The state with all replies. */
-  whole(): string {
+  /** The state with the replies between two places, as text. */
+  between(after: Place, upTo: Place): string {
+    const length = this.encode(after, upTo);
+    const text = this.bytes.latin1Slice(0, length);
+    this.bytes = SCRATCH;
+    return text;
+  }
+
+  /** The state with all replies. @param countsRunning the running command counts as executed, without a reply */
+  whole(countsRunning = false): string {
     const { last, endPosition } = this.session.replies;
-    const length = this.encode({ number: 0, position: 0 }, { number: last, position: endPosition });
-    return this.bytes.latin1Slice(0, length);
+    const upTo = { number: last + Number(countsRunning), position: endPosition };
+    return this.between({ number: 0, position: 0 }, upTo) + (countsRunning ? '-' : '');
   }
 
   private encode(after: Place, upTo: Place): number {

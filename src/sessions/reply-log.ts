@@ -11,6 +11,7 @@ import type { OutputBuffer } from '../resp/output-buffer.js';
 const COLON = 58;
 const MISSING = 45;
 const ZERO = 48;
+const REPEATABLE_ENTRY = '1:?';
 const SMALLEST_BYTES = 256;
 /** A larger buffer is freed when the log becomes empty. */
 const LARGEST_IDLE_BYTES = 32 * 1024;
@@ -68,6 +69,11 @@ export class ReplyLog {
     this.last++;
   }
 
+  /** Stands for the reply of a command that a proxy can send again at any time. */
+  appendRepeatable(): void {
+    this.appendEntries(this.last + 1, this.last + 1, REPEATABLE_ENTRY);
+  }
+
   /** Appends the entries of the commands from `first` to `last`. They replace entries with the same numbers. */
   appendEntries(first: number, last: number, entries: string): void {
     if (first <= this.first || first > this.last + 1) this.restartAt(first);
@@ -101,19 +107,29 @@ export class ReplyLog {
     this.useBuffer(NO_BYTES);
   }
 
+  /** Frees the memory that earlier replies have left. */
+  trim(): void {
+    const { buffer, start, end, sizeBytes } = this;
+    if (this.capacity <= 2 * (sizeBytes + SMALLEST_BYTES)) return;
+    this.useBuffer(sizeBytes === 0 ? NO_BYTES : allocateBytes(sizeBytes));
+    this.moveToStart(buffer, start, end);
+  }
+
   /** Copies the entries between two positions. Returns the index after them in the target. */
   copyEntries(from: number, to: number, target: Buffer, at: number): number {
     copyBytes(this.buffer, from - this.base, target, at, to - from);
     return at + to - from;
   }
 
-  /** The replies from a command on, up to the first one that was not kept. They are valid until the log changes. */
-  repliesFrom(number: number): Buffer[] {
-    const replies: Buffer[] = [];
+  /** The replies from a command on; null for one that was not kept. They are valid until the log changes. */
+  repliesFrom(number: number): (Buffer | null)[] {
+    const replies: (Buffer | null)[] = [];
     if (number < this.first || number > this.last) return replies;
-    for (let at = this.indexOf(number); at < this.end && this.buffer[at] !== MISSING;) {
+    for (let at = this.indexOf(number); at < this.end;) {
       const next = this.endOfEntry(at);
-      replies.push(this.buffer.subarray(this.buffer.indexOf(COLON, at) + 1, next));
+      replies.push(
+        this.buffer[at] === MISSING ? null : this.buffer.subarray(this.buffer.indexOf(COLON, at) + 1, next),
+      );
       at = next;
     }
     return replies;
@@ -140,10 +156,14 @@ export class ReplyLog {
     // Moving the entries is worth its time only if it frees much of the buffer.
     if (2 * sizeBytes + bytes > this.capacity)
       this.useBuffer(allocateBytes(2 * sizeBytes + bytes + SMALLEST_BYTES));
-    buffer.copy(this.buffer, 0, start, end);
+    this.moveToStart(buffer, start, end);
+  }
+
+  private moveToStart(source: Buffer, start: number, end: number): void {
+    source.copy(this.buffer, 0, start, end);
     this.base += start;
     this.start = 0;
-    this.end = sizeBytes;
+    this.end = end - start;
   }
 
   private useBuffer(buffer: Buffer): void {
@@ -161,6 +181,19 @@ export function countEntries(text: string): number {
     if (at < 0) return -1;
   }
   return count;
+}
+
+/** Replaces the replies in a sequence of whole entries. Null makes a reply a missing one. */
+export function mapEntries(text: string, change: (reply: string, index: number) => string | null): string {
+  let result = '';
+  for (let at = 0, index = 0; at < text.length; index++) {
+    const isMissing = text.charCodeAt(at) === MISSING;
+    const end = isMissing ? at + 1 : endOfPrefixed(text, at);
+    const reply = isMissing ? null : change(text.slice(text.indexOf(':', at) + 1, end), index);
+    result += reply === null ? '-' : `${reply.length}:${reply}`;
+    at = end;
+  }
+  return result;
 }
 
 /** The index after `<length>:<bytes>`; -1 if the text has something else at this index. */

@@ -2,10 +2,14 @@
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
+import { linkStateOf } from './link-states.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './token.js';
 
 const INVALID_TOKEN = 'ERR invalid session token';
+const NOAUTH = 'NOAUTH Authentication required.';
+/** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
+const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
 
 export function sessionCommand(sessions: Sessions): CommandSpec {
   return {
@@ -29,6 +33,21 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       subcommand('forget', 'Drops a session whose outcome the proxy knows.', 3, [], (client, request) =>
         forget(sessions, client, request),
       ),
+      subcommand(
+        'version',
+        'Chooses the version of the sessions of this connection.',
+        3,
+        [],
+        (client, request) => chooseVersion(sessions, client, request),
+      ),
+      {
+        ...declare('links', 'Tells the state of connections by their ids.', -3, [
+          ...FLAGS,
+          'loading',
+          'stale',
+        ]),
+        handler: links,
+      },
       subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
       subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
     ],
@@ -39,7 +58,6 @@ function declare(name: string, summary: string, arity: number, flags: readonly C
   return { name, summary, since: '7.2.0', group: 'connection', arity, flags };
 }
 
-/** With `no_auth` ACL rules do not apply, so every user can have sessions. The login is checked here instead. */
 function subcommand(
   name: string,
   summary: string,
@@ -48,18 +66,10 @@ function subcommand(
   handler: CommandHandler,
 ): CommandSpec {
   return {
-    ...declare(name, summary, arity, [
-      'no_auth',
-      'noscript',
-      'no_multi',
-      'skip_monitor',
-      'skip_slowlog',
-      ...flags,
-    ]),
+    ...declare(name, summary, arity, [...FLAGS, ...flags]),
     handler: (client, request) => {
       const { server, reply } = client;
-      if (!client.authenticated && !server.acl.defaultUser.isOpen)
-        reply.error('NOAUTH Authentication required.');
+      if (!client.authenticated && !server.acl.defaultUser.isOpen) reply.error(NOAUTH);
       else if (server.mode === 'cluster') reply.error('ERR Sessions are not available in cluster mode');
       else if (server.role === 'replica')
         reply.error("READONLY You can't write against a read only replica.");
@@ -80,6 +90,19 @@ function open(sessions: Sessions, client: Client): void {
   reply.bulk(formatToken(token));
   // The proxy needs the id for CLIENT UNBLOCK, and a later command that asks for it would get a number.
   reply.integer(client.id);
+}
+
+function chooseVersion(sessions: Sessions, client: Client, request: Request): void {
+  if (request.safeInteger(2) !== 2) return client.reply.error('ERR unknown version of sessions');
+  sessions.useSecondVersion(client);
+  client.reply.ok();
+}
+
+function links({ server, reply, needsAuthentication }: Client, request: Request): void {
+  if (needsAuthentication) return reply.error(NOAUTH);
+  reply.arrayHeader(request.count - 2);
+  for (let index = 2; index < request.count; index++)
+    reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
 }
 
 function resume(sessions: Sessions, client: Client, request: Request): void {

@@ -68,6 +68,12 @@ export class SessionTable implements MemoryAccount {
     this.usedBytes -= SESSION_BYTES;
   }
 
+  /** Frees the memory that sessions have kept for later replies, when more than half of the limit is used. */
+  trim(): void {
+    if (2 * this.usedBytes <= this.limits['session-max-memory']) return;
+    for (const { replies } of this.byId.values()) replies.trim();
+  }
+
   /** Whether a session may keep this many further bytes of replies. */
   mayKeep({ replies }: Session, bytes: number): boolean {
     const { limits } = this;

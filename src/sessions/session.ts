@@ -1,6 +1,7 @@
 /** What a server knows of one session: its user, how many of its commands have run, and their replies. */
 import type { Client } from '../server/clients/client.js';
 import { ReplyLog, type MemoryAccount } from './reply-log.js';
+import { ID_LENGTHS, type Version } from './token.js';
 
 export class Session {
   /** `replies.last` is the number of the last command that has run in this dataset. */
@@ -12,11 +13,14 @@ export class Session {
   /** Since when the session has had no connection, by the steady clock. */
   detachedAtMs = 0;
 
+  readonly version: Version;
+
   constructor(
     readonly id: string,
     readonly userName: string,
     account: MemoryAccount,
   ) {
+    this.version = id.length === ID_LENGTHS[2] ? 2 : 1;
     this.replies = new ReplyLog(account);
   }
 }

@@ -4,13 +4,14 @@
  * A session runs on one connection to one master. Every server that has its writes knows its state. When the connection has
  * broken, the proxy asks the present master for that state, and continues in a new session.
  */
+import { NO_BYTES } from '../resp/byte-ranges.js';
 import type { Persistence } from '../persistence/persistence.js';
 import { SESSIONS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
 import type { Replication } from '../replication/replication.js';
 import type { Client } from '../server/clients/client.js';
 import { INFO_ORDER, type InfoSection } from '../server/info.js';
 import type { Server } from '../server/server.js';
-import { Recorder } from './recorder.js';
+import { Recorder, type RecorderOwner } from './recorder.js';
 import {
   endedRecord,
   joinRecords,
@@ -20,22 +21,28 @@ import {
   splitRecords,
   StateEncoder,
 } from './records.js';
+import { References } from './references.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
-import { hasPartedBefore, ID_LENGTH, type Token } from './token.js';
+import { hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
 
 /** What has become of a session's commands. */
 export interface Outcome {
   /** Commands with greater numbers have not run, and never will. */
   readonly last: number;
   readonly writes: number;
-  /** The replies after the received ones, as far as they were kept. */
+  /** The replies after the received ones, as far as they were kept. In version 2 an empty one stands for a missing one. */
   readonly replies: readonly Buffer[];
 }
 
-export class Sessions {
-  private readonly table: SessionTable;
+export class Sessions implements RecorderOwner {
+  readonly table: SessionTable;
+  readonly references: References;
+  /** The connections whose next session has version 2. */
+  private readonly secondVersionClients = new WeakSet<Client>();
+  /** The sessions of which the replicas hold many bytes of replies. */
+  private readonly largeRecorders = new Set<Recorder>();
   private readonly recorders = new Map<Client, Recorder>();
   /** Sessions that this master has dropped, and that its replicas still have. */
   private endedIds: string[] = [];
@@ -50,13 +57,14 @@ export class Sessions {
     { snapshots }: Persistence,
   ) {
     this.table = new SessionTable(server.config.values);
+    this.references = new References(server);
     server.commands.registerUnlisted(sessionCommand(this));
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));
     replication.onSessionRecord = (record, isLive) => {
       this.takeLoaded();
-      this.apply(record);
+      this.apply(record, true);
       // The log of a replica needs the record, too.
       if (isLive) propagateRecord(server.propagation, record);
     };
@@ -67,6 +75,18 @@ export class Sessions {
     snapshots.baseCommands = () => this.records().map(recordCommand);
   }
 
+  useSecondVersion(client: Client): void {
+    this.secondVersionClients.add(client);
+  }
+
+  onEnded(session: Session): void {
+    this.end(session);
+  }
+
+  onLargeMark(recorder: Recorder): void {
+    this.largeRecorders.add(recorder);
+  }
+
   /** Returns null if the limit of memory leaves no room. */
   open(client: Client): Token | null {
     const { server, table } = this;
@@ -74,8 +94,9 @@ export class Sessions {
     this.takeLoaded();
     this.evict();
     if (table.isFull) return null;
-    const session = table.add(server.platform.random.hex(ID_LENGTH), client.user.name);
-    const recorder = new Recorder(client, session, table, () => this.end(session));
+    const idLength = ID_LENGTHS[this.secondVersionClients.has(client) ? 2 : 1];
+    const session = table.add(server.platform.random.hex(idLength), client.user.name);
+    const recorder = new Recorder(client, session, this);
     session.client = client;
     client.session = recorder;
     this.recorders.set(client, recorder);
@@ -96,7 +117,10 @@ export class Sessions {
     // Commands that are still on their way on the old connection must never run.
     session.client?.close();
     const { replies, writes } = session;
-    return { last: replies.last, writes, replies: replies.repliesFrom(received + 1) };
+    const kept = replies.repliesFrom(received + 1);
+    // A proxy of version 1 would send a read with a missing reply again, although a later write has its reply.
+    if (session.version === 1 && kept.includes(null)) kept.length = kept.indexOf(null);
+    return { last: replies.last, writes, replies: kept.map((reply) => reply ?? NO_BYTES) };
   }
 
   forget(client: Client, token: Token): void {
@@ -132,6 +156,7 @@ export class Sessions {
     if (client !== null) {
       this.recorders.delete(client);
       client.session = null;
+      session.client = null;
     }
     this.table.remove(session);
     if (this.server.role === 'master') this.endedIds.push(session.id);
@@ -141,13 +166,28 @@ export class Sessions {
     const { server } = this;
     if (server.persistenceStatus.loading !== null) return;
     this.takeLoaded();
+    this.table.trim();
     this.evict();
     if (server.role === 'master') this.expire();
     // During a pause a replica may be taking over, and must reach the end of the stream.
-    if (this.endedIds.length === 0 || server.role !== 'master' || server.pause.isActive) return;
-    propagateRecord(server.propagation, endedRecord(this.endedIds));
-    this.endedIds = [];
+    if (server.role !== 'master' || server.pause.isActive) return;
+    const records = this.confirmedStates();
+    if (this.endedIds.length > 0) records.push(endedRecord(this.endedIds.splice(0)));
+    if (records.length === 0) return;
+    for (const record of records) propagateRecord(server.propagation, record);
     server.dispatcher.endUnit(true);
+  }
+
+  /** The states that let replicas drop large replies which a proxy has confirmed. */
+  private confirmedStates(): string[] {
+    const states: string[] = [];
+    for (const recorder of this.largeRecorders) {
+      const { session } = recorder;
+      if (session.client !== null && session.replies.sizeBytes > 0) continue;
+      this.largeRecorders.delete(recorder);
+      if (session.client !== null) states.push(new StateEncoder(session).whole());
+    }
+    return states;
   }
 
   private expire(): void {
@@ -170,11 +210,14 @@ export class Sessions {
 
   private records(): string[] {
     this.takeLoaded();
-    for (const recorder of this.recorders.values()) recorder.beforeSnapshot();
-    return Array.from(this.table.all(), (session) => new StateEncoder(session).whole());
+    return Array.from(this.table.all(), (session) => {
+      const recorder = session.client === null ? undefined : this.recorders.get(session.client);
+      return recorder?.stateForSnapshot() ?? new StateEncoder(session).whole();
+    });
   }
 
-  private apply(text: string): void {
+  /** @param followsUnit the dataset is that of the moment when the record was made */
+  private apply(text: string, followsUnit: boolean): void {
     const { table } = this;
     const record = parseRecord(text);
     if (record === null) {
@@ -183,7 +226,8 @@ export class Sessions {
         this.server.log.warning('Dropping the sessions of proxies: a record is not readable.');
       this.dropDetached();
     } else if (record.kind === 'state') {
-      table.apply(record, this.server.steadyNowMs);
+      const entries = followsUnit ? this.references.expand(record.entries) : record.entries;
+      table.apply({ ...record, entries }, this.server.steadyNowMs);
     } else {
       for (const session of record.ids.map((id) => table.find(id)))
         if (session?.client === null) table.remove(session);
@@ -195,7 +239,7 @@ export class Sessions {
     const { loadedFields } = this.server.keyspace;
     if (!this.awaitsSnapshot) return;
     this.awaitsSnapshot = false;
-    for (const record of splitRecords(loadedFields.get(SESSIONS_FIELD) ?? '')) this.apply(record);
+    for (const record of splitRecords(loadedFields.get(SESSIONS_FIELD) ?? '')) this.apply(record, false);
     loadedFields.delete(SESSIONS_FIELD);
   }
 

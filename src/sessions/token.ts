@@ -7,8 +7,14 @@ export interface Token {
   readonly offset: number;
 }
 
+/**
+ * A session of version 2 has marked refusals, references and repeatable entries, which a proxy of version 1 cannot read. The length
+ * of the id tells the version, so that it passes through servers that know only version 1.
+ */
+export type Version = 1 | 2;
+
 /** Hexadecimal digits of an id. */
-export const ID_LENGTH = 32;
+export const ID_LENGTHS: Readonly<Record<Version, number>> = { 1: 32, 2: 34 };
 
 const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,15})$/;
 

@@ -49,10 +49,12 @@ export function killClients(client: Client, request: Request): void {
     client.reply.error(matches);
     return;
   }
+  // Sentinels disconnect all clients of a type so that they look for the master again. A proxy does that for its clients.
+  const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;
   for (const other of [...client.server.clients.all()]) {
     if (!matches(other)) continue;
-    kill(client, other);
+    kill(client, other, isByType);
     killed++;
   }
   client.reply.integer(killed);
@@ -62,7 +64,7 @@ export function killClients(client: Client, request: Request): void {
 function killByAddress(client: Client, address: string): void {
   for (const other of [...client.server.clients.all()]) {
     if (addressOf(other.connection, 'remote') !== address) continue;
-    kill(client, other);
+    kill(client, other, false);
     client.reply.ok();
     return;
   }
@@ -70,7 +72,8 @@ function killByAddress(client: Client, address: string): void {
 }
 
 /** Closes a client. A client that closes itself gets its reply first. */
-function kill(sender: Client, target: Client): void {
-  if (target === sender) target.closeAfterReply = true;
+function kill(sender: Client, target: Client, isByType: boolean): void {
+  if (!isByType) sender.server.clients.dismiss(target, 'CLIENT KILL', target === sender);
+  else if (target === sender) target.closeAfterReply = true;
   else target.close();
 }

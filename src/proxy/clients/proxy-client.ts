@@ -1,5 +1,5 @@
 /**
- * One client of the proxy. It outlives its links to servers.
+ * One client of the proxy: its connection, its limits of memory, and its end. It outlives its links to servers.
  *
  * Every event ends with {@link ProxyClient.advance}, which sends what can be sent and applies back-pressure: the proxy does not read
  * from a server while the client does not take the replies, and not from a client while the server does not take the commands.
@@ -7,39 +7,31 @@
 import { formatAddress } from '../../client/address.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
+import { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
+import type { Leg } from '../links/leg.js';
+import { Upstream, type UpstreamOwner } from '../links/upstream.js';
 import { errorReply, READ_ONLY_PORT } from '../own-replies.js';
 import type { Route } from '../servers/route.js';
-import { ProxySession } from '../sessions/proxy-session.js';
-import { CommandQueue } from './command-queue.js';
-import { ConnectionState } from './connection-state.js';
-import { ReplyRouter } from './reply-router.js';
-import { Sender } from './sender.js';
-import { KEEP_ALIVE_SECONDS, type ServerLink } from './server-link.js';
-import { forgetToldId } from './state-changes.js';
-import { endTracking } from './tracking.js';
-import { Upstream } from './upstream.js';
+import { ClientReplies } from '../state/client-replies.js';
+import { CommandQueue } from '../state/command-queue.js';
+import { ConnectionState } from '../state/connection-state.js';
+import { isOverLimit, type Conversation } from '../state/conversation.js';
+import { StateRecorder } from '../state/state-recorder.js';
+import { TrackingPeer } from '../state/tracking.js';
 
+/** As Redis's `tcp-keepalive`. */
+const KEEP_ALIVE_SECONDS = 300;
 /** The memory for the entries of commands whose bytes are forgotten: about seven million commands. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
 
-export class ProxyClient implements ConnectionHandler {
-  readonly state = new ConnectionState();
-  readonly queue: CommandQueue;
-  readonly output: Output;
-  readonly sender: Sender;
-  readonly replies: ReplyRouter;
-  readonly upstream: Upstream;
-  readonly session = new ProxySession(this);
-  /** The clients whose invalidations are redirected to this one. */
-  readonly trackers = new Set<ProxyClient>();
-  /** Bytes are passed on without a look, and the client ends with its link. */
-  isTunnel = false;
-  isClosed = false;
-
-  readonly name: string;
-  private hasHadLink = false;
+export class ProxyClient implements ConnectionHandler, UpstreamOwner {
+  private readonly queue: CommandQueue;
+  private readonly output: Output;
+  private readonly conversation: Conversation;
+  private readonly upstream: Upstream;
+  private isClosed = false;
   /** The client has sent all that it will send. */
   private hasEnded = false;
   private isStopping = false;
@@ -50,50 +42,43 @@ export class ProxyClient implements ConnectionHandler {
   private unreadBytes = 0;
 
   constructor(
-    readonly context: ProxyContext,
-    readonly route: Route,
+    private readonly context: ProxyContext,
+    route: Route,
     private readonly connection: Connection,
-    /** Whether the client is refused if the server needs no password. */
-    readonly needsProtection: boolean,
+    needsProtection: boolean,
     private readonly onGone: (client: ProxyClient) => void,
   ) {
-    this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
-    this.queue = new CommandQueue(context.memory);
+    const queue = (this.queue = new CommandQueue(context.memory));
     this.output = new Output(connection, context.memory);
-    this.sender = new Sender(this);
-    this.replies = new ReplyRouter(this);
-    this.upstream = new Upstream(this);
+    const state = new ConnectionState();
+    const peer = new TrackingPeer(context.clientsById, state, {
+      push: (message) => replies.push(message),
+      onReceiverLost: () => {
+        this.upstream.onReceiverLost();
+        this.advance();
+      },
+    });
+    const recorder = new StateRecorder(context, queue, state, peer);
+    const replies = new ClientReplies(queue, state, recorder, this.output, () => this.close());
+    const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
+    const name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
+    this.conversation = { context, route, name, needsProtection, queue, state, replies, peer, refusals };
+    this.upstream = new Upstream(this.conversation, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }
 
-  /** Whether something waits for a server. */
-  get hasCommands(): boolean {
-    return !this.queue.isEmpty || (this.isOverLimit && !this.queue.settled.has(this.queue.tail));
-  }
-
-  /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
-  get needsLink(): boolean {
-    const isListening = this.state.isListening || this.trackers.size > 0;
-    return !this.hasHadLink || this.hasCommands || isListening || this.session.isOverdue;
-  }
-
-  /** Whether the client does not take its replies. */
   get isSlow(): boolean {
     return this.connection.bufferedBytes > 0;
-  }
-
-  get isOverLimit(): boolean {
-    return exceedsLimits(this.context, this.queue.neededBytes);
   }
 
   onConnect(): void {}
 
   onData(chunk: Buffer): void {
-    const { queue } = this;
-    if (this.isTunnel) {
-      this.upstream.link?.output.add(chunk);
-    } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.sender.isInTransaction))) {
+    const { queue, upstream } = this;
+    if (upstream.phase === 'tunnel') {
+      upstream.leg?.link.output.add(chunk);
+    } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
       const { tail } = queue;
@@ -123,26 +108,24 @@ export class ProxyClient implements ConnectionHandler {
     this.advance();
   }
 
-  /** The server sends this client's invalidations to a connection that has ended. */
-  onReceiverLost(): void {
-    if (this.upstream.link?.isReady === false)
-      this.upstream.lose('the receiver of the invalidations was disconnected');
-    else this.upstream.leaveAtOnce();
-    this.advance();
-  }
-
   advance(): void {
     if (this.isClosed) return;
     const { queue, upstream } = this;
-    if (this.isTunnel) upstream.link?.output.flush();
-    else if (queue.sent < queue.tail || queue.settled.size > 0) this.sendCommands();
-    if (upstream.usableLink === null) upstream.advance();
-    else this.hasHadLink = true;
+    upstream.advance();
     if (this.isClosed) return;
-    const isFull = !this.isTunnel && this.applyLimits();
+    const isFull = upstream.phase !== 'tunnel' && this.applyLimits();
     this.output.flush();
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
     if (!this.isClosed) this.applyBackPressure(isFull);
+  }
+
+  /** Called each second: frees the memory that a burst has left, and checks the link. */
+  tick(): void {
+    if (this.isClosed) return;
+    this.queue.trim();
+    this.output.trim();
+    this.upstream.tick();
+    this.advance();
   }
 
   /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
@@ -160,57 +143,18 @@ export class ProxyClient implements ConnectionHandler {
     this.connection.end();
   }
 
-  /** Closes a connection that the proxy cannot continue. */
-  abandon(reason: string): void {
-    if (!this.isClosed && !this.isTunnel)
-      this.context.log.notice(`Closing the client ${this.name}: ${reason}`);
-    this.close();
-  }
-
   /** Closes the connection at once, and drops the replies that the client has not taken. */
   destroy(): void {
     this.release();
     this.connection.destroy();
   }
 
-  becomeTunnel(link: ServerLink): void {
-    this.session.end(link);
-    this.isTunnel = true;
-    this.queue.sendRest(link.output);
-    link.output.flush();
-    this.queue.free();
+  private get isOverLimit(): boolean {
+    return isOverLimit(this.conversation);
   }
 
-  /** Whether a command waits whose failure would make later commands run as another user or in another database. */
-  waitsToChangeState(): boolean {
-    const { queue } = this;
-    for (let number = queue.head; number < queue.tail; number++) {
-      const kind = queue.kindOf(number);
-      if (kind === Kind.Login || kind === Kind.Select || kind === Kind.Reset || kind === Kind.Http)
-        return true;
-    }
-    return false;
-  }
-
-  /** Frees the memory that a burst has left. */
-  trim(): void {
-    if (this.isClosed) return;
-    this.queue.trim();
-    this.output.trim();
-    this.upstream.link?.trim();
-    this.session.checkOverdue();
-  }
-
-  private sendCommands(): void {
-    const { queue, upstream } = this;
-    // A command may wait for one that the proxy answers itself.
-    for (let head = -1; head !== queue.head && !this.isClosed && !this.isTunnel;) {
-      head = queue.head;
-      const link = upstream.usableLink;
-      if (link !== null) this.sender.send(link);
-      if (queue.settled.size > 0 && upstream.lost === null && upstream.link?.isReady !== false)
-        this.replies.deliverSettled();
-    }
+  private get isInTransaction(): boolean {
+    return this.conversation.state.transaction !== null || this.upstream.leg?.sender.isInTransaction === true;
   }
 
   /** Returns true if the client must wait before it sends more. */
@@ -224,23 +168,22 @@ export class ProxyClient implements ConnectionHandler {
       upstream.giveUp(`before the commands that wait had reached the proxy's limit of memory`);
       return false;
     }
-    const link = upstream.usableLink;
-    if (link === null || !this.isOverLimit) return this.isOverLimit;
+    const leg = upstream.usableLeg;
+    if (leg === null || !this.isOverLimit) return this.isOverLimit;
     // Many clients send a whole pipeline before they read. Such a client would never take its replies if it had to wait.
-    if (queue.isEmpty || this.isSlow) this.forget(link);
+    if (queue.isEmpty || this.isSlow) this.forget(leg);
     return this.isOverLimit && !queue.isEmpty && !(this.isSlow && queue.sent === queue.tail);
   }
 
   /** Frees the commands that were sent, and sends on a command that is too large to keep. */
-  private forget(link: ServerLink): void {
-    const { queue, sender } = this;
+  private forget({ sender }: Leg): void {
+    const { queue } = this;
     queue.forgetSent();
     if (!this.isOverLimit || queue.sent < queue.tail || sender.blockedKind !== null) return;
     if (queue.partialKind !== Kind.ByArguments && kindWithoutArguments(queue.partialKind) === null) {
       queue.protocolError = 'too big request for the proxy';
     } else if (sender.canSendPartial) {
-      if (sender.admitsPartial(link)) queue.sendPartial(link.output);
-      link.output.flush();
+      sender.sendPartial();
       queue.forgetSent();
     } else {
       queue.settled.set(queue.tail, READ_ONLY_PORT);
@@ -249,14 +192,15 @@ export class ProxyClient implements ConnectionHandler {
 
   private applyBackPressure(isFull: boolean): void {
     const { connection, upstream, context } = this;
-    const { link } = upstream;
+    const { phase, leg } = upstream;
     const unreadBytes = connection.bufferedBytes;
     if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     // The replies of a server that is being left are fetched while they can be had.
-    link?.setPaused(upstream.isLeaving || !link.isReady ? hasTooMuch && link.isReady : unreadBytes > 0);
+    const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
+    leg?.link.setPaused(isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing');
     const isPaused =
-      isFull || (link !== null && link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty);
+      isFull || (leg !== null && leg.link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty);
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
     if (isPaused) connection.pause();
@@ -269,30 +213,27 @@ export class ProxyClient implements ConnectionHandler {
   }
 
   private closeIfDone(): void {
-    const { queue, upstream, state } = this;
-    const isIdle = queue.isEmpty && upstream.link?.isStreaming !== true;
+    const { queue, upstream } = this;
+    const { leg } = upstream;
+    const isIdle = queue.isEmpty && leg?.link.isStreaming !== true;
+    const isBlocked = leg !== null && leg.sender.blockedKind !== null && queue.head + 1 === queue.sent;
     // As a server does, the proxy takes a client that has closed its side for gone. A blocked command must not take an element for it.
-    const isGone = this.hasEnded && (isIdle || this.isBlocked() || upstream.hasNoServer);
-    const expectsMore = !this.dropsInput && (queue.hasPartial || state.transaction !== null);
+    const isGone = this.hasEnded && (isIdle || isBlocked || upstream.hasNoServer);
+    const expectsMore =
+      !this.dropsInput && (queue.hasPartial || this.conversation.state.transaction !== null);
     if (queue.protocolError !== null && isIdle)
       this.close(errorReply(`ERR Protocol error: ${queue.protocolError}`));
     else if (isGone || (this.isStopping && isIdle && !expectsMore)) this.close();
   }
 
-  private isBlocked(): boolean {
-    return this.sender.blockedKind !== null && this.queue.head + 1 === this.queue.sent;
-  }
-
   private release(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.session.end(this.upstream.link);
     this.upstream.close();
     this.queue.free();
     this.output.free();
     this.countUnread(0);
-    this.state.endTransaction();
-    endTracking(this);
-    forgetToldId(this);
+    this.conversation.state.endTransaction();
+    this.conversation.peer.close();
   }
 }

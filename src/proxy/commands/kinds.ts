@@ -19,6 +19,7 @@ export const enum Kind {
   BlockingRead,
   /** WAIT and WAITAOF. */
   Wait,
+  // The kinds from here to Monitor concern the state of the connection.
   Multi,
   Exec,
   Discard,
@@ -83,8 +84,24 @@ export function isBlocking(kind: Kind): boolean {
   return kind === Kind.BlockingWrite || kind === Kind.BlockingRead || kind === Kind.Wait;
 }
 
-export function isScript(kind: Kind): boolean {
-  return kind === Kind.ScriptCall || kind === Kind.Eval;
+/** Whether a server queues a command of this kind after MULTI. */
+export function isQueued(kind: Kind): boolean {
+  return (
+    !endsTransaction(kind) &&
+    kind !== Kind.Multi &&
+    kind !== Kind.Watch &&
+    kind !== Kind.Quit &&
+    kind !== Kind.Empty
+  );
+}
+
+export function endsTransaction(kind: Kind): boolean {
+  return kind === Kind.Exec || kind === Kind.Discard || kind === Kind.Reset;
+}
+
+/** Whether a command of this kind leaves a state on the connection that has executed it. */
+export function changesConnection(kind: Kind): boolean {
+  return kind >= Kind.Multi && kind <= Kind.Monitor && kind !== Kind.ClientId && kind !== Kind.ReplyMode;
 }
 
 /**

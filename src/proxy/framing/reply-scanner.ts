@@ -102,9 +102,11 @@ export function elementsOf(array: Buffer): Buffer[] {
   return elements;
 }
 
-/** The first bytes of a reply as a string. They are enough to recognise it. */
+/** The first bytes of a reply are enough to recognise it. */
+export const BEGINNING_BYTES = 256;
+
 export function beginningOf(reply: Buffer): string {
-  return reply.latin1Slice(0, Math.min(reply.length, 256));
+  return reply.latin1Slice(0, Math.min(reply.length, BEGINNING_BYTES));
 }
 
 /** The text of an error reply. */

@@ -39,6 +39,9 @@ export class WatchedServer {
   /** Why there is no report. */
   problem = 'it has not answered yet';
 
+  /** When the present connection was begun. */
+  connectedAtMs = 0;
+
   private connection: ClientConnection | null = null;
   private readonly poll: Timer;
   private isClosed = false;
@@ -73,6 +76,12 @@ export class WatchedServer {
   recheck(callback: () => void): void {
     this.waitingForNextCheck.push(callback);
     this.check();
+  }
+
+  /** Sends a command on the proxy's own connection. The reply is null if that is not there, or breaks. */
+  ask(args: readonly string[], callback: (reply: Reply) => void): void {
+    if (this.connection === null || this.report === null) callback(null);
+    else this.connection.ask(args, (_error, reply) => callback(reply));
   }
 
   /** Ends the blocking command of a connection with an error, which proves that the command has taken nothing. */
@@ -110,6 +119,7 @@ export class WatchedServer {
 
   private connect(): ClientConnection {
     const { platform, credentials } = this.context;
+    this.connectedAtMs = platform.clock.monotonicMs();
     const connection = new ClientConnection(platform, {
       address: this.address,
       ...credentials,
@@ -174,7 +184,8 @@ export class WatchedServer {
     if (this.waitingForNextCheck.length > 0) this.check();
   }
 
-  private noteDenial(command: string, reply: Reply, consequence: string): void {
+  /** Warns once of a command that the server does not permit. */
+  noteDenial(command: string, reply: Reply, consequence: string): void {
     if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
       return;
     this.deniedCommands.add(command);

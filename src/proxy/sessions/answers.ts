@@ -1,5 +1,6 @@
 /** Reads a master's answers to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
-import { beginningOf, elementsOf, ReplyType } from '../framing/reply-scanner.js';
+import { beginningOf, elementsOf, ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
+import type { SessionReport } from '../in-flight/settlement.js';
 
 export interface Opening {
   readonly token: string;
@@ -12,12 +13,19 @@ export interface Outcome {
   readonly last: number;
   /** How many of the commands have changed the dataset. */
   readonly writes: number;
-  /** The output of the commands after the received ones, as far as the master has it. These are views of the answer. */
-  readonly replies: readonly Buffer[];
+  /** The replies to the commands after the received ones, as far as the master has them. */
+  readonly replies: SessionReport['replies'];
 }
 
 const OPENING = /^\*2\r\n\$\d+\r\n([\w:]+)\r\n:(\d+)\r\n$/;
 const OUTCOME = /^\*3\r\n:(\d+)\r\n:(\d+)\r\n(?=\*)/;
+/** Stands for the reply of a command that has had no effect, and whose reply may hold a secret. */
+const REPEATABLE = '?';
+
+/** The id in the token of such a session has two more digits. */
+export function isSecondVersion(token: string): boolean {
+  return token.indexOf(':') === 34;
+}
 
 export function parseOpening(answer: Buffer): Opening | null {
   const match = OPENING.exec(beginningOf(answer));
@@ -29,6 +37,16 @@ export function parseOutcome(answer: Buffer): Outcome | null {
   if (match === null) return null;
   const bulks = elementsOf(answer.subarray(match[0].length));
   if (!bulks.every((bulk) => (bulk[0] as ReplyType) === ReplyType.Bulk)) return null;
-  const replies = bulks.map((bulk) => bulk.subarray(bulk.indexOf('\n') + 1, -2));
+  const replies = bulks.map((bulk) => replyIn(bulk.subarray(bulk.indexOf('\n') + 1, -2)));
   return { last: Number(match[1]), writes: Number(match[2]), replies };
+}
+
+/** The reply among a command's output. Messages that were written with it are lost like all others in the gap. */
+function replyIn(output: Buffer): Buffer | 'missing' | 'repeatable' {
+  if (beginningOf(output) === REPEATABLE) return 'repeatable';
+  const scanner = new ReplyScanner();
+  for (let at = 0, end; at < output.length && (end = scanner.scan(output, at, output.length)) > 0; at = end) {
+    if ((output[at] as ReplyType) !== ReplyType.Push) return Buffer.from(output.subarray(at, end));
+  }
+  return 'missing';
 }

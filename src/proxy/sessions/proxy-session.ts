@@ -6,14 +6,14 @@
  * When that would not hold any more, or the user changes, the proxy waits for the outstanding replies and ends the session.
  */
 import { encodeCommand } from '../../resp/command-writer.js';
-import type { ProxyClient } from '../clients/proxy-client.js';
-import type { ServerLink } from '../clients/server-link.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { refusalOf } from '../commands/refusals.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
+import type { SessionReport } from '../in-flight/settlement.js';
+import type { ServerLink } from '../links/server-link.js';
 import type { Term } from '../servers/watched-server.js';
-import { parseOpening, parseOutcome } from './answers.js';
-import { settleByOutcome } from './recovery.js';
+import type { Conversation } from '../state/conversation.js';
+import { isSecondVersion, parseOpening, parseOutcome } from './answers.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;
@@ -21,6 +21,8 @@ const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
 const ZERO = 48;
 const CR = 13;
 
+/** Sent before OPEN. Earlier releases answer with an error, and open a session of version 1. */
+export const ASK_FOR_MARKS = encodeCommand(['SESSION', 'VERSION', '2']);
 export const OPEN = encodeCommand(['SESSION', 'OPEN']);
 const END = encodeCommand(['SESSION', 'END']);
 const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
@@ -44,11 +46,20 @@ export class ProxySession {
   private writes = 0;
   private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
 
-  constructor(private readonly client: ProxyClient) {}
+  constructor(private readonly conversation: Conversation) {}
+
+  get isAttached(): boolean {
+    return this.phase === 'attached';
+  }
+
+  /** Whether the master of the present link marks the refusals of scripts. */
+  get marksRefusals(): boolean {
+    return this.isAttached && this.opened !== null && isSecondVersion(this.opened.token);
+  }
 
   /** Called before commands are added to the link's output. Returns false if they have to wait. */
   prepare(link: ServerLink): boolean {
-    const { queue } = this.client;
+    const { queue } = this.conversation;
     if (this.phase !== 'attached') return this.phase === 'detached';
     if (this.isInsideCommand) return true;
     // The proxy has answered a command itself.
@@ -70,18 +81,34 @@ export class ProxySession {
       return true;
     }
     this.phase = 'opening';
-    link.request(OPEN, (reply) => {
+    const { sent } = this.conversation.queue;
+    link.request(ASK_FOR_MARKS, sent, () => undefined);
+    link.request(OPEN, sent, (reply) => {
       const earlier = this.opened;
-      if (refusalOf(reply) !== null) return this.client.upstream.lose(errorTextOf(reply));
+      if (refusalOf(reply) !== null) return link.giveUp(errorTextOf(reply));
       this.onOpened(link, reply, 0);
-      if (earlier !== null) link.request(['SESSION', 'FORGET', earlier.token], () => undefined);
+      if (earlier !== null) link.request(['SESSION', 'FORGET', earlier.token], sent, () => undefined);
     });
     return false;
   }
 
   /** Called after commands were added to the link's output. */
   noteSent(): void {
-    if (this.phase === 'attached') this.sentEnd = this.client.queue.sent;
+    if (this.phase === 'attached') this.sentEnd = this.conversation.queue.sent;
+  }
+
+  /** Called after a command of the proxy was sent while none of the client was in flight. The master gives it a number. */
+  noteOwnCommand(): void {
+    if (this.phase === 'attached') this.base--;
+  }
+
+  /** Lets the master drop the replies of a client that sends no further command. */
+  confirmIfIdle(link: ServerLink): void {
+    const { queue } = this.conversation;
+    if (this.phase !== 'attached' || this.isInsideCommand) return;
+    if (Math.min(queue.head, this.sentEnd) <= this.confirmedEnd) return;
+    this.confirm(link);
+    link.output.flush();
   }
 
   /** Takes the line `@<count>`. */
@@ -92,7 +119,7 @@ export class ProxySession {
   }
 
   mayOpen({ term }: ServerLink): boolean {
-    const { route, context } = this.client;
+    const { route, context } = this.conversation;
     if (route.isReadOnly || context.termsWithoutSessions.has(term)) {
       this.admitsWrites = this.opened === null;
       return false;
@@ -105,7 +132,7 @@ export class ProxySession {
    * @param ownCount the commands that the proxy itself has sent after it
    */
   onOpened(link: ServerLink, reply: Buffer, ownCount: number): void {
-    const { queue, context } = this.client;
+    const { queue, context } = this.conversation;
     const opening = parseOpening(reply);
     this.reset();
     if (opening === null) {
@@ -127,44 +154,50 @@ export class ProxySession {
     this.retryAtMs = 0;
   }
 
-  /** Called once a second. Clients with commands have had their turn at a new master by then. */
+  /** Called once a second while there is no link. Clients with commands have had their turn at a new master by then. */
   checkOverdue(): void {
-    if (this.phase !== 'detached' || this.writes === 0 || this.client.upstream.link !== null) return;
-    this.isOverdue = true;
-    this.client.advance();
+    this.isOverdue = this.writes > 0;
   }
 
   /** The command that asks a new link for the outcome; null without a session. */
   get question(): readonly string[] | null {
     if (this.opened === null) return null;
-    const received = Math.min(this.client.queue.head, this.sentEnd) - 1 - this.base;
+    const received = Math.min(this.conversation.queue.head, this.sentEnd) - 1 - this.base;
     return ['SESSION', 'RESUME', this.opened.token, String(received)];
   }
 
-  /**
-   * Settles the commands in flight by the answer to {@link question}.
-   *
-   * That a command has not run holds only for the master that says so. So the session is kept until another one has taken over
-   * the commands, and each further link asks again.
-   * @returns the command that frees the session at the master; null if the session is still needed, or unknown there
-   */
-  onOutcome(link: ServerLink, reply: Buffer): readonly string[] | null {
-    const { client, opened, sentEnd } = this;
+  /** Reads the answer to {@link question}. */
+  readOutcome(link: ServerLink, reply: Buffer): SessionReport | null {
+    const { opened, sentEnd } = this;
     if (opened === null) return null;
     const outcome = parseOutcome(reply);
     this.isOverdue = false;
     if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
     this.writes = 0;
-    const known = outcome && { executedEnd: this.base + outcome.last + 1, replies: outcome.replies };
-    settleByOutcome(client, { term: opened.term, sentEnd, refused: null }, known);
-    if (outcome !== null && client.queue.head < sentEnd) return null;
+    return {
+      term: opened.term,
+      sentEnd,
+      marksRefusals: isSecondVersion(opened.token),
+      executedEnd: outcome === null ? null : this.base + outcome.last + 1,
+      replies: outcome?.replies ?? [],
+    };
+  }
+
+  /**
+   * Called when the commands in flight are settled by a report. That a command has not run holds only for the master that says so. So
+   * the session is kept until another one has taken over the commands, and each further link asks again.
+   * @returns the command that frees the session at the master; null if the session is still needed, or unknown there
+   */
+  release({ executedEnd, sentEnd }: SessionReport): readonly string[] | null {
+    const { opened } = this;
+    if (opened === null || (executedEnd !== null && this.conversation.queue.head < sentEnd)) return null;
     this.reset();
-    return outcome === null ? null : ['SESSION', 'FORGET', opened.token];
+    return executedEnd === null ? null : ['SESSION', 'FORGET', opened.token];
   }
 
   /** Frees the session at the master, because the client leaves or its link becomes a tunnel. */
-  end(link: ServerLink | null): void {
-    if (link !== null && this.phase === 'attached' && !this.isInsideCommand) {
+  end(link: ServerLink): void {
+    if (this.phase === 'attached' && !this.isInsideCommand) {
       link.output.add(END);
       link.output.flush();
     }
@@ -173,12 +206,12 @@ export class ProxySession {
 
   /** Whether the start of the next command was sent, because the command is too large to keep. */
   private get isInsideCommand(): boolean {
-    const { queue } = this.client;
+    const { queue } = this.conversation;
     return !queue.isKept(queue.sent);
   }
 
   private endWhenAnswered(link: ServerLink): boolean {
-    const { queue } = this.client;
+    const { queue } = this.conversation;
     if (queue.head < queue.sent) return false;
     this.end(link);
     return true;
@@ -186,7 +219,8 @@ export class ProxySession {
 
   private confirm(link: ServerLink): void {
     const { confirmation } = this;
-    this.confirmedEnd = this.client.queue.head;
+    link.receivedBytes = 0;
+    this.confirmedEnd = Math.min(this.conversation.queue.head, this.sentEnd);
     const number = String(this.confirmedEnd - 1 - this.base);
     const tail = `$${number.length}\r\n${number}\r\n`;
     for (let i = 0; i < tail.length; i++) confirmation[CONFIRM_HEAD.length + i] = tail.charCodeAt(i);
@@ -194,7 +228,7 @@ export class ProxySession {
   }
 
   private reportLoss({ server }: ServerLink, count: number): void {
-    const { context, name } = this.client;
+    const { context, name } = this.conversation;
     context.counters.lostWrites += count;
     context.log.warning(
       `Lost writes: ${count} that the client ${name} got replies for are missing at ${server.name}`,

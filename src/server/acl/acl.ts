@@ -272,8 +272,7 @@ export class Acl {
     for (const client of [...this.server.clients.all()]) {
       if (!users.has(client.user)) continue;
       client.forgetAuthentication();
-      if (client === requester) client.closeAfterReply = true;
-      else client.close();
+      this.server.clients.dismiss(client, 'its user was deleted', client === requester);
     }
   }
 
@@ -296,7 +295,7 @@ export class Acl {
         [...subscriptions.channels, ...subscriptions.shardChannels].every((channel) =>
           mayUse(channel, false),
         );
-      if (!keeps) client.close();
+      if (!keeps) this.server.clients.dismiss(client, 'its user has lost a channel');
     }
   }
 

@@ -273,7 +273,7 @@ export class Client implements ConnectionHandler {
       this.server.log.warning(
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );
-      this.close();
+      this.server.clients.dismiss(this, 'client-query-buffer-limit');
     } else if (!this.mayProceed() && this.decoder.unreturnedBytes > READ_AHEAD_BYTES) {
       this.readingStopped = true;
       this.connection?.pause();

@@ -10,6 +10,8 @@ import type { Server } from '../server.js';
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
 /** The unread replies of a client without the password. It is above the size at which a pipeline's replies are written. */
 const MOST_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
+/** A proxy asks for the reason when it sees the end of its connection. */
+const MOST_DISMISSALS = 20_000;
 /** After this idle time a client's free input buffer is released. */
 const IDLE_INPUT_MS = 2000;
 
@@ -35,6 +37,8 @@ export class Clients {
   /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
   firstSpareDescriptor = Infinity;
   private nextId = 1;
+  /** Why the server has ended connections on purpose, by their ids, oldest first. */
+  private readonly dismissals = new Map<number, string>();
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
   private readonly slowReaders = new Set<Client>();
 
@@ -130,6 +134,25 @@ export class Clients {
     for (const listener of server.clientCloseListeners) listener(client);
   }
 
+  /**
+   * Ends a connection on purpose. A proxy then ends its client too, and does not connect again for it.
+   * @param afterReply the client gets its outstanding replies first
+   */
+  dismiss(client: Client, reason: string, afterReply = false): void {
+    const { dismissals } = this;
+    dismissals.set(client.id, reason);
+    for (const id of dismissals.keys()) {
+      if (dismissals.size <= MOST_DISMISSALS) break;
+      dismissals.delete(id);
+    }
+    if (afterReply) client.closeAfterReply = true;
+    else client.close();
+  }
+
+  dismissalOf(id: number): string | undefined {
+    return this.dismissals.get(id);
+  }
+
   /** Replies with a protocol error and closes the connection. */
   protocolError(client: Client, text: string): void {
     const { log } = this.server;
@@ -138,7 +161,7 @@ export class Clients {
       log.warning(`A client uses TLS on a port without TLS (addr=${addressOf(client.connection, 'remote')})`);
     } else log.verbose(`Protocol error (${text}) from client: ${this.describe(client)}`);
     client.reply.error(text);
-    client.closeAfterReply = true;
+    this.dismiss(client, 'protocol error', true);
     client.scheduleFlush();
   }
 
@@ -168,7 +191,7 @@ export class Clients {
       this.server.log.warning(
         `Client ${this.describe(client)} scheduled to be closed ASAP for overcoming of output buffer limits.`,
       );
-      client.close();
+      this.dismiss(client, 'client-output-buffer-limit');
     }
   }
 
@@ -219,7 +242,7 @@ export class Clients {
     for (const client of candidates) {
       if (this.memoryBytes <= limitBytes) return;
       log.notice(`Evicting client: ${this.describe(client)}`);
-      client.close();
+      this.dismiss(client, 'maxmemory-clients');
       statistics.evictedClients++;
     }
   }
@@ -245,7 +268,7 @@ export class Clients {
       const exempt = client.kind !== 'normal' || waits || client.isMonitor;
       if (!exempt && nowMs - client.lastInteractionMs > timeoutMs) {
         this.server.log.verbose('Closing idle client');
-        client.close();
+        this.dismiss(client, 'timeout');
       }
     }
   }

@@ -271,7 +271,7 @@ export class Dispatcher {
     );
     for (const line of storyOf(error).split('\n')) log.warning(line);
     log.warning('=== REDIS BUG REPORT END ===');
-    client.close();
+    this.server.clients.dismiss(client, 'its command has failed');
   }
 
   /**

@@ -29,6 +29,8 @@ export interface Gate {
 }
 
 export class Gates {
+  /** Counts the refusals of commands, also of those that scripts call. */
+  refusalCount = 0;
   private gates: Gate[] = [];
 
   get isEmpty(): boolean {
@@ -48,7 +50,7 @@ export class Gates {
     const { gates } = this;
     for (let i = 0; i < gates.length; i++) {
       const text = gates[i].refusal(client, command, request, writes);
-      if (text !== null) return text;
+      if (text !== null) return this.counted(text);
     }
     return null;
   }
@@ -74,7 +76,7 @@ export class Gates {
   ): string | null {
     for (const gate of this.gates) {
       const text = gate.rank === rank ? gate.refusal(client, command, request, writes) : null;
-      if (text !== null) return text;
+      if (text !== null) return this.counted(text);
     }
     return null;
   }
@@ -95,8 +97,13 @@ export class Gates {
       const ruled = ruling(gate.rank, command);
       if (ruled === 'ignore') continue;
       const text = gate.refusal(client, command, request, writes);
-      if (text !== null) return ruled ?? text;
+      if (text !== null) return this.counted(ruled ?? text);
     }
     return null;
+  }
+
+  private counted(text: string): string {
+    this.refusalCount++;
+    return text;
   }
 }

@@ -47,6 +47,8 @@ export function checkEachCommandOnce(scene: Scene): void {
       const unknown = commands.find(isUnknown);
       if (unknown !== undefined)
         scene.violate('proxy-errors', `${key}: the outcome of ${unknown.number} is unknown`);
+      const lost = commands.find(({ reply }) => reply instanceof ReplyError && reply.code === 'TRYAGAIN');
+      if (lost !== undefined) scene.violate('proxy-errors', `${key}: the reply to ${lost.number} is lost`);
     }
   });
 }

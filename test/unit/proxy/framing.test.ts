@@ -1,6 +1,6 @@
 /** The scanners of the proxy find the same boundaries however the bytes are cut, and the table of names agrees with the server. */
 import { describe, expect, it } from 'vitest';
-import { CommandQueue } from '../../../src/proxy/clients/command-queue.js';
+import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
 import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';

@@ -1,16 +1,8 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import { BytesSet } from '../../resp/bytes-map.js';
-import type { ProxyClient } from './proxy-client.js';
 import type { Transaction } from './transaction.js';
 
 export type SubscribeCommand = 'subscribe' | 'psubscribe' | 'ssubscribe';
-
-export interface Tracking {
-  /** The commands that have switched it on. Each may add prefixes. */
-  readonly commands: readonly (readonly string[])[];
-  /** The client that gets the invalidations; null without REDIRECT; `unknown` if that is no client of this proxy. */
-  readonly receiver: ProxyClient | 'unknown' | null;
-}
 
 export class ConnectionState {
   /** The arguments of AUTH; null without a login. */
@@ -20,7 +12,6 @@ export class ConnectionState {
   name = '';
   /** Commands such as CLIENT NO-TOUCH, by the name of their setting. */
   readonly settings = new Map<string, readonly string[]>();
-  tracking: Tracking | null = null;
   /** CLIENT CACHING, and the number of the command that it applies to. */
   caching: { readonly args: readonly string[]; readonly number: number } | null = null;
   readonly subscriptions: Readonly<Record<SubscribeCommand, BytesSet>> = {
@@ -33,17 +24,14 @@ export class ConnectionState {
   replyMode: 'on' | 'off' | 'skip' = 'on';
   transaction: Transaction | null = null;
   isWatching = false;
-  /** The id that a server has told the client; null if the client has never asked. */
-  toldId: number | null = null;
+  /** The last blocking command that was sent, so that another link waits only for the rest of its timeout. */
+  blocking: { readonly number: number; readonly startedAtMs: number } | null = null;
+  /** Whether an earlier link has had a write since the last WAIT. */
+  hasWrittenElsewhere = false;
 
   get isSubscribed(): boolean {
     const { subscribe, psubscribe, ssubscribe } = this.subscriptions;
     return subscribe.size + psubscribe.size + ssubscribe.size > 0;
-  }
-
-  /** Whether the server sends something without being asked. */
-  get isListening(): boolean {
-    return this.isSubscribed || this.isMonitor || this.tracking !== null;
   }
 
   /** Whether the replies to ordinary commands need no look. */
@@ -71,7 +59,6 @@ export class ConnectionState {
     this.name = '';
     this.settings.delete('no-evict');
     this.settings.delete('no-touch');
-    this.tracking = null;
     for (const names of Object.values(this.subscriptions)) names.clear();
     this.isMonitor = false;
     this.replyMode = 'on';

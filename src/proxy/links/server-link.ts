@@ -1,16 +1,16 @@
-/** One client's connection to a server. It cuts the server's bytes into replies, and gives them to the client's {@link ReplyRouter}. */
+/** One connection of a client to a server. It passes bytes and cuts them into replies, and decides nothing. */
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { encodeCommand } from '../../resp/command-writer.js';
-import { exceedsLimits } from '../context.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output } from '../framing/output.js';
 import { ReplyScanner } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
-import type { ProxyClient } from './proxy-client.js';
+import type { EndCause } from './verdicts.js';
 
-/** As Redis's `tcp-keepalive`. */
-export const KEEP_ALIVE_SECONDS = 300;
+/** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
+const KEEP_ALIVE_SECONDS = 6;
 
 /** A command of the proxy itself. The client does not see its reply. */
 export interface OwnRequest {
@@ -20,19 +20,43 @@ export interface OwnRequest {
   readonly onReply: (reply: Buffer) => void;
 }
 
-export class ServerLink implements ConnectionHandler {
+export interface ReplyReader {
+  onReply(bytes: Buffer, start: number, end: number): void;
+  /** Whether the next reply may be taken in pieces. */
+  readonly mayStream: boolean;
+  /** A reply is too large to wait for its end. */
+  onStartOfReply(start: Buffer): void;
+  onMoreOfReply(bytes: Buffer, start: number, end: number): void;
+  onEndOfReply(): void;
+  /** The bytes of the calls before are about to change. */
+  flush(): void;
+}
+
+export interface LinkOwner {
+  onConnected(): void;
+  /** Called at the end of each event of the connection. */
+  onProgress(): void;
+  /** The owner closes the link. */
+  onEnded(cause: EndCause, reason: string): void;
+}
+
+export class ServerLink<Reader extends ReplyReader = ReplyReader> implements ConnectionHandler {
   readonly term: Term;
   readonly output: Output;
-  /** The state of the connection is made, so that the client's commands can be sent. */
-  isReady = false;
+  readonly createdAtMs: number;
   isClosed = false;
-  hasReplied = false;
-  /** The server's id of this connection, if it was needed. */
+  /** The server's id of this connection; null until the server has told it. */
   clientId: number | null = null;
-  /** Whether the start of a reply has gone to the client, and its end has not. */
+  /** Whether the start of a reply has gone to the reader, and its end has not. */
   isStreaming = false;
+  isPaused = false;
+  /** Set by each piece of input. */
+  hasHeard = false;
+  /** Counts input until the owner sets it back. */
+  receivedBytes = 0;
   /** The oldest of the proxy's own requests that has no reply. */
   nextOwnRequest: OwnRequest | null = null;
+  readonly reader: Reader;
 
   private readonly connection: Connection;
   /** The requests after {@link nextOwnRequest} are those from `ownIndex` on. */
@@ -42,18 +66,22 @@ export class ServerLink implements ConnectionHandler {
   /** The start of a reply. It waits for its end, so that a broken link leaves no half reply at the client. */
   private readonly partial: ByteQueue;
   private scannedBytes = 0;
-  private isPaused = false;
+  /** Gets all input without a look. */
+  private tunnel: Output | null = null;
 
   constructor(
-    private readonly client: ProxyClient,
+    private readonly context: ProxyContext,
     readonly server: WatchedServer,
-    private readonly onConnected: () => void,
+    private readonly owner: LinkOwner,
+    readerFor: (link: ServerLink) => Reader,
   ) {
-    const { platform, memory } = client.context;
+    const { platform, memory } = context;
     this.term = server.term;
+    this.createdAtMs = platform.clock.monotonicMs();
     this.partial = new ByteQueue(memory);
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
     this.output = new Output(this.connection, memory);
+    this.reader = readerFor(this);
   }
 
   /** Bytes that the server has not accepted yet. */
@@ -61,10 +89,10 @@ export class ServerLink implements ConnectionHandler {
     return this.connection.bufferedBytes;
   }
 
-  /** Adds a command of the proxy to the output, behind the client's commands that were sent. The caller flushes. */
-  request(command: readonly string[] | Buffer, onReply: (reply: Buffer) => void): void {
+  /** Adds a command of the proxy to the output. The caller flushes. @param before see {@link OwnRequest.before} */
+  request(command: readonly string[] | Buffer, before: number, onReply: (reply: Buffer) => void): void {
     this.output.add(Buffer.isBuffer(command) ? command : encodeCommand(command));
-    const request = { before: this.client.queue.sent, onReply };
+    const request = { before, onReply };
     if (this.nextOwnRequest === null) this.nextOwnRequest = request;
     else this.ownRequests.push(request);
   }
@@ -80,6 +108,10 @@ export class ServerLink implements ConnectionHandler {
     request?.onReply(reply);
   }
 
+  tunnelTo(output: Output): void {
+    this.tunnel = output;
+  }
+
   setPaused(isPaused: boolean): void {
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
@@ -92,11 +124,15 @@ export class ServerLink implements ConnectionHandler {
     this.output.trim();
   }
 
+  /** Ends a link that the proxy cannot use any more. */
+  giveUp(reason: string): void {
+    if (!this.isClosed) this.owner.onEnded('given up', reason);
+  }
+
   /** Closes the connection. There are no further events. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.isReady = false;
     this.connection.destroy();
     this.output.free();
     this.partial.free();
@@ -104,14 +140,18 @@ export class ServerLink implements ConnectionHandler {
 
   onConnect(): void {
     this.connection.setKeepAlive(KEEP_ALIVE_SECONDS);
-    this.onConnected();
+    this.hasHeard = true;
+    this.owner.onConnected();
+    this.owner.onProgress();
   }
 
   onData(chunk: Buffer): void {
-    const { client, partial } = this;
+    const { partial } = this;
     if (this.isClosed) return;
-    if (client.isTunnel) {
-      client.output.add(chunk);
+    this.hasHeard = true;
+    this.receivedBytes += chunk.length;
+    if (this.tunnel !== null) {
+      this.tunnel.add(chunk);
     } else if (partial.end === 0) {
       const rest = this.cut(chunk, 0, 0, chunk.length);
       if (rest < chunk.length) partial.append(chunk, rest, chunk.length);
@@ -119,14 +159,14 @@ export class ServerLink implements ConnectionHandler {
       partial.append(chunk, 0, chunk.length);
       const { start } = partial;
       const rest = this.cut(partial.buffer, start, start + this.scannedBytes, partial.end);
-      client.output.flush();
+      this.reader.flush();
       if (!this.isClosed) partial.drop(rest - start);
     }
-    client.advance();
+    this.owner.onProgress();
   }
 
   onDrain(): void {
-    this.client.advance();
+    this.owner.onProgress();
   }
 
   onEnd(): void {
@@ -135,21 +175,20 @@ export class ServerLink implements ConnectionHandler {
 
   onClose(error: Error | null): void {
     if (this.isClosed) return;
-    this.client.upstream.lose(error?.message ?? 'it has closed the connection');
-    this.client.advance();
+    this.owner.onEnded(causeOf(error), error?.message ?? 'it has closed the connection');
+    this.owner.onProgress();
   }
 
   /** Passes on the replies in `bytes[first, end)`, of which those before `from` are scanned. Returns the start of the rest. */
   private cut(bytes: Buffer, first: number, from: number, end: number): number {
-    const { scanner } = this;
-    const { replies } = this.client;
+    const { scanner, reader } = this;
     let start = first;
     for (let at = from; at < end; at = start) {
       const next = scanner.scan(bytes, at, end);
       if (next === INCOMPLETE) return this.keepOrStream(bytes, start);
-      if (next === INVALID) this.client.upstream.lose(scanner.problem);
+      if (next === INVALID) this.giveUp(scanner.problem);
       else if (this.isStreaming) this.endStream(bytes, start, next);
-      else replies.onReply(this, bytes, start, next);
+      else reader.onReply(bytes, start, next);
       if (this.isClosed) return end;
       start = next;
     }
@@ -158,13 +197,14 @@ export class ServerLink implements ConnectionHandler {
   }
 
   private keepOrStream(bytes: Buffer, start: number): number {
-    const { context, replies } = this.client;
+    const { reader } = this;
     const { position } = this.scanner;
     if (this.isStreaming) {
-      replies.onMoreOfReply(bytes, start, position);
-    } else if (exceedsLimits(context, position - start) && !replies.expectsOwnReply(this)) {
-      replies.onStartOfReply(this, bytes.subarray(start, position));
+      reader.onMoreOfReply(bytes, start, position);
+    } else if (exceedsLimits(this.context, position - start) && reader.mayStream) {
+      reader.onStartOfReply(bytes.subarray(start, position));
       if (this.isClosed) return bytes.length;
+      this.isStreaming = true;
     } else {
       this.scannedBytes = position - start;
       return start;
@@ -174,9 +214,13 @@ export class ServerLink implements ConnectionHandler {
   }
 
   private endStream(bytes: Buffer, start: number, end: number): void {
-    const { replies } = this.client;
-    replies.onMoreOfReply(bytes, start, end);
+    this.reader.onMoreOfReply(bytes, start, end);
     this.isStreaming = false;
-    replies.onEndOfReply();
+    this.reader.onEndOfReply();
   }
+}
+
+function causeOf(error: NodeJS.ErrnoException | null): EndCause {
+  if (error === null) return 'closed';
+  return error.code === 'ECONNRESET' || error.code === 'EPIPE' ? 'reset' : 'given up';
 }

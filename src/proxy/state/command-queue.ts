@@ -185,7 +185,11 @@ export class CommandQueue {
 
   private exactKind(kind: Kind): Kind {
     if (!this.isKept(this.tail)) return kindWithoutArguments(kind) ?? Kind.Other;
-    return kind === Kind.ByArguments ? kindOfArguments(argumentsOf(this.bytesOf(this.tail))) : kind;
+    if (kind === Kind.ByArguments) return kindOfArguments(argumentsOf(this.bytesOf(this.tail)));
+    const takesNoArguments =
+      kind === Kind.Multi || kind === Kind.Discard || kind === Kind.Reset || kind === Kind.Unwatch;
+    // With arguments such a command only gets an error.
+    return takesNoArguments && argumentsOf(this.bytesOf(this.tail)).length > 1 ? Kind.Read : kind;
   }
 
   private startOf(number: number): number {

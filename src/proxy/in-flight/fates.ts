@@ -1,0 +1,158 @@
+/**
+ * Decides what happens to the commands that had no reply when their link ended. The promise "never twice" is kept here: a command is
+ * sent again only if it has no effect, or if a fact proves that it did not run. These functions are pure.
+ */
+import { Effect, endsTransaction, isQueued, Kind } from '../commands/kinds.js';
+import { beginningOf, isErrorReply } from '../framing/reply-scanner.js';
+import {
+  NO_REPLY,
+  OK,
+  OUTCOME_UNKNOWN,
+  QUEUED,
+  REPLY_NOT_KEPT,
+  transactionFailedFor,
+} from '../own-replies.js';
+
+/** All that is known of a command that was sent. */
+export type Fact =
+  | { readonly is: 'answered'; readonly reply: Buffer }
+  /** The server did not execute it, and a later attempt may succeed. */
+  | { readonly is: 'refused'; readonly reply: Buffer }
+  /** It has run, and its reply is lost. */
+  | { readonly is: 'executed' }
+  /** It has had no effect, and its reply does not depend on the commands after it. */
+  | { readonly is: 'repeatable' }
+  | { readonly is: 'not run' }
+  | { readonly is: 'unknown' }
+  /** It has its reply already, from the proxy or from an earlier link. */
+  | { readonly is: 'settled' };
+
+export interface CommandInFlight {
+  readonly kind: Kind;
+  readonly effect: Effect;
+  readonly fact: Fact;
+}
+
+/** The reply for the client; `again` if the command is sent again; `settled` if its earlier reply stays. */
+export type Fate = Buffer | 'again' | 'settled';
+
+/** The commands from `first` to `last`, which take effect together: a single command, or a transaction. */
+interface Unit {
+  readonly first: number;
+  readonly last: number;
+  readonly effect: Effect;
+}
+
+/** An EXEC with such a reply has executed nothing. */
+const NOT_EXECUTED = /^(?:-EXECABORT |\*-1\r|_\r)/;
+
+/** @param openEffect that of the transaction which was being queued before the first command; null without one */
+export function decideFates(commands: readonly CommandInFlight[], openEffect: Effect | null): Fate[] {
+  const units = unitsOf(commands, openEffect);
+  const hasWritten = ({ last, effect }: Unit, is: Fact['is']): boolean =>
+    effect >= Effect.Data && commands[last].fact.is === is && mayHaveRun(commands[last]);
+  const isOrdered = ({ effect }: Unit): boolean => effect === Effect.Data;
+  // A command before a write that has run cannot be sent again, because that would change their order.
+  const answeredEnd = units.findLast((unit) => isOrdered(unit) && hasWritten(unit, 'answered'))?.last ?? -1;
+  const executedEnd = units.findLast((unit) => isOrdered(unit) && hasWritten(unit, 'executed'))?.last ?? -1;
+  const fixedEnd = Math.max(answeredEnd, executedEnd);
+  const fates: Fate[] = [];
+  let isRepeating = false;
+  for (const { first, last, effect } of units) {
+    const end = commands[last];
+    const isFinal = end.fact.is === 'settled' || (effect !== Effect.None && mayHaveRun(end));
+    let isBroken = false;
+    for (let index = first; index <= last; index++) {
+      const command = commands[index];
+      let fate: Fate;
+      if (command.fact.is === 'settled') fate = 'settled';
+      else if (isFinal) fate = finalReply(command, index === last);
+      else if (index < fixedEnd)
+        fate = isBroken ? 'again' : fateBeforeWrite(command, index === last && index < answeredEnd);
+      else
+        fate = isRepeating || command.fact.is !== 'answered' ? 'again' : replyOf(command, command.fact.reply);
+      // The rest of a transaction follows its first command that is sent again.
+      isBroken ||= fate === 'again';
+      isRepeating ||= fate === 'again' && index >= fixedEnd;
+      fates.push(fate);
+    }
+  }
+  return fates;
+}
+
+function mayHaveRun({ kind, fact }: CommandInFlight): boolean {
+  if (fact.is === 'answered') return kind !== Kind.Exec || !NOT_EXECUTED.test(beginningOf(fact.reply));
+  return fact.is === 'executed' || fact.is === 'unknown';
+}
+
+/** The reply to a command of a unit that may have taken effect. */
+function finalReply({ kind, fact }: CommandInFlight, isLast: boolean): Buffer {
+  if (fact.is === 'answered') return fact.reply;
+  if (isLast) return OUTCOME_UNKNOWN;
+  return isQueued(kind) ? QUEUED : OK;
+}
+
+/** @param isWriteAnswered the client gets the reply of the later write, so a read that saw that write would be a false reply */
+function fateBeforeWrite(command: CommandInFlight, isWriteAnswered: boolean): Fate {
+  const { kind, fact } = command;
+  if (fact.is === 'answered' || fact.is === 'refused') return replyOf(command, fact.reply);
+  return fact.is === 'executed' && isWriteAnswered && readsData(kind) ? REPLY_NOT_KEPT : 'again';
+}
+
+/** A subscription has a reply for each channel, and only one of them is known. */
+function replyOf({ kind }: CommandInFlight, reply: Buffer): Fate {
+  return kind === Kind.Subscription && !isErrorReply(reply) && !reply.equals(QUEUED) ? 'again' : reply;
+}
+
+function readsData(kind: Kind): boolean {
+  return (
+    kind === Kind.Read ||
+    kind === Kind.Scan ||
+    kind === Kind.ReadOnlyEval ||
+    kind === Kind.BlockingRead ||
+    kind === Kind.Exec
+  );
+}
+
+/** A transaction whose EXEC was not sent has no effect. */
+function unitsOf(commands: readonly CommandInFlight[], openEffect: Effect | null): Unit[] {
+  const units: Unit[] = [];
+  let open = openEffect === null ? null : { first: 0, effect: openEffect };
+  for (const [index, { kind, effect, fact }] of commands.entries()) {
+    if (open === null) {
+      const hasFailed = fact.is === 'answered' && isErrorReply(fact.reply);
+      if (kind === Kind.Multi && !hasFailed) open = { first: index, effect: Effect.None };
+      else units.push({ first: index, last: index, effect });
+    } else if (endsTransaction(kind)) {
+      units.push({ first: open.first, last: index, effect: kind === Kind.Exec ? open.effect : Effect.None });
+      open = null;
+    } else {
+      open.effect = Math.max(open.effect, effect);
+    }
+  }
+  if (open !== null && open.first < commands.length)
+    units.push({ first: open.first, last: commands.length - 1, effect: Effect.None });
+  return units;
+}
+
+/**
+ * The replies to commands that are given up without having run. MULTI and WATCH succeed, or the commands after them would run without
+ * their protection. Their EXEC fails if it has to.
+ */
+export function failuresOf(kinds: readonly Kind[], startsInTransaction: boolean, error: Buffer): Buffer[] {
+  let isInTransaction = startsInTransaction;
+  return kinds.map((kind) => {
+    const reply = failureOf(kind, isInTransaction, error);
+    if (kind === Kind.Multi || endsTransaction(kind)) isInTransaction = kind === Kind.Multi;
+    return reply;
+  });
+}
+
+function failureOf(kind: Kind, isInTransaction: boolean, error: Buffer): Buffer {
+  if (kind === Kind.Empty) return NO_REPLY;
+  if (kind === Kind.Quit) return OK;
+  if (!isInTransaction)
+    return kind === Kind.Multi || kind === Kind.Watch || kind === Kind.Unwatch ? OK : error;
+  if (kind === Kind.Discard) return OK;
+  return kind === Kind.Exec ? transactionFailedFor(error) : error;
+}

@@ -1,0 +1,139 @@
+/** Collects the facts about the commands in flight from a link and from a session, and puts their fates (fates.ts) into the queue. */
+import { Effect, effectOf, Kind } from '../commands/kinds.js';
+import { asSimpleError, isScriptCall, refusalOf, type RefusalJudge } from '../commands/refusals.js';
+import { beginningOf } from '../framing/reply-scanner.js';
+import { NOT_KEPT, OK, OUTCOME_UNKNOWN } from '../own-replies.js';
+import type { Term } from '../servers/watched-server.js';
+import type { Conversation } from '../state/conversation.js';
+import { decideFates, failuresOf, type CommandInFlight, type Fact } from './fates.js';
+
+/** A link that has ended, until its commands in flight are settled. */
+export interface LostLink {
+  readonly term: Term;
+  /** The commands from this number on were not sent. */
+  readonly sentEnd: number;
+  /** Its replies from the first refusal on, by the number of the command. */
+  readonly replies: ReadonlyMap<number, Buffer>;
+  /** The numbers of the EXECs in whose place DISCARD was sent. */
+  readonly discarded: ReadonlySet<number>;
+  /** Whether its server marked the refusals of scripts. */
+  readonly marksRefusals: boolean;
+}
+
+/** A master's answer about the session that had the commands. */
+export interface SessionReport {
+  /** That of the master which opened the session. */
+  readonly term: Term;
+  /** The session has got the commands before this number. */
+  readonly sentEnd: number;
+  readonly marksRefusals: boolean;
+  /** The commands from this number on have not run; null if the master does not know the session. */
+  readonly executedEnd: number | null;
+  /** The replies to the oldest commands in the queue. */
+  readonly replies: readonly (Buffer | 'missing' | 'repeatable')[];
+}
+
+export interface Evidence {
+  readonly link: LostLink | null;
+  readonly session: SessionReport | null;
+  /** That of the next link; null if there is none. */
+  readonly nextTerm: Term | null;
+}
+
+/** Returns false if a command has failed without which later ones would run as another user or in another database. */
+export function settleInFlight(conversation: Conversation, evidence: Evidence): boolean {
+  const { queue, state, context } = conversation;
+  const commands = commandsInFlight(conversation, evidence);
+  const { transaction } = state;
+  for (const [index, fate] of decideFates(commands, transaction?.effect ?? null).entries()) {
+    if (fate === OUTCOME_UNKNOWN) context.counters.unknownOutcomes++;
+    if (typeof fate !== 'string') queue.settled.set(queue.head + index, fate);
+  }
+  let keptFrom = queue.head;
+  while (keptFrom <= queue.tail && !queue.isKept(keptFrom)) keptFrom++;
+  return failUpTo(conversation, keptFrom, NOT_KEPT).keepsIdentity;
+}
+
+/** Settles the commands before `end` that are not settled yet with an error which says that they were not executed. */
+export function failUpTo(
+  { queue, state }: Conversation,
+  end: number,
+  error: Buffer,
+): { count: number; keepsIdentity: boolean } {
+  const kinds: Kind[] = [];
+  for (let number = queue.head; number < end; number++)
+    kinds.push(number < queue.tail ? queue.kindOf(number) : Kind.Other);
+  const result = { count: 0, keepsIdentity: true };
+  for (const [index, reply] of failuresOf(kinds, state.transaction !== null, error).entries()) {
+    if (queue.settled.has(queue.head + index)) continue;
+    queue.settled.set(queue.head + index, reply);
+    if (reply === error) result.count++;
+    if (changesIdentity(kinds[index])) result.keepsIdentity = false;
+  }
+  return result;
+}
+
+function changesIdentity(kind: Kind): boolean {
+  return kind === Kind.Login || kind === Kind.Select || kind === Kind.Reset || kind === Kind.Http;
+}
+
+function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Evidence): CommandInFlight[] {
+  const { link, session } = evidence;
+  const end = Math.max(link?.sentEnd ?? 0, session?.sentEnd ?? 0);
+  const commands: CommandInFlight[] = [];
+  /** The server has said that it is a replica, so it has not executed any later write of the link. */
+  let isDemoted = false;
+  let hasFailedTransaction = state.transaction?.hasFailed === true;
+  for (let number = queue.head; number < end; number++) {
+    const kind = queue.kindOf(number);
+    const command = queue.bytesOf(number);
+    const isScript = isScriptCall(kind, command);
+    let effect = effectOf(kind);
+    if (isDemoted && effect === Effect.Data)
+      effect = isScript && refusals.mayPublish(command) ? Effect.Message : Effect.None;
+    const sent = { number, index: number - queue.head, kind, command, isScript };
+    let fact: Fact;
+    if (queue.settled.has(number)) fact = { is: 'settled' };
+    else if (link?.discarded.has(number) === true) fact = { is: 'repeatable' };
+    else fact = factOf(sent, evidence, refusals);
+    if (kind === Kind.Exec && hasFailedTransaction && fact.is === 'unknown') fact = { is: 'repeatable' };
+    if (kind === Kind.Exec || kind === Kind.Discard || kind === Kind.Reset) hasFailedTransaction = false;
+    isDemoted ||= session === null && fact.is === 'refused' && refusalOf(fact.reply) === 'demoted';
+    commands.push({ kind, effect, fact });
+  }
+  return commands;
+}
+
+interface SentCommand {
+  readonly number: number;
+  /** Its place in the queue. */
+  readonly index: number;
+  readonly kind: Kind;
+  readonly command: Buffer;
+  readonly isScript: boolean;
+}
+
+function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusals: RefusalJudge): Fact {
+  const { number, index, kind } = sent;
+  const judge = (reply: Buffer, source: LostLink | SessionReport): Fact => {
+    // DISCARD was sent in the place of this EXEC.
+    if (kind === Kind.Exec && reply.equals(OK)) return { is: 'repeatable' };
+    const refusal = refusals.refusalTo(kind, sent.command, reply, source.marksRefusals);
+    // A server that was master all the time has not refused anything. The script has made this error itself.
+    const isOwnError = sent.isScript && refusal === 'demoted' && nextTerm === source.term;
+    const isInterrupted = kind === Kind.BlockingWrite && beginningOf(reply).startsWith('-UNBLOCKED ');
+    const isRefused = (refusal !== null && !isOwnError) || isInterrupted;
+    return { is: isRefused ? 'refused' : 'answered', reply: asSimpleError(reply) };
+  };
+  const executedEnd =
+    session === null ? Infinity : Math.min(session.executedEnd ?? Infinity, session.sentEnd);
+  const isRecorded = session !== null && session.executedEnd !== null && number < executedEnd;
+  const recorded = isRecorded ? (session.replies[index] ?? 'missing') : null;
+  if (recorded === 'repeatable') return { is: 'repeatable' };
+  if (session !== null && recorded !== null && recorded !== 'missing') return judge(recorded, session);
+  // A session knows only the effects that are replicated.
+  if (number >= executedEnd && effectOf(kind) !== Effect.Outside) return { is: 'not run' };
+  const reply = link?.replies.get(number);
+  if (link !== null && reply !== undefined) return judge(reply, link);
+  return { is: isRecorded ? 'executed' : 'unknown' };
+}

@@ -1,0 +1,115 @@
+/** One link with the parts that live and end with it. Nothing here refers to another link of the client. */
+import { Kind } from '../commands/kinds.js';
+import type { LostLink } from '../in-flight/settlement.js';
+import type { WatchedServer } from '../servers/watched-server.js';
+import type { ProxySession } from '../sessions/proxy-session.js';
+import { isListening, type Conversation } from '../state/conversation.js';
+import { inspectorOf, type Inspector } from './inspector.js';
+import { LinkWatch } from './link-watch.js';
+import { ReplyRouter, type RouterEvents } from './reply-router.js';
+import { Sender, type SenderEvents } from './sender.js';
+import { ServerLink, type LinkOwner } from './server-link.js';
+import type { Expectation } from './verdicts.js';
+
+export type LegOwner = LinkOwner & SenderEvents & Omit<RouterEvents, 'replyInPlaceOf'>;
+
+export class Leg {
+  readonly link: ServerLink<ReplyRouter>;
+  readonly sender: Sender;
+  readonly inspector: Inspector;
+  readonly watch: LinkWatch;
+
+  constructor(
+    private readonly conversation: Conversation,
+    private readonly session: ProxySession,
+    server: WatchedServer,
+    owner: LegOwner,
+  ) {
+    const { context } = conversation;
+    const events: RouterEvents = {
+      replyInPlaceOf: (reply) => this.sender.replyInPlaceOf(reply),
+      onRejected: (reply) => owner.onRejected(reply),
+      onProtocolError: (reply) => owner.onProtocolError(reply),
+    };
+    this.link = new ServerLink(
+      context,
+      server,
+      owner,
+      (link) => new ReplyRouter(conversation, link, session, events),
+    );
+    this.sender = new Sender(conversation, this.link, session, owner);
+    this.inspector = inspectorOf(context, server);
+    this.inspector.refresh();
+    this.watch = new LinkWatch(this.link, this.inspector, () => {
+      context.log.notice(`The link of the client ${conversation.name} to ${server.name} is dead`);
+      // The server may not learn of the end, and would give the next element to this link.
+      if (this.sender.blockedKind === Kind.BlockingWrite) this.interrupt();
+      this.link.giveUp('the link is dead');
+      owner.onProgress();
+    });
+  }
+
+  /** Whether the server has refused a command, so that nothing more is sent. */
+  get isRefused(): boolean {
+    return this.link.reader.refused !== null;
+  }
+
+  /** Whether all commands that were sent have their whole replies. */
+  get isDrained(): boolean {
+    const { queue } = this.conversation;
+    return queue.head === queue.sent && !this.link.isStreaming;
+  }
+
+  /** Whether another process has taken the server's address, for example after a reboot that closed no connection. */
+  get isOrphaned(): boolean {
+    const { link } = this;
+    return link.server.term.cursorTag !== link.term.cursorTag;
+  }
+
+  /** Sends the commands that can be sent, and gives the client the replies that need no server. */
+  sendCommands(mayContinue: () => boolean): void {
+    const { queue, replies } = this.conversation;
+    // A command may wait for one that the proxy answers itself.
+    for (let head = -1; head !== queue.head && mayContinue();) {
+      head = queue.head;
+      this.sender.send();
+      if (queue.settled.size === 0 || !mayContinue()) return;
+      replies.deliverSettled();
+      this.link.reader.lookAtNextReply();
+    }
+  }
+
+  /** Ends the blocking command with an error, which proves that it has taken nothing. */
+  interrupt(): void {
+    const { link } = this;
+    if (link.clientId === null || this.isOrphaned) return;
+    link.reader.hasInterrupted = true;
+    link.server.unblock(link.clientId);
+  }
+
+  /** Called each second while the client's commands may use the link. */
+  tick(): void {
+    const { link, sender, watch } = this;
+    const { queue } = this.conversation;
+    const isBlocked = sender.blockedKind !== null && queue.head + 1 === queue.sent;
+    let expected: Expectation | null = isBlocked ? 'end of block' : 'reply';
+    if (this.isDrained && link.nextOwnRequest === null) expected = null;
+    watch.tick(expected);
+    if (link.isClosed || this.isRefused) return;
+    this.session.confirmIfIdle(link);
+    if (expected === null && watch.quietTicks > 0 && isListening(this.conversation)) sender.ping();
+  }
+
+  /** The facts that decide about the commands in flight; null if there are none. */
+  remains(): LostLink | null {
+    const { queue } = this.conversation;
+    if (queue.head === queue.sent && queue.isKept(queue.tail)) return null;
+    return {
+      term: this.link.term,
+      sentEnd: queue.sent,
+      replies: this.link.reader.refused?.replies ?? new Map(),
+      discarded: this.sender.discarded,
+      marksRefusals: this.session.marksRefusals,
+    };
+  }
+}

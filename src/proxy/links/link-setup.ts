@@ -1,0 +1,194 @@
+/**
+ * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
+ * make the state of the connection again. A step that has nothing to do takes no time.
+ */
+import { refusalOf } from '../commands/refusals.js';
+import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
+import { PROTECTED } from '../own-replies.js';
+import type { SessionReport } from '../in-flight/settlement.js';
+import type { WatchedServer } from '../servers/watched-server.js';
+import { ASK_FOR_MARKS, OPEN, type ProxySession } from '../sessions/proxy-session.js';
+import { isListening, type Conversation } from '../state/conversation.js';
+import { idInHello } from '../state/state-recorder.js';
+import { withReceiverId } from '../state/tracking.js';
+import { rewritten } from './rewriting.js';
+import type { ServerLink } from './server-link.js';
+
+/** The server runs a script, or the replicas of its durable group have not confirmed the answer in time. */
+const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
+
+export interface SetupOwner {
+  readonly hasLostCommands: boolean;
+  /** Decides about the commands that were in flight. */
+  settle(session: SessionReport | null): void;
+  onReady(): void;
+  /** Ends the link. @param next the server for the next one; null if the route may choose */
+  retryAt(next: WatchedServer | null, reason: string): void;
+  refuseClient(reply: Buffer): void;
+  abandon(reason: string): void;
+}
+
+export class LinkSetup {
+  private pendingReplies = 0;
+  private afterReplies: () => void = () => undefined;
+  /** The command that frees the client's earlier session. */
+  private forgetting: readonly string[] | null = null;
+
+  constructor(
+    private readonly conversation: Conversation,
+    private readonly link: ServerLink,
+    private readonly session: ProxySession,
+    private readonly owner: SetupOwner,
+  ) {}
+
+  /** Ends with `onReady` of the owner, or with the end of the link. */
+  start(): void {
+    this.step(
+      () => this.checkProtection(),
+      () =>
+        this.step(
+          () => this.logIn(),
+          () =>
+            this.step(
+              () => this.recover(),
+              () => this.restore(),
+            ),
+        ),
+    );
+  }
+
+  /**
+   * The one place that learns which commands in flight have run. Without a session the server cannot tell, so any command that was
+   * sent may have run.
+   */
+  private recover(): void {
+    const { link, session, owner } = this;
+    const { question } = session;
+    if (question === null) {
+      // The server may have ended the last link for one of these commands, before it had sent the id that is needed to ask about that.
+      if (owner.hasLostCommands) this.ask(['HELLO'], (reply) => this.noteId(reply));
+      return owner.settle(null);
+    }
+    this.ask(question, (reply) => {
+      const report = session.readOutcome(link, reply);
+      owner.settle(report);
+      if (report !== null && !link.isClosed) this.forgetting = session.release(report);
+    });
+  }
+
+  private restore(): void {
+    this.step(
+      () => this.restoreIdentity(),
+      () =>
+        this.step(
+          () => this.restoreActivity(),
+          () => this.owner.onReady(),
+        ),
+    );
+  }
+
+  /** Calls `then` when all commands that `send` sends have their replies. */
+  private step(send: () => void, then: () => void): void {
+    this.afterReplies = then;
+    send();
+    if (this.link.isClosed) return;
+    if (this.pendingReplies === 0) then();
+    else this.link.output.flush();
+  }
+
+  private ask(command: readonly string[] | Buffer, onReply: (reply: Buffer) => void): void {
+    this.pendingReplies++;
+    this.link.request(command, 0, (reply) => {
+      const isTemporary =
+        refusalOf(reply) !== null || (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
+      if (isTemporary) this.link.giveUp(errorTextOf(reply));
+      else onReply(reply);
+      if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();
+    });
+  }
+
+  /** A client must not go on with another state than it has set. On a new connection it gets the server's error itself. */
+  private demand(args: readonly string[], onReply?: (reply: Buffer) => void): void {
+    this.ask(args, (reply) => {
+      if (isErrorReply(reply))
+        this.owner.abandon(`${this.link.server.name} refuses its ${args[0]}: ${errorTextOf(reply)}`);
+      else onReply?.(reply);
+    });
+  }
+
+  /** The server takes the proxy for the client, so its own protected mode may not apply. */
+  private checkProtection(): void {
+    if (!this.conversation.needsProtection) return;
+    this.ask(['PING'], (reply) => {
+      if (!errorTextOf(reply).startsWith('NOAUTH')) this.owner.refuseClient(PROTECTED);
+    });
+  }
+
+  private logIn(): void {
+    const { login } = this.conversation.state;
+    if (login !== null) this.demand(['AUTH', ...login]);
+  }
+
+  private restoreIdentity(): void {
+    if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
+    const { conversation } = this;
+    const { protocol, name, database, settings, transaction } = conversation.state;
+    const noteId = (reply: Buffer): void => this.noteId(reply);
+    if (protocol !== 2 || name !== '')
+      this.demand(['HELLO', String(protocol), ...(name === '' ? [] : ['SETNAME', name])], noteId);
+    // Other links ask for their id together with their first command.
+    else if (transaction !== null || isListening(conversation)) this.ask(['HELLO'], noteId);
+    if (database !== '0') this.demand(['SELECT', database]);
+    // A server of another version may refuse a setting. That is ignored, because these settings change no reply.
+    for (const args of settings.values()) this.ask(args, () => undefined);
+  }
+
+  private noteId(hello: Buffer): void {
+    this.link.clientId = idInHello(hello);
+  }
+
+  private restoreActivity(): void {
+    const { link, session } = this;
+    const { state, queue } = this.conversation;
+    const { subscriptions, isMonitor, transaction, caching } = state;
+    // Later there is no place for SESSION OPEN before the next write.
+    if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link)) {
+      this.ask(ASK_FOR_MARKS, () => undefined);
+      this.ask(OPEN, (reply) => session.onOpened(link, reply, this.pendingReplies - 1));
+    }
+    this.restoreTracking();
+    if (link.isClosed) return;
+    if (isMonitor) this.demand(['MONITOR']);
+    for (const [command, channels] of Object.entries(subscriptions)) {
+      for (const channel of channels) this.demand([command, channel]);
+    }
+    this.restoreTransaction();
+  }
+
+  private restoreTracking(): void {
+    const { link, owner } = this;
+    const { peer, state, queue } = this.conversation;
+    if (peer.tracking === null) return;
+    const { receiver, commands } = peer.tracking;
+    if (receiver === 'unknown' || receiver?.isClosed === true)
+      return owner.abandon('the receiver of its invalidations is not connected to this proxy');
+    const place = receiver === null || receiver === peer ? link : receiver.place;
+    if (place?.term !== link.term)
+      return owner.retryAt(place?.server ?? null, 'the receiver of the invalidations is not connected yet');
+    for (const args of commands) this.demand(withReceiverId(args, place));
+    const { caching, transaction } = state;
+    if (caching?.number === (transaction?.firstNumber ?? queue.head)) this.demand(caching.args);
+  }
+
+  private restoreTransaction(): void {
+    const { conversation, link } = this;
+    const { transaction } = conversation.state;
+    if (transaction === null) return;
+    this.demand(['MULTI']);
+    if (!transaction.isKept || transaction.hasFailed) return;
+    // If the server refuses one of them for good, it refuses the EXEC too.
+    for (const { kind, bytes } of transaction.commands) {
+      this.ask(rewritten(conversation, link, kind, bytes) ?? bytes, () => undefined);
+    }
+  }
+}

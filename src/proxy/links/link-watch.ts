@@ -1,0 +1,63 @@
+/** Looks at one link each second, and gives it up when it is silent without a reason (verdicts.ts). */
+import type { Inspector } from './inspector.js';
+import type { ServerLink } from './server-link.js';
+import { judgeSilence, NO_SUSPICION, type Expectation } from './verdicts.js';
+
+/** A command that the server has reported as waiting is asked about less often, because thousands of clients may be blocked. */
+const REST_TICKS = 2;
+/** A server may drop a slow client this long before the proxy reads up to the end of its link. */
+const SLOW_TICKS = 3;
+
+export class LinkWatch {
+  /** The seconds without input. */
+  quietTicks = 0;
+  private suspicion = NO_SUSPICION;
+  private restTicks = 0;
+  private slowTicks = 0;
+  private isAsking = false;
+
+  /** @param onDead called instead of further events */
+  constructor(
+    private readonly link: ServerLink,
+    private readonly inspector: Inspector,
+    private readonly onDead: () => void,
+  ) {}
+
+  get wasSlow(): boolean {
+    return this.link.isPaused || this.slowTicks > 0;
+  }
+
+  get wasIdle(): boolean {
+    return !this.link.hasHeard;
+  }
+
+  /** @param expected null if the server owes nothing */
+  tick(expected: Expectation | null): void {
+    const { link } = this;
+    this.inspector.refresh();
+    this.slowTicks = link.isPaused ? SLOW_TICKS : Math.max(0, this.slowTicks - 1);
+    this.quietTicks = link.hasHeard || link.isPaused ? 0 : this.quietTicks + 1;
+    link.hasHeard = false;
+    if (this.quietTicks === 0 || expected === null) {
+      this.suspicion = NO_SUSPICION;
+      this.restTicks = 0;
+    } else if (this.restTicks > 0) {
+      this.restTicks--;
+    } else if (!this.isAsking) {
+      this.ask(expected);
+    }
+  }
+
+  private ask(expected: Expectation): void {
+    const { link } = this;
+    this.isAsking = true;
+    this.inspector.look(link.clientId, (sighting) => {
+      this.isAsking = false;
+      if (link.isClosed || link.hasHeard || link.isPaused || this.quietTicks === 0) return;
+      const judged = judgeSilence(this.suspicion, sighting, expected);
+      if (judged === 'dead') return this.onDead();
+      this.suspicion = judged;
+      if (sighting.is === 'waiting') this.restTicks = REST_TICKS;
+    });
+  }
+}

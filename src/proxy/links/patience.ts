@@ -1,0 +1,72 @@
+/** How long a client waits: before its next attempt to link, and for a master at all. */
+import type { Timer } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+
+/** The delays between attempts that bring no progress. The first attempt is made at once. */
+const FIRST_RETRY_MS = 5;
+const LAST_RETRY_MS = 250;
+/** A link that has lasted this long was no failed attempt, even if no command got its reply. */
+const STABLE_MS = 1000;
+
+export class Patience {
+  /** The links in a row that have ended without progress. */
+  attempts = 0;
+  private headAtLoss = -1;
+  private readyAtMs = Infinity;
+  private waitingSinceMs: number | null = null;
+  private deadline: Timer | null = null;
+
+  /** @param onExpired called when commands have waited for `maxWaitMs` */
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly onExpired: () => void,
+  ) {}
+
+  get retryDelayMs(): number {
+    return this.attempts < 2 ? 0 : Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** (this.attempts - 2));
+  }
+
+  /** The time already spent counts on if the link brings no progress. */
+  onLinkReady(): void {
+    this.readyAtMs = this.nowMs();
+    this.cancelDeadline();
+  }
+
+  /** @param head the number of the oldest command without a reply */
+  onLinkLost(head: number): void {
+    if (head !== this.headAtLoss || this.nowMs() - this.readyAtMs > STABLE_MS) {
+      this.attempts = 0;
+      if (this.readyAtMs !== Infinity) this.stopWaiting();
+    }
+    this.headAtLoss = head;
+    this.readyAtMs = Infinity;
+    this.attempts++;
+  }
+
+  startWaiting(): void {
+    if (this.deadline !== null) return;
+    const { platform, settings } = this.context;
+    this.waitingSinceMs ??= this.nowMs();
+    const remainingMs = Math.max(0, this.waitingSinceMs + settings.maxWaitMs - this.nowMs());
+    this.deadline = platform.timers.after(remainingMs, this.onExpired);
+  }
+
+  reset(): void {
+    this.stopWaiting();
+    this.attempts = 0;
+  }
+
+  private stopWaiting(): void {
+    this.waitingSinceMs = null;
+    this.cancelDeadline();
+  }
+
+  private cancelDeadline(): void {
+    this.deadline?.cancel();
+    this.deadline = null;
+  }
+
+  private nowMs(): number {
+    return this.context.platform.clock.monotonicMs();
+  }
+}

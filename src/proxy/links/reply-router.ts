@@ -1,0 +1,210 @@
+/** Decides what each reply on a link is: the reply to a client's command, to a request of the proxy, a refusal, or a message. */
+import { Kind } from '../commands/kinds.js';
+import { asSimpleError, isRejection, isScriptCall, isUnconfirmed, refusalOf } from '../commands/refusals.js';
+import { exceedsLimits } from '../context.js';
+import type { Output } from '../framing/output.js';
+import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
+import type { CommandQueue } from '../state/command-queue.js';
+import type { Conversation } from '../state/conversation.js';
+import { confirmationIn, isMessage } from '../state/subscriptions.js';
+import type { ReplyReader, ServerLink } from './server-link.js';
+
+const MONITOR_LINE = /^\+[0-9]+\.[0-9]+ \[/;
+const UNBLOCKED_BY_PROXY = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
+const PROTOCOL_ERROR = '-ERR Protocol error';
+
+export interface RouterEvents {
+  /** The reply for the client, given the server's reply to the oldest command. */
+  replyInPlaceOf(reply: Buffer): Buffer;
+  /** The server does not accept the connection, and has executed nothing. */
+  onRejected(reply: Buffer): void;
+  /** The server cannot read the client's bytes, and closes the connection after this reply. */
+  onProtocolError(reply: Buffer): void;
+}
+
+/** The session of the link, as far as replies concern it. */
+export interface SessionListener {
+  readonly isAttached: boolean;
+  readonly marksRefusals: boolean;
+  noteWrites(bytes: Buffer, start: number, end: number): void;
+}
+
+/**
+ * The replies from the first refusal on, such as READONLY. The client does not get them, because the refused command is sent again.
+ * They tell which of the later commands of a pipeline have run.
+ */
+interface Refused {
+  /** The first error. */
+  readonly text: string;
+  /** By the number of the command. */
+  readonly replies: Map<number, Buffer>;
+  /** The command that the next reply belongs to. */
+  next: number;
+  totalBytes: number;
+}
+
+export class ReplyRouter implements ReplyReader {
+  refused: Refused | null = null;
+  /** Whether the proxy has asked the server to end the client's blocking command. */
+  hasInterrupted = false;
+  private readonly queue: CommandQueue;
+  private readonly output: Output;
+  private hasReplied = false;
+  /** Whether the replies to ordinary commands go to the client without a look. */
+  private isPlain = false;
+
+  constructor(
+    private readonly conversation: Conversation,
+    private readonly link: ServerLink,
+    private readonly session: SessionListener,
+    private readonly events: RouterEvents,
+  ) {
+    this.queue = conversation.queue;
+    this.output = conversation.replies.output;
+  }
+
+  get mayStream(): boolean {
+    return !this.expectsOwnReply();
+  }
+
+  /** The hot path. */
+  onReply(bytes: Buffer, start: number, end: number): void {
+    const { queue } = this;
+    const type: ReplyType = bytes[start];
+    if (type === ReplyType.WriteCount) return this.session.noteWrites(bytes, start, end);
+    if (
+      this.isPlain &&
+      type !== ReplyType.Error &&
+      type !== ReplyType.Push &&
+      type !== ReplyType.BulkError &&
+      this.link.nextOwnRequest === null &&
+      queue.head < queue.sent &&
+      queue.kindOf(queue.head) <= Kind.Other &&
+      queue.settled.size === 0
+    ) {
+      this.output.add(bytes, start, end);
+      queue.shift();
+    } else {
+      this.route(bytes.subarray(start, end));
+    }
+  }
+
+  /** The reply is routed by its start, and the rest follows it. */
+  onStartOfReply(start: Buffer): void {
+    if (this.refused !== null) return this.link.giveUp(this.refused.text);
+    this.conversation.replies.beginStream();
+    if (!this.link.isClosed) this.route(start);
+  }
+
+  onMoreOfReply(bytes: Buffer, start: number, end: number): void {
+    this.conversation.replies.continueStream(bytes, start, end);
+  }
+
+  onEndOfReply(): void {
+    this.conversation.replies.endStream();
+    this.isPlain = false;
+  }
+
+  flush(): void {
+    this.output.flush();
+  }
+
+  /** The state may have changed without a reply of this link. */
+  lookAtNextReply(): void {
+    this.isPlain = false;
+  }
+
+  private expectsOwnReply(): boolean {
+    const request = this.link.nextOwnRequest;
+    return request !== null && request.before <= (this.refused?.next ?? this.queue.head);
+  }
+
+  private route(reply: Buffer): void {
+    const { link, queue, events } = this;
+    const { replies, state } = this.conversation;
+    const isFirst = !this.hasReplied;
+    this.hasReplied = true;
+    if (queue.settled.size > 0 && queue.head < queue.sent) replies.deliverSettled();
+    if (link.isClosed) return;
+    const isError = isErrorReply(reply);
+    if (isFirst && isRejection(reply)) events.onRejected(reply);
+    else if (isError && this.replacesAllReplies(reply)) link.giveUp(errorTextOf(reply));
+    else if (this.isUnasked(reply)) replies.pass(reply);
+    else if (this.expectsOwnReply()) link.answerOwnRequest(reply);
+    else if (isError && this.isProtocolError(reply)) events.onProtocolError(reply);
+    else if (this.refused !== null) this.addRefused(this.refused, reply);
+    else if (queue.head === queue.sent)
+      link.giveUp(`it has sent a reply without a command: ${errorTextOf(reply)}`);
+    else this.onReplyToCommand(reply, isError);
+    this.isPlain = this.refused === null && state.isPlain;
+  }
+
+  /** A master never sends this error to a session, so there it is the text of a script. */
+  private replacesAllReplies(reply: Buffer): boolean {
+    if (!isUnconfirmed(reply) || this.session.isAttached) return false;
+    return !this.answersScript() || !this.queue.bytesOf(this.queue.head).includes('UNCONFIRMED');
+  }
+
+  private isProtocolError(reply: Buffer): boolean {
+    return beginningOf(reply).startsWith(PROTOCOL_ERROR) && !this.answersScript();
+  }
+
+  private answersScript(): boolean {
+    const { queue } = this;
+    const number = this.refused?.next ?? queue.head;
+    return number < queue.sent && isScriptCall(queue.kindOf(number), queue.bytesOf(number));
+  }
+
+  private isUnasked(reply: Buffer): boolean {
+    const { state } = this.conversation;
+    const type: ReplyType = reply[0];
+    if (type === ReplyType.Push) return confirmationIn(reply) === null;
+    if (type === ReplyType.Simple) return state.isMonitor && MONITOR_LINE.test(beginningOf(reply));
+    return state.protocol === 2 && state.isSubscribed && isMessage(reply);
+  }
+
+  private onReplyToCommand(reply: Buffer, isError: boolean): void {
+    const { queue } = this;
+    const { replies } = this.conversation;
+    if (isError && this.isRefusal(reply)) {
+      const text = errorTextOf(asSimpleError(reply));
+      this.refused = { text, replies: new Map(), next: queue.head, totalBytes: 0 };
+      this.addRefused(this.refused, reply);
+      return;
+    }
+    const confirmation = queue.kindOf(queue.head) === Kind.Subscription ? confirmationIn(reply) : null;
+    if (confirmation !== null) replies.confirm(confirmation, reply);
+    else replies.answer(this.events.replyInPlaceOf(asSimpleError(reply)), this.link.term.cursorTag);
+  }
+
+  private isRefusal(reply: Buffer): boolean {
+    const { route, queue, state, refusals } = this.conversation;
+    const kind = queue.kindOf(queue.head);
+    if (
+      this.hasInterrupted &&
+      kind === Kind.BlockingWrite &&
+      beginningOf(reply).startsWith(UNBLOCKED_BY_PROXY)
+    )
+      return true;
+    // On the replica port this is the right answer to a script that writes.
+    if (route.isReadOnly && beginningOf(reply).includes('READONLY ')) return false;
+    // A script does not run while it is queued.
+    if (state.transaction !== null) return refusalOf(reply) !== null;
+    return refusals.refusalTo(kind, queue.bytesOf(queue.head), reply, this.session.marksRefusals) !== null;
+  }
+
+  /** Ends the link when no further reply can be taken. */
+  private addRefused(refused: Refused, reply: Buffer): void {
+    const { queue, context } = this.conversation;
+    refused.replies.set(refused.next++, Buffer.from(reply));
+    refused.totalBytes += reply.length;
+    while (queue.settled.has(refused.next)) refused.next++;
+    const isComplete = refused.next >= queue.sent || !isAwaited(queue.kindOf(refused.next));
+    if (isComplete || exceedsLimits(context, refused.totalBytes)) this.link.giveUp(refused.text);
+  }
+}
+
+/** These commands have several replies, or may have none for a long time. They can be sent again in any case. */
+function isAwaited(kind: Kind): boolean {
+  return kind !== Kind.Subscription && kind !== Kind.BlockingRead && kind !== Kind.Wait;
+}

@@ -1,0 +1,48 @@
+/** The commands whose arguments depend on the server that gets them. */
+import { toLowerAscii } from '../../resp/ascii.js';
+import { encodeCommand } from '../../resp/command-writer.js';
+import { withServerCursor } from '../commands/cursors.js';
+import { Kind } from '../commands/kinds.js';
+import { argumentsOf } from '../framing/command-scanner.js';
+import type { Conversation } from '../state/conversation.js';
+import { withReceiverId, type Place } from '../state/tracking.js';
+
+const REPLY_ON = encodeCommand(['CLIENT', 'REPLY', 'ON']);
+const REPLY_MODES: ReadonlySet<string> = new Set(['on', 'off', 'skip']);
+
+/** The form of a command for a link; null if it goes as it is. */
+export function rewritten(
+  conversation: Conversation,
+  link: Place,
+  kind: Kind,
+  command: Buffer,
+): Buffer | null {
+  switch (kind) {
+    case Kind.Scan:
+      return encodeCommand(withServerCursor(argumentsOf(command), link.term.cursorTag));
+    case Kind.Tracking: {
+      const { peer } = conversation;
+      const args = argumentsOf(command);
+      const receiver = peer.receiverNamedIn(args);
+      if (receiver === null) return null;
+      return encodeCommand(withReceiverId(args, receiver === peer ? link : receiver.place));
+    }
+    case Kind.ReplyMode: {
+      const args = argumentsOf(command);
+      return args.length === 3 && REPLY_MODES.has(toLowerAscii(args[2])) ? REPLY_ON : null;
+    }
+    case Kind.Eval:
+    case Kind.ScriptCall: {
+      if (!mustGuard(conversation, link)) return null;
+      const args = argumentsOf(command);
+      return encodeCommand(args.with(0, `${args[0]}_RO`));
+    }
+    default:
+      return null;
+  }
+}
+
+/** Whether a link belongs to the replica port and leads to the master, which would accept writes. */
+export function mustGuard({ route }: Conversation, { term }: Place): boolean {
+  return route.isReadOnly && term.role === 'master';
+}

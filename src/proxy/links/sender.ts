@@ -1,0 +1,291 @@
+/**
+ * Sends a client's commands on one link. Most go as they are. Some depend on the server that gets them, and are changed each time
+ * that they are sent: cursors, timeouts, ids of clients, and the EXEC of a transaction that must not run.
+ */
+import { isWord } from '../../resp/ascii.js';
+import { encodeCommand } from '../../resp/command-writer.js';
+import { cursorTagOf } from '../commands/cursors.js';
+import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
+import { withRemainingTimeout } from '../commands/timeouts.js';
+import { argumentsOf } from '../framing/command-scanner.js';
+import { isErrorReply } from '../framing/reply-scanner.js';
+import {
+  encodeReply,
+  NO_REPLY,
+  READ_ONLY_PORT,
+  RESERVED_COMMAND,
+  SUBSCRIPTION_IN_TRANSACTION,
+  TRANSACTION_FAILED,
+  TRANSACTION_NOT_KEPT,
+} from '../own-replies.js';
+import type { WatchedServer } from '../servers/watched-server.js';
+import type { ProxySession } from '../sessions/proxy-session.js';
+import type { Conversation } from '../state/conversation.js';
+import { idInHello } from '../state/state-recorder.js';
+import { mustGuard, rewritten } from './rewriting.js';
+import type { ServerLink } from './server-link.js';
+
+const DISCARD = encodeCommand(['DISCARD']);
+const HELLO = encodeCommand(['HELLO']);
+const PING = encodeCommand(['PING']);
+
+/** Why the next EXEC must not run. */
+type Abort = 'watch lost' | 'failed' | 'not kept';
+
+export interface SenderEvents {
+  /** Nothing more is sent on this link. @param next the server for the next one; null if the route may choose */
+  leave(next: WatchedServer | null): void;
+  becomeTunnel(): void;
+  abandon(reason: string): void;
+}
+
+export class Sender {
+  /** The state at the server after the commands that were sent. */
+  isInTransaction = false;
+  hasWritten = false;
+  /** The commands up to this kind are sent without a look. */
+  private readonly lastPlainKind: Kind;
+  private abort: Abort | null = null;
+  /** The transactions for which DISCARD was sent, by the number of their EXEC. */
+  private readonly aborted = new Map<number, Abort>();
+  /** The transaction has a subscription, whose replies do not fit into the reply to EXEC. */
+  private queuesSubscription = false;
+  /** A server tells the id only after the login. */
+  private wantsId = false;
+
+  constructor(
+    private readonly conversation: Conversation,
+    private readonly link: ServerLink,
+    private readonly session: ProxySession,
+    private readonly events: SenderEvents,
+  ) {
+    this.lastPlainKind = conversation.route.isReadOnly ? Kind.Read : Kind.Other;
+  }
+
+  /** The kind of the blocking command in flight; null if there is none. */
+  get blockedKind(): Kind | null {
+    const { queue, state } = this.conversation;
+    const number = state.blocking?.number ?? -1;
+    return number >= queue.head && number < queue.sent ? queue.kindOf(number) : null;
+  }
+
+  /** The numbers of the EXECs in flight in whose place DISCARD was sent. */
+  get discarded(): ReadonlySet<number> {
+    return new Set(this.aborted.keys());
+  }
+
+  /** Whether the command that has arrived in part may be sent before its end is there. */
+  get canSendPartial(): boolean {
+    const { queue, route } = this.conversation;
+    return (
+      queue.sent === queue.tail &&
+      this.blockedKind === null &&
+      (!route.isReadOnly || queue.partialKind === Kind.Read)
+    );
+  }
+
+  /** Takes over the state that the link has got in its setup. */
+  takeOverState(): void {
+    const { transaction, isWatching } = this.conversation.state;
+    this.isInTransaction = transaction !== null;
+    this.queuesSubscription = transaction?.commands.some(({ kind }) => kind === Kind.Subscription) === true;
+    if (transaction?.hasFailed === true) this.abort = 'failed';
+    else if (transaction?.isKept === false) this.abort = 'not kept';
+    else this.abort = isWatching ? 'watch lost' : null;
+    this.wantsId = this.link.clientId === null;
+  }
+
+  /** Writes the commands that can be sent. This is the only place where a client's whole commands go to a server. */
+  send(): void {
+    const { link, session } = this;
+    const { queue, state } = this.conversation;
+    // The server may have refused MULTI or DISCARD.
+    if (queue.head === queue.sent) this.isInTransaction = state.transaction !== null;
+    // Commands after a blocking one wait here. A server would not execute them either, and so their outcome is known if the link breaks.
+    while (queue.sent < queue.tail && (state.blocking === null || this.blockedKind === null)) {
+      if (this.wantsId && queue.kindOf(queue.sent) !== Kind.Login) this.askForId();
+      if (!session.prepare(link)) break;
+      queue.sendUpTo(this.endOfPlainCommands(), link.output);
+      session.noteSent();
+      if (queue.sent === queue.tail || !this.sendNext()) break;
+    }
+    link.output.flush();
+  }
+
+  /** Sends what has arrived of a command that is too large to keep, unless the session lets it wait. */
+  sendPartial(): void {
+    const { link, session } = this;
+    const { queue } = this.conversation;
+    if (this.wantsId) this.askForId();
+    if (session.prepare(link) && session.admits(link, queue.partialKind, this.isInTransaction))
+      queue.sendPartial(link.output);
+    link.output.flush();
+  }
+
+  /** Makes the server owe a reply, so that a dead link shows. No command is in flight. */
+  ping(): void {
+    const { queue, state } = this.conversation;
+    // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
+    if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
+    if (!queue.isKept(queue.sent) || !queue.isEmpty) return;
+    this.link.request(PING, queue.sent, () => undefined);
+    this.session.noteOwnCommand();
+    this.link.output.flush();
+  }
+
+  /** The reply for the client, given the server's reply to the oldest command. */
+  replyInPlaceOf(reply: Buffer): Buffer {
+    const { state, queue } = this.conversation;
+    const abort = this.aborted.get(queue.head);
+    if (abort === undefined) return reply;
+    this.aborted.delete(queue.head);
+    // The user may lack the permission for DISCARD. Then only the end of the link ends the transaction.
+    if (isErrorReply(reply)) this.events.leave(null);
+    if (abort === 'failed' || state.transaction?.hasFailed === true) return TRANSACTION_FAILED;
+    if (abort === 'not kept') return TRANSACTION_NOT_KEPT;
+    return encodeReply(state.protocol === 2 ? '*-1' : '_');
+  }
+
+  /** The id lets the proxy interrupt a blocked command and ask about the link. HELLO tells it, and needs no permission. */
+  private askForId(): void {
+    const { link } = this;
+    const { queue, state } = this.conversation;
+    if (this.isInTransaction || !queue.isKept(queue.sent) || state.caching?.number === queue.sent) return;
+    this.wantsId = false;
+    if (link.clientId === null)
+      link.request(HELLO, queue.sent, (reply) => (link.clientId ??= idInHello(reply)));
+  }
+
+  private endOfPlainCommands(): number {
+    const { queue } = this.conversation;
+    const lastPlainKind = this.session.admitsWrites ? this.lastPlainKind : Kind.Read;
+    const hasSettled = queue.settled.size > 0;
+    let number = queue.sent;
+    for (; number < queue.tail; number++) {
+      const kind = queue.kindOf(number);
+      if (kind > lastPlainKind || (hasSettled && queue.settled.has(number))) break;
+      if (kind !== Kind.Read) this.hasWritten = true;
+    }
+    return number;
+  }
+
+  /** Returns false if no further command can be sent now. */
+  private sendNext(): boolean {
+    const { queue } = this.conversation;
+    const number = queue.sent;
+    const kind = queue.kindOf(number);
+    if (kind === Kind.Monitor && queue.head < number) return false;
+    const reply = queue.settled.get(number) ?? this.ownReplyTo(kind);
+    if (reply === null) return this.sendUnsettled(kind);
+    queue.settled.set(number, reply);
+    queue.skip();
+    if (isErrorReply(reply) && kind !== Kind.Exec) {
+      // The server does not see this error, and would run the transaction without the command.
+      if (this.isInTransaction) this.abort = 'failed';
+    } else if (reply.length > 0 && (this.isInTransaction || changesConnection(kind))) {
+      // The command ran on an earlier link. Only a new link gets the state that it has left.
+      this.events.leave(null);
+      return false;
+    }
+    return true;
+  }
+
+  private ownReplyTo(kind: Kind): Buffer | null {
+    const { queue, route, state } = this.conversation;
+    // A server does not reply to a second MONITOR.
+    if (kind === Kind.Empty || (kind === Kind.Monitor && state.isMonitor && !this.isInTransaction))
+      return NO_REPLY;
+    if (kind === Kind.Reserved) return RESERVED_COMMAND;
+    if (route.isReadOnly && this.isRefusedOnReplicaPort(kind)) return READ_ONLY_PORT;
+    // Its EXEC would make a tunnel, in which the port cannot refuse writes.
+    if (route.isReadOnly && kind === Kind.Subscription && this.isInTransaction)
+      return SUBSCRIPTION_IN_TRANSACTION;
+    if (kind !== Kind.Wait || this.isInTransaction) return null;
+    // A server would confirm the writes of this link, which are none. The writes of the earlier link may be lost.
+    const isUnconfirmed = state.hasWrittenElsewhere && !this.hasWritten;
+    state.hasWrittenElsewhere = false;
+    if (!isUnconfirmed) return null;
+    return encodeReply(isWord(argumentsOf(queue.bytesOf(queue.sent))[0], 'wait') ? ':0' : '*2\r\n:0\r\n:0');
+  }
+
+  private isRefusedOnReplicaPort(kind: Kind): boolean {
+    if (
+      kind === Kind.Write ||
+      kind === Kind.BlockingWrite ||
+      kind === Kind.Publish ||
+      kind === Kind.ScriptFlush
+    )
+      return true;
+    const mayWrite = effectOf(kind) === Effect.Outside || kind === Kind.Tunnel;
+    return mayWrite && mustGuard(this.conversation, this.link);
+  }
+
+  private sendUnsettled(kind: Kind): boolean {
+    const { link, session, conversation } = this;
+    const { queue } = conversation;
+    if (kind === Kind.Http || kind === Kind.Tunnel || this.executesSubscription(kind)) {
+      if (queue.head < queue.sent || link.nextOwnRequest !== null) return false;
+      if (kind === Kind.Http || this.abort !== null)
+        this.events.abandon('it has sent a command that the proxy cannot pass on');
+      else this.events.becomeTunnel();
+      return false;
+    }
+    if (kind === Kind.Scan && this.movesToServerOfCursor()) return false;
+    if (!session.admits(link, kind, this.isInTransaction)) return false;
+    if (effectOf(kind) !== Effect.None) this.hasWritten = true;
+    if (kind === Kind.Login) this.wantsId = link.clientId === null;
+    const replacement =
+      isBlocking(kind) && !this.isInTransaction
+        ? this.beginBlocking()
+        : (this.followTransaction(kind) ?? rewritten(conversation, link, kind, queue.bytesOf(queue.sent)));
+    if (replacement === null) {
+      queue.sendUpTo(queue.sent + 1, link.output);
+    } else {
+      link.output.add(replacement);
+      queue.skip();
+    }
+    session.noteSent();
+    return true;
+  }
+
+  private executesSubscription(kind: Kind): boolean {
+    const { queue, state } = this.conversation;
+    if (kind !== Kind.Exec || !this.isInTransaction || !this.queuesSubscription || this.abort !== null)
+      return false;
+    return queue.head < queue.sent || state.transaction?.hasFailed !== true;
+  }
+
+  private movesToServerOfCursor(): boolean {
+    const { queue, route } = this.conversation;
+    if (!route.isReadOnly || this.isInTransaction) return false;
+    const tag = cursorTagOf(argumentsOf(queue.bytesOf(queue.sent)));
+    const server = tag === this.link.term.cursorTag ? null : route.serverOfCursor(tag);
+    if (server !== null) this.events.leave(server);
+    return server !== null;
+  }
+
+  /** Returns DISCARD in the place of an EXEC that must not run. */
+  private followTransaction(kind: Kind): Buffer | null {
+    const { abort, isInTransaction } = this;
+    const ends = kind === Kind.Reset || (isInTransaction && (kind === Kind.Exec || kind === Kind.Discard));
+    if (kind === Kind.Subscription && isInTransaction) this.queuesSubscription = true;
+    if (kind === Kind.Multi) this.isInTransaction = true;
+    if (ends) this.isInTransaction = this.queuesSubscription = false;
+    if (ends || (kind === Kind.Unwatch && !isInTransaction)) this.abort = null;
+    if (kind !== Kind.Exec || !isInTransaction || abort === null) return null;
+    this.aborted.set(this.conversation.queue.sent, abort);
+    return DISCARD;
+  }
+
+  /** Returns the command with the rest of its timeout, if it is sent again. */
+  private beginBlocking(): Buffer | null {
+    const { queue, state, context } = this.conversation;
+    const nowMs = context.platform.clock.monotonicMs();
+    if (state.blocking?.number !== queue.sent) {
+      state.blocking = { number: queue.sent, startedAtMs: nowMs };
+      return null;
+    }
+    const args = argumentsOf(queue.bytesOf(queue.sent));
+    return encodeCommand(withRemainingTimeout(args, nowMs - state.blocking.startedAtMs));
+  }
+}

@@ -1,0 +1,340 @@
+/** Keeps a client linked to the server that its route names: the states of a link, and the steps between them. */
+import type { Timer } from '../../platform/platform.js';
+import { Kind } from '../commands/kinds.js';
+import { errorTextOf } from '../framing/reply-scanner.js';
+import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../in-flight/settlement.js';
+import { noMaster } from '../own-replies.js';
+import type { WatchedServer } from '../servers/watched-server.js';
+import { ProxySession } from '../sessions/proxy-session.js';
+import { hasCommands, isListening, isOverLimit, type Conversation } from '../state/conversation.js';
+import { Drain } from './drain.js';
+import { Inquiry } from './inquiry.js';
+import { Leg, type LegOwner } from './leg.js';
+import { LinkSetup, type SetupOwner } from './link-setup.js';
+import { Patience } from './patience.js';
+import type { EndCause } from './verdicts.js';
+
+type LinkState =
+  | { readonly phase: 'unlinked'; readonly leg: null }
+  /** The link has ended. Its server confirms its role, and tells whether it has ended the link on purpose. */
+  | { readonly phase: 'inquiring'; readonly leg: null; readonly inquiry: Inquiry }
+  | { readonly phase: 'resting'; readonly leg: null; readonly timer: Timer }
+  /** The link connects, settles the commands of the last one, and gets the state of the connection. */
+  | { readonly phase: 'preparing'; readonly leg: Leg }
+  | { readonly phase: 'ready'; readonly leg: Leg }
+  /** No new command is sent. A link that is left ends with its last reply; one that is held may be ready again. */
+  | { readonly phase: 'holding' | 'leaving'; readonly leg: Leg; readonly drain: Drain }
+  /** Bytes are passed on without a look, and the client ends with its link. */
+  | { readonly phase: 'tunnel'; readonly leg: Leg }
+  | { readonly phase: 'closed'; readonly leg: null };
+
+const UNLINKED: LinkState = { phase: 'unlinked', leg: null };
+/** The master need not keep more replies than this until the client's next command or the next tick. */
+const UNCONFIRMED_BYTES = 32 * 1024;
+const NO_IDENTITY = 'no master has taken its login or its choice of a database';
+
+export interface UpstreamOwner {
+  /** Whether the client does not take its replies. */
+  readonly isSlow: boolean;
+  /** Called at the end of each event that does not come from the client. */
+  advance(): void;
+  /** @param lastReply sent after all others */
+  close(lastReply?: Buffer): void;
+}
+
+export class Upstream implements LegOwner, SetupOwner {
+  private state: LinkState = UNLINKED;
+  /** The last link, until its commands in flight are settled. */
+  private lost: LostLink | null = null;
+  /** The server for the next link, if the route permits it. */
+  private preferred: WatchedServer | null = null;
+  /** Why the last link has ended. */
+  private problem = '';
+  private hasBeenReady = false;
+  private readonly session: ProxySession;
+  private readonly patience: Patience;
+  private readonly maySend = (): boolean => this.usableLeg !== null;
+
+  constructor(
+    private readonly conversation: Conversation,
+    private readonly owner: UpstreamOwner,
+  ) {
+    const { context } = conversation;
+    this.session = new ProxySession(conversation);
+    this.patience = new Patience(context, () => {
+      this.giveUp(`within ${context.settings.maxWaitMs} ms`);
+      owner.advance();
+    });
+  }
+
+  get phase(): LinkState['phase'] {
+    return this.state.phase;
+  }
+
+  get leg(): Leg | null {
+    return this.state.leg;
+  }
+
+  get hasLostCommands(): boolean {
+    return this.lost !== null;
+  }
+
+  /** The link on which new commands can be sent; null if they have to wait. */
+  get usableLeg(): Leg | null {
+    const { state } = this;
+    return state.phase === 'ready' && !state.leg.isRefused ? state.leg : null;
+  }
+
+  /** Whether commands wait for a master, and not just for a connection or the end of a short hold. */
+  get hasNoServer(): boolean {
+    const { route } = this.conversation;
+    const isLinked = this.state.leg !== null && this.state.phase !== 'preparing';
+    return !isLinked && !route.isHolding && (this.patience.attempts > 1 || route.choose() === null);
+  }
+
+  /** Sends what can be sent, and takes the next step towards a usable link. */
+  advance(): void {
+    const { queue, replies } = this.conversation;
+    if (queue.sent < queue.tail || queue.settled.size > 0) this.usableLeg?.sendCommands(this.maySend);
+    const leg = this.usableLeg;
+    if (leg !== null) {
+      if (leg.link.receivedBytes > UNCONFIRMED_BYTES) this.session.confirmIfIdle(leg.link);
+      return;
+    }
+    if (this.state.phase === 'tunnel') return this.state.leg.link.output.flush();
+    if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled();
+    if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
+    const { phase } = this.state;
+    if (phase === 'closed' || phase === 'leaving') return;
+    if (hasCommands(this.conversation)) this.patience.startWaiting();
+    if (phase === 'unlinked' && this.needsLink) this.connect();
+  }
+
+  /** Called each second. */
+  tick(): void {
+    const { state } = this;
+    state.leg?.link.trim();
+    if (state.leg?.isOrphaned === true) this.lose('it has restarted');
+    else if (state.phase === 'preparing') state.leg.watch.tick('setup');
+    else if (state.phase === 'inquiring') state.inquiry.advance();
+    else if (state.leg === null) this.session.checkOverdue();
+    else if (state.phase !== 'tunnel') state.leg.tick();
+  }
+
+  onRouteChange(): void {
+    const { state } = this;
+    if (state.phase === 'resting') this.enter(UNLINKED);
+    if (state.phase === 'inquiring') state.inquiry.advance();
+    if (state.leg === null) return;
+    const verdict = this.conversation.route.verdictOn(state.leg.link.server);
+    if (state.leg.isOrphaned) this.lose('it has restarted');
+    else if (state.phase !== 'preparing' && state.phase !== 'tunnel') this.obey(verdict);
+    else if (verdict === 'leave') this.lose('it is not the right server any more');
+  }
+
+  /** The server sends this client's invalidations to a connection that has ended. */
+  onReceiverLost(): void {
+    if (this.state.phase === 'preparing') this.lose('the receiver of the invalidations was disconnected');
+    else this.leave(null);
+  }
+
+  /** Answers all commands that wait with an error. @param limit the limit that was reached */
+  giveUp(limit: string): void {
+    const { conversation } = this;
+    const { queue, route, context, replies } = conversation;
+    const problem = route.choose() === null ? route.problem : this.problem;
+    // A link that is being prepared has got a state that these errors change.
+    this.lose('it does not answer');
+    this.settle(null);
+    if (this.state.phase === 'closed') return;
+    const error = noMaster(limit, problem === '' ? 'The master does not answer.' : problem);
+    const end = queue.tail + (queue.hasPartial && isOverLimit(conversation) ? 1 : 0);
+    const { count, keepsIdentity } = failUpTo(conversation, end, error);
+    context.counters.expiredCommands += count;
+    replies.deliverSettled();
+    this.patience.reset();
+    if (!keepsIdentity) this.abandon(NO_IDENTITY);
+  }
+
+  close(): void {
+    const { leg } = this.state;
+    if (leg !== null) this.session.end(leg.link);
+    leg?.link.close();
+    this.enter({ phase: 'closed', leg: null });
+    this.patience.reset();
+  }
+
+  // The following methods are the events of a link's parts.
+
+  onConnected(): void {
+    const { leg } = this.state;
+    if (leg !== null) new LinkSetup(this.conversation, leg.link, this.session, this).start();
+  }
+
+  onProgress(): void {
+    this.owner.advance();
+  }
+
+  onReady(): void {
+    const { leg } = this.state;
+    if (leg === null) return;
+    const { peer, route } = this.conversation;
+    this.enter({ phase: 'ready', leg });
+    this.hasBeenReady = true;
+    this.patience.onLinkReady();
+    leg.sender.takeOverState();
+    peer.place = leg.link;
+    peer.flushCache();
+    this.obey(route.verdictOn(leg.link.server));
+  }
+
+  onRejected(reply: Buffer): void {
+    const { queue } = this.conversation;
+    if (queue.head === 0) return this.owner.close(reply);
+    queue.rewind();
+    this.lose(errorTextOf(reply));
+  }
+
+  onProtocolError(reply: Buffer): void {
+    this.owner.close(reply);
+  }
+
+  /** The commands in flight are settled when the next link is there. */
+  onEnded(cause: EndCause, reason: string): void {
+    const { leg, phase } = this.state;
+    if (leg === null) return;
+    const { conversation } = this;
+    const { queue, replies, peer, state } = conversation;
+    const { link } = leg;
+    if (phase === 'tunnel') return this.owner.close();
+    if (link.isStreaming || this.isShutdownInFlight()) return this.abandon(`${link.server.name}: ${reason}`);
+    replies.output.flush();
+    replies.restartCommand();
+    if (phase !== 'preparing') this.lost = leg.remains();
+    state.hasWrittenElsewhere ||= leg.sender.hasWritten;
+    this.problem = `${link.server.name}: ${reason.replace(/\.$/, '')}.`;
+    this.patience.onLinkLost(queue.head);
+    const mayBeOnPurpose = cause !== 'given up' && phase === 'ready' && !leg.isRefused;
+    const ending = {
+      cause,
+      wasListening: isListening(conversation),
+      wasSlow: leg.watch.wasSlow || this.owner.isSlow,
+      wasIdle: leg.watch.wasIdle && leg.isDrained,
+      repeats: leg.isDrained ? 0 : this.patience.attempts,
+    };
+    const inquiry = new Inquiry(conversation, leg, mayBeOnPurpose ? ending : null, (purpose) => {
+      this.onInquired(link.server, purpose);
+    });
+    queue.rewind();
+    this.session.onLinkEnded();
+    link.close();
+    this.enter({ phase: 'inquiring', leg: null, inquiry });
+    peer.onLinkLost();
+    inquiry.advance();
+  }
+
+  /** Sends nothing more on this link. @param next the server for the next one; null if the route may choose */
+  leave(next: WatchedServer | null): void {
+    this.preferred = next;
+    this.obey('leave');
+  }
+
+  retryAt(next: WatchedServer | null, reason: string): void {
+    this.preferred = next;
+    this.lose(reason);
+  }
+
+  becomeTunnel(): void {
+    const { leg } = this.state;
+    if (leg === null) return;
+    const { queue, replies } = this.conversation;
+    this.session.end(leg.link);
+    this.enter({ phase: 'tunnel', leg });
+    leg.link.tunnelTo(replies.output);
+    queue.sendRest(leg.link.output);
+    leg.link.output.flush();
+    queue.free();
+  }
+
+  /** Decides about the commands that were in flight. @param session null if no master has told their outcome */
+  settle(session: SessionReport | null): void {
+    const { conversation, lost } = this;
+    const source = session ?? lost;
+    if (source === null) return;
+    this.lost = null;
+    const nextTerm = this.state.leg?.link.term ?? null;
+    const keepsIdentity = settleInFlight(conversation, { link: lost, session, nextTerm });
+    conversation.replies.settledCursorTag = source.term.cursorTag;
+    conversation.replies.deliverSettled();
+    if (!keepsIdentity) this.abandon(NO_IDENTITY);
+  }
+
+  refuseClient(reply: Buffer): void {
+    this.owner.close(reply);
+  }
+
+  /** Closes a client that the proxy cannot continue. */
+  abandon(reason: string): void {
+    const { context, name } = this.conversation;
+    if (this.state.phase !== 'closed') context.log.notice(`Closing the client ${name}: ${reason}`);
+    this.owner.close();
+  }
+
+  /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
+  private get needsLink(): boolean {
+    const { conversation } = this;
+    if (!this.hasBeenReady || this.lost !== null || this.session.isOverdue) return true;
+    return hasCommands(conversation) || isListening(conversation);
+  }
+
+  private enter(next: LinkState): void {
+    const { state } = this;
+    this.state = next;
+    if (state.phase === 'inquiring') state.inquiry.cancel();
+    else if (state.phase === 'resting') state.timer.cancel();
+    else if (state.phase === 'holding' || state.phase === 'leaving') state.drain.cancel();
+  }
+
+  private connect(): void {
+    const { conversation, preferred } = this;
+    const { route } = conversation;
+    const server = preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
+    if (server === null) return;
+    this.preferred = null;
+    this.enter({ phase: 'preparing', leg: new Leg(conversation, this.session, server, this) });
+  }
+
+  private lose(reason: string): void {
+    this.onEnded('given up', reason);
+  }
+
+  private onInquired(server: WatchedServer, purpose: string | null): void {
+    if (purpose !== null) return this.abandon(`${server.name} has ended its connection: ${purpose}`);
+    const { context, route } = this.conversation;
+    const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.patience.retryDelayMs;
+    const wake = (): void => {
+      this.enter(UNLINKED);
+      this.owner.advance();
+    };
+    this.enter({ phase: 'resting', leg: null, timer: context.platform.timers.after(delayMs, wake) });
+  }
+
+  private obey(verdict: 'use' | 'hold' | 'leave'): void {
+    const { state } = this;
+    if (state.phase !== 'ready' && state.phase !== 'holding') return;
+    const { leg } = state;
+    if (verdict === 'use') return this.enter({ phase: 'ready', leg });
+    if (verdict === 'hold' && state.phase === 'holding') return;
+    const drain = new Drain(this.conversation, leg, verdict === 'leave', this.owner);
+    this.enter({ phase: verdict === 'hold' ? 'holding' : 'leaving', leg, drain });
+    drain.step();
+  }
+
+  private isShutdownInFlight(): boolean {
+    const { queue } = this.conversation;
+    for (let number = queue.head; number < queue.sent; number++) {
+      if (queue.kindOf(number) === Kind.Shutdown) return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,89 @@
+/** Pure decisions about a link: whether a silent one is dead, and whether its server has ended it on purpose. */
+
+/** A server's view of one link, which the proxy asks for on its own connection. */
+export type Sighting =
+  /** The link's command is blocked or paused, or its reply is held back. */
+  | { readonly is: 'waiting' }
+  /** The server has nothing to do for the link. `input` changes when it receives bytes. */
+  | { readonly is: 'open'; readonly input: string }
+  | { readonly is: 'gone' }
+  | { readonly is: 'dismissed'; readonly reason: string }
+  /** The server answers, but cannot or may not tell. */
+  | { readonly is: 'hidden' }
+  /** The server does not answer, or is busy. */
+  | { readonly is: 'no answer' };
+
+/** The checks in a row, one each second, that have found no reason for the silence of a link. */
+export interface Suspicion {
+  readonly strikes: number;
+  readonly input: string | null;
+}
+
+export const NO_SUSPICION: Suspicion = { strikes: 0, input: null };
+
+/** The reason why a link should have heard from its server. */
+export type Expectation = 'setup' | 'reply' | 'end of block';
+
+const STRIKES_WHEN_SEEN = 3;
+/** Without the server's view a pause looks like a dead link. The setup of a link can be repeated without harm. */
+const STRIKES_WHEN_HIDDEN: Readonly<Record<Expectation, number>> = {
+  setup: 4,
+  reply: 15,
+  'end of block': Infinity,
+};
+
+/** A slow command keeps the server from answering at all, so it never counts against a link. */
+export function judgeSilence(
+  before: Suspicion,
+  sighting: Sighting,
+  expected: Expectation,
+): Suspicion | 'dead' {
+  if (sighting.is === 'waiting' || sighting.is === 'no answer') return NO_SUSPICION;
+  const input = sighting.is === 'open' ? sighting.input : null;
+  const strikes = input === before.input ? before.strikes + 1 : 1;
+  const limit = sighting.is === 'hidden' ? STRIKES_WHEN_HIDDEN[expected] : STRIKES_WHEN_SEEN;
+  return strikes >= limit ? 'dead' : { strikes, input };
+}
+
+/** `closed` and `reset` come from the other side. */
+export type EndCause = 'closed' | 'reset' | 'given up';
+
+/** The proxy's knowledge of a link that the other side has ended, while the server has kept its process and its role. */
+export interface Ending {
+  readonly cause: EndCause;
+  /** The client gets messages without asking. */
+  readonly wasListening: boolean;
+  /** The client has left output unread in the last seconds. */
+  readonly wasSlow: boolean;
+  /** The link had no command in flight, and no reply since the last check. */
+  readonly wasIdle: boolean;
+  /** How many links in a row have ended during the same command, without a refusal. */
+  readonly repeats: number;
+}
+
+export interface Testimony {
+  readonly sighting: Sighting;
+  /** Redis and Valkey close connections only on purpose. A Vedette master also does so to make a proxy resume. */
+  readonly isStock: boolean;
+  /** The proxy's own connection has lived on. Sentinels disconnect all clients of a server, and so that one too. */
+  readonly hasSparedProxy: boolean;
+  /** The statistics of a stock server show that it has just disconnected somebody. */
+  readonly hasDisconnected: boolean;
+  /** The server remembers which connections it has ended on purpose. */
+  readonly isExact: boolean;
+}
+
+const MOST_REPEATS = 3;
+
+/** Why the client's connection ends too; null if the link has broken by accident, and is made again. */
+export function purposeOf(ending: Ending, testimony: Testimony): string | null {
+  const { sighting } = testimony;
+  if (sighting.is === 'dismissed') return sighting.reason;
+  if (testimony.isExact || !testimony.hasSparedProxy) return null;
+  if (ending.wasListening && ending.wasSlow) return 'the client does not take its messages';
+  if (ending.cause === 'closed' && ending.wasIdle && !ending.wasListening) return 'it was idle';
+  if (!testimony.isStock) return null;
+  if (testimony.hasDisconnected) return 'it has disconnected clients';
+  if (ending.repeats >= MOST_REPEATS) return 'it ends each connection that has this command';
+  return ending.cause === 'closed' && ending.wasListening ? 'it has dropped a subscriber' : null;
+}

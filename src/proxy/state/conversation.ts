@@ -1,0 +1,38 @@
+/** The parts of a client that outlive its links. They know nothing of links, and each link works on them. */
+import type { RefusalJudge } from '../commands/refusals.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { Route } from '../servers/route.js';
+import type { ClientReplies } from './client-replies.js';
+import type { CommandQueue } from './command-queue.js';
+import type { ConnectionState } from './connection-state.js';
+import type { TrackingPeer } from './tracking.js';
+
+export interface Conversation {
+  readonly context: ProxyContext;
+  readonly route: Route;
+  /** The client's address. */
+  readonly name: string;
+  /** Whether the client is refused if the server needs no password. */
+  readonly needsProtection: boolean;
+  readonly queue: CommandQueue;
+  readonly state: ConnectionState;
+  readonly replies: ClientReplies;
+  readonly peer: TrackingPeer;
+  readonly refusals: RefusalJudge;
+}
+
+/** Whether the client's commands need more memory than the proxy gives it. */
+export function isOverLimit({ context, queue }: Conversation): boolean {
+  return exceedsLimits(context, queue.neededBytes);
+}
+
+/** Whether something waits for a server. */
+export function hasCommands(conversation: Conversation): boolean {
+  const { queue } = conversation;
+  return !queue.isEmpty || (isOverLimit(conversation) && !queue.settled.has(queue.tail));
+}
+
+/** Whether a server sends the client something without being asked. */
+export function isListening({ state, peer }: Conversation): boolean {
+  return state.isSubscribed || state.isMonitor || peer.isInvolved;
+}

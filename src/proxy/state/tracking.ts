@@ -1,0 +1,122 @@
+/**
+ * Client-side caching over a change of the server. The new server does not know what a client has cached, so the client is told to
+ * drop its whole cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
+ */
+import { isWord } from '../../resp/ascii.js';
+import { encodeReply } from '../own-replies.js';
+import type { Term, WatchedServer } from '../servers/watched-server.js';
+import type { ConnectionState } from './connection-state.js';
+
+const CHANNEL = '__redis__:invalidate';
+const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
+const FLUSH_MESSAGE = encodeReply(`*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n$-1`);
+
+export interface Tracking {
+  /** The commands that have switched it on. Each may add prefixes. */
+  readonly commands: readonly (readonly string[])[];
+  /** The client that gets the invalidations; null without REDIRECT; `unknown` if that is no client of this proxy. */
+  readonly receiver: TrackingPeer | 'unknown' | null;
+}
+
+/** The place where a client is connected at the moment. */
+export interface Place {
+  readonly server: WatchedServer;
+  readonly term: Term;
+  readonly clientId: number | null;
+}
+
+export interface PeerEvents {
+  /** Sends the client a message between two replies. */
+  push(message: Buffer): void;
+  /** The server sends this client's invalidations to a connection that has ended. */
+  onReceiverLost(): void;
+}
+
+/** A client as a tracker, and as the receiver of other trackers. Clients see nothing else of each other. */
+export class TrackingPeer {
+  tracking: Tracking | null = null;
+  place: Place | null = null;
+  isClosed = false;
+  /** The id that a server has told the client; null if the client has never asked. */
+  private toldId: number | null = null;
+  /** The clients whose invalidations are redirected to this one. */
+  private readonly trackers = new Set<TrackingPeer>();
+
+  /** @param peersById the clients of the proxy by the id that a server has told them */
+  constructor(
+    private readonly peersById: Map<number, TrackingPeer>,
+    private readonly state: ConnectionState,
+    private readonly events: PeerEvents,
+  ) {}
+
+  /** Whether the client tracks keys or receives invalidations. */
+  get isInvolved(): boolean {
+    return this.tracking !== null || this.trackers.size > 0;
+  }
+
+  noteToldId(id: number): void {
+    this.forgetToldId();
+    this.toldId = id;
+    this.peersById.set(id, this);
+  }
+
+  /** Records a CLIENT TRACKING that the server has accepted. */
+  noteTracking(args: readonly string[]): void {
+    const earlier = this.tracking?.commands.filter((each) => each.join(' ') !== args.join(' ')) ?? [];
+    this.endTracking();
+    if (isWord(args[2], 'off')) return;
+    const receiver = redirectIndex(args) < 0 ? null : (this.receiverNamedIn(args) ?? 'unknown');
+    this.tracking = { commands: [...earlier, args], receiver };
+    if (receiver instanceof TrackingPeer) receiver.trackers.add(this);
+  }
+
+  endTracking(): void {
+    const receiver = this.tracking?.receiver;
+    if (receiver instanceof TrackingPeer) receiver.trackers.delete(this);
+    this.tracking = null;
+  }
+
+  receiverNamedIn(args: readonly string[]): TrackingPeer | null {
+    return this.peersById.get(Number(args[redirectIndex(args)])) ?? null;
+  }
+
+  /** Tells a tracking client that all keys may have changed, as a server does after FLUSHALL. */
+  flushCache(): void {
+    const { tracking } = this;
+    if (tracking === null || tracking.receiver === 'unknown') return;
+    const { state, events } = tracking.receiver ?? this;
+    if (state.protocol === 3) events.push(FLUSH_PUSH);
+    else if (tracking.receiver !== null && state.isSubscribed) events.push(FLUSH_MESSAGE);
+  }
+
+  onLinkLost(): void {
+    this.place = null;
+    for (const tracker of this.trackers) if (tracker !== this) tracker.events.onReceiverLost();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.place = null;
+    this.endTracking();
+    this.forgetToldId();
+  }
+
+  private forgetToldId(): void {
+    const { toldId, peersById } = this;
+    if (toldId !== null && peersById.get(toldId) === this) peersById.delete(toldId);
+  }
+}
+
+/** The command with the id that the receiver has at its present place. Without one it has an id that no connection has. */
+export function withReceiverId(args: readonly string[], place: Place | null): readonly string[] {
+  const index = redirectIndex(args);
+  return index < 0 ? args : args.with(index, String(place?.clientId ?? -1));
+}
+
+function redirectIndex(args: readonly string[]): number {
+  for (let i = 3; i + 1 < args.length; i++) {
+    if (isWord(args[i], 'redirect')) return i + 1;
+    if (isWord(args[i], 'prefix')) i++;
+  }
+  return -1;
+}

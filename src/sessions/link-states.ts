@@ -1,0 +1,12 @@
+/** The server's view of a connection, for a proxy that hears nothing on it or has lost it. */
+import type { Clients } from '../server/clients/clients.js';
+
+export function linkStateOf(clients: Clients, id: number): string {
+  const reason = clients.dismissalOf(id);
+  if (reason !== undefined) return `dismissed ${reason}`;
+  const client = clients.find(id);
+  if (client === undefined) return 'gone';
+  const holdsReplies = client.heldBytes > 0 || (client.reply.pendingBytes > 0 && !client.isStalled);
+  const isWaiting = client.blocked !== null || client.postponed !== null || holdsReplies;
+  return isWaiting ? 'waiting' : `open ${client.totalBytesIn}`;
+}
