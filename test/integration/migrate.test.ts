@@ -57,7 +57,7 @@ const DATASET: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'large hash': [['HSET', 'large hash', ...numbered(4000, (i) => `word ${i}`)]],
   'small sorted set': [['ZADD', 'small sorted set', '1', 'a', '-2.5', 'b', '+inf', 'c']],
   'large sorted set': [
-    ['ZADD', 'large sorted set', ...numbered(2000, (i) => (i % 2 === 0 ? `${i / 7}` : `m${i}`))],
+    ['ZADD', 'large sorted set', ...numbered(2000, (i) => (i % 2 === 0 ? `${i / 8}` : `m${i}`))],
   ],
   stream: [
     ...numbered(300, String).map((i) => ['XADD', 'stream', `${Number(i) + 1}-1`, 'field', `value ${i}`]),

@@ -41,7 +41,7 @@ const DATASET: readonly (readonly [command: string, key: string, ...values: stri
   ['RPUSH', 'list', ...numbered(5000, (i) => `element ${i}`)],
   ['SADD', 'set', ...numbered(3000, (i) => `member ${i}`)],
   ['HSET', 'hash', ...numbered(4000, (i) => `word ${i}`)],
-  ['ZADD', 'sorted set', ...numbered(2000, (i) => (i % 2 === 0 ? `${i / 7}` : `m${i}`))],
+  ['ZADD', 'sorted set', ...numbered(2000, (i) => (i % 2 === 0 ? `${i / 8}` : `m${i}`))],
   ['XADD', 'stream', '1-1', 'field', 'value'],
 ];
 const KEYS = DATASET.map(([, key]) => TAG + key);
