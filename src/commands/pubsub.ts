@@ -16,6 +16,9 @@ import {
 } from '../server/dispatch/command.js';
 import type { SubscriptionKind } from '../server/pubsub.js';
 import { writeHelp } from './help.js';
+import { mayTake } from './memory-room.js';
+
+const SHORT_MESSAGE_BYTES = 16 * 1024;
 
 function subscribeTo(kind: SubscriptionKind): CommandHandler {
   return (client, request) => {
@@ -39,6 +42,9 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause } = client.server;
+  const messageBytes = request.lengthOf(2);
+  // Each subscriber gets a copy. Short messages always pass, because those of sentinels must.
+  if (messageBytes > SHORT_MESSAGE_BYTES && !mayTake(client, messageBytes * pubsub.countReceivers(request.text(1), isSharded))) return;
   pubsub.publishedCount++;
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
@@ -46,6 +52,7 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   const channel = request.text(1);
   const message = request.text(2);
   const receivers = isSharded ? pubsub.publishToShard(channel, message) : pubsub.publish(channel, message);
+  client.server.memory.process.note(receivers * messageBytes);
   cluster?.publish(channel, message, isSharded);
   client.reply.integer(receivers);
 }

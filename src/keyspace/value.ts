@@ -80,6 +80,12 @@ export abstract class Value {
     return this.start + at;
   }
 
+  /** The memory that growth to a length takes. While long bytes move, both places count. */
+  bytesToResize(length: number): number {
+    const { long } = this;
+    return long === null || long.keepsBlock(length, this.length) ? length - this.length : length;
+  }
+
   /** Gives the bytes another length, and stores {@link count} and {@link variant}. The first `keptBytes` stay. */
   abstract resize(length: number, keptBytes: number): void;
 

@@ -1,13 +1,15 @@
 /** DUMP and RESTORE. */
 import { commandsWith } from '../commands/declaration.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
+import { mayTake } from '../commands/memory-room.js';
 import { DELETED, keyEvent } from '../keyspace/key-events.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
+import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import { extensionOf, needsSteps } from '../value-types/index.js';
 import { markFor } from './access-marks.js';
-import { LargePayloads } from './large-payloads.js';
+import { expansionCheckOf, LargePayloads } from './large-payloads.js';
 import type { Persistence } from './persistence.js';
 import { decodeDumpPayload, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
@@ -92,8 +94,11 @@ function dump(
     backLengths: configuredBackLengths(client.server.config),
     compression: client.server.config.values.rdbcompression,
   };
-  // A shared encoder would keep the buffer of a large payload.
-  if (needsSteps(entry)) return client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
+  if (needsSteps(entry)) {
+    // The payload is copied into the reply. A shared encoder would keep its buffer.
+    if (mayTake(client, 2 * entry.sizeBytes)) client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
+    return;
+  }
   const name = `${options.version} ${options.backLengths} ${options.compression}`;
   const encoder = encoders.get(name) ?? new DumpEncoder(options);
   encoders.set(name, encoder);
@@ -122,8 +127,9 @@ function restore(
   if (timeToLive < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
   const payload = request.buffer.subarray(request.startOf(3), request.endOf(3));
   const decoded =
-    largePayloads.take(request) ?? decodeDumpPayload(payload, keyspace.limits, persistence.verifiesChecksums);
+    largePayloads.take(request) ?? decodeDumpPayload(payload, keyspace.limits, persistence.verifiesChecksums, expansionCheckOf(client));
   if (!decoded.ok) {
+    if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');
     server.log.warning(`RESTORE: ${decoded.reason}`);
     return reply.error(`ERR Bad data format${decoded.problem === 'format' ? '' : `: ${decoded.reason}`}`);

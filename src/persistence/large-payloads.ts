@@ -10,6 +10,11 @@ import { LargeDumpReader } from './rdb/large-dump-reader.js';
 /** A payload of this size takes a few milliseconds. */
 const LARGE_BYTES = 64 * 1024;
 
+/** A compressed string can be a hundred times as long as its bytes in a payload. It is expanded, and then copied into its value. */
+export function expansionCheckOf({ server, isTrusted }: Client): (bytes: number) => boolean {
+  return (bytes) => server.memory.process.take(2 * bytes) || isTrusted;
+}
+
 export class LargePayloads {
   /** The readers by the requests of their commands. A request stays the same object while its command is postponed. */
   private readonly readers = new WeakMap<Request, LargeDumpReader>();
@@ -21,14 +26,15 @@ export class LargePayloads {
   }
 
   /** Returns the remaining work for a command's payload, or null when it has been read. */
-  find({ server }: Client, given: Request): LongArgument | null {
+  find(client: Client, given: Request): LongArgument | null {
     const request = given.keep();
     let reader = this.readers.get(request);
     if (reader === undefined) {
       reader = new LargeDumpReader(
         request.buffer.subarray(request.startOf(3), request.endOf(3)),
-        server.keyspace.limits,
+        client.server.keyspace.limits,
         this.persistence.verifiesChecksums,
+        expansionCheckOf(client),
       );
       this.readers.set(request, reader);
     }

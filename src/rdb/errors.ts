@@ -39,6 +39,9 @@ export class MalformedPart extends Error {
   }
 }
 
+/** The memory of the process has no room for a compressed string. */
+export class NoRoomToExpand extends Error {}
+
 export function corrupt(reason: string): never {
   throw new MalformedPart('corrupt', reason);
 }

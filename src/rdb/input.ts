@@ -12,7 +12,7 @@ import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
-import { corrupt, unsupported } from './errors.js';
+import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
 import { decompressLzf, expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
@@ -32,6 +32,8 @@ const UINT32_LIMIT = 0x1_0000_0000;
 export class RdbInput {
   /** The version of the snapshot or payload. The owner sets it when it has read the magic or the footer. */
   version: number = DEFAULT_RDB_VERSION;
+  /** Asked before a compressed string is expanded to so many bytes. */
+  mayExpand: ((bytes: number) => boolean) | null = null;
   private window = NO_BYTES;
   private position = 0;
   private end = 0;
@@ -248,6 +250,7 @@ export class RdbInput {
     this.packedLength = blobLength(this.lengthOf());
     const length = this.lengthOf();
     if (length > this.packedLength * LARGEST_LZF_EXPANSION) corrupt('Invalid LZF compressed string');
+    if (this.mayExpand?.(length) === false) throw new NoRoomToExpand();
     return length;
   }
 

@@ -78,7 +78,11 @@ export class ReplyCollector extends OutputBuffer {
 
   override bulkBuffer(bytes: Buffer, start = 0, end = bytes.length): void {
     if (end - start > LONGEST_STRING_BYTES) this.error(STRING_TOO_LONG);
-    else this.bulk(sliceBytes(bytes, start, end - start));
+    else {
+      // The string is counted before it is made, because it may be too long for the memory.
+      this.heap.allocatedBytes += STRING_BYTES + end - start;
+      if (!this.heap.isExhausted) this.put(sliceBytes(bytes, start, end - start));
+    }
   }
 
   override encodedBulks(bytes: Buffer, from: number, to: number): void {

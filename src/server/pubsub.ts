@@ -113,6 +113,14 @@ export class PubSub {
     return this.channels.size > 0 || this.patterns.size > 0;
   }
 
+  /** The number of clients that a message on a channel reaches. */
+  countReceivers(channel: string, isSharded: boolean): number {
+    if (isSharded) return this.shardChannels.get(channel)?.size ?? 0;
+    let receivers = this.countSubscribers(channel);
+    for (const [pattern, clients] of this.patterns) if (matchesGlob(pattern, channel)) receivers += clients.size;
+    return receivers;
+  }
+
   countSubscribers(channel: string): number {
     return this.channels.get(channel)?.size ?? 0;
   }

@@ -10,7 +10,8 @@ import { STRING } from '../../value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { asType, writeAs } from '../lookups.js';
+import { asType } from '../lookups.js';
+import { mayGrow } from '../memory-room.js';
 import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 
 const declare = commandsWith({
@@ -107,8 +108,8 @@ function bitfield(client: Client, request: Request, isReadOnly: boolean): void {
   }
   if (isReadOnly && neededBytes > 0) return reply.error('ERR BITFIELD_RO only supports the GET subcommand');
   const entry = client.database.at(request, 1);
-  if ((neededBytes > 0 ? writeAs(client, entry, STRING) : asType(client, entry.forRead(), STRING)) === null)
-    return;
+  if (asType(client, neededBytes > 0 ? entry.forWrite() : entry.forRead(), STRING) === null) return;
+  if (neededBytes > 0 && !mayGrow(client, entry, neededBytes)) return;
   const grows = neededBytes > entry.length;
   if (neededBytes > 0) padTo(entry, neededBytes);
   reply.arrayHeader(replies);

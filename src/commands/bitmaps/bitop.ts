@@ -10,6 +10,7 @@ import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
+import { mayTake } from '../memory-room.js';
 
 const SET = keyEvent('String', 'set');
 
@@ -47,6 +48,7 @@ const FEWEST_LONG_BYTES = 256;
 const piece = allocateBytes(16 * 1024);
 const pieceWords = new BigInt64Array(piece.buffer, piece.byteOffset, piece.length / 8);
 const terms = new BigInt64Array(3);
+const COPIES_OF_NEWER_OPERATIONS = 2;
 
 function bitop(client: Client, request: Request): void {
   const { reply, database } = client;
@@ -80,6 +82,7 @@ function bitop(client: Client, request: Request): void {
 
 /** Returns false after an error. */
 function compute(client: Client, request: Request, operation: Operation, result: DetachedValue): boolean {
+  const isClassic = OPERATIONS.indexOf(operation) < CLASSIC.length;
   const { keyspace } = client.database;
   // For ONE the bits that are set in several sources; otherwise those that are set in a source after the first.
   let others: DetachedValue | null = null;
@@ -87,6 +90,12 @@ function compute(client: Client, request: Request, operation: Operation, result:
     keyspace.reuseEntries();
     const source = readAs(client, request, i, STRING);
     if (source === null) return false;
+    // The newer operations also copy each source, and propagate their result.
+    const copies = (source.length > result.length ? 1 : 0) + (isClassic ? 0 : COPIES_OF_NEWER_OPERATIONS);
+    if (!mayTake(client, copies * source.length)) {
+      others?.free();
+      return false;
+    }
     if (operation === 'not') {
       padTo(result, source.length);
       result.bytes.fill(0xff, result.start, result.end);

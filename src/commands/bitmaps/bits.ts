@@ -10,7 +10,8 @@ import { STRING } from '../../value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { asType, readAs, writeAs } from '../lookups.js';
+import { asType, readAs } from '../lookups.js';
+import { mayGrow } from '../memory-room.js';
 import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 
 const READS = { group: 'bitmap', keys: [keyAt(1, 'RO', 'access')] };
@@ -51,7 +52,7 @@ function setbit(client: Client, request: Request): void {
   const bit = request.safeInteger(3);
   if (bit !== 0 && bit !== 1) return client.reply.error('ERR bit is not an integer or out of range');
   const entry = client.database.at(request, 1);
-  if (writeAs(client, entry, STRING) === null) return;
+  if (asType(client, entry.forWrite(), STRING) === null || !mayGrow(client, entry, byteOf(offset) + 1)) return;
   const grows = byteOf(offset) >= entry.length;
   const before = readBits(entry, offset, 1);
   padTo(entry, byteOf(offset) + 1);

@@ -7,6 +7,7 @@ import { keyAt, keyRange } from '../../server/dispatch/command.js';
 import { typeOf } from '../../value-types/index.js';
 import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY, SAME_OBJECT, SYNTAX_ERROR } from '../error-texts.js';
+import { mayTake } from '../memory-room.js';
 import { databaseAt } from './databases.js';
 
 /** Redis frees values with a greater effort in the background. */
@@ -165,6 +166,7 @@ function copy(client: Client, request: Request): void {
   const source = database.at(request, 1).forRead();
   const target = other.at(request, 2).forWrite();
   if (!source.exists || (target.exists && !replaces)) return reply.integer(0);
+  if (!mayTake(client, source.sizeBytes)) return;
   const value = source.copyToTake();
   if (target.exists) target.remove();
   target.replace(value, source.expiresAtMs);

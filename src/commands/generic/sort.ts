@@ -22,11 +22,15 @@ import { integerAt, parseLenientDouble } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { asType } from '../lookups.js';
+import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
 import { auxiliary, collected } from '../sorted-sets/scored-list.js';
 import { storeResult } from '../storing.js';
 import { patternAt, type SortPattern } from './sort-pattern.js';
 
 const SORTSTORE = keyEvent('List', 'sortstore');
+
+/** The memory of an element of a list without its bytes. */
+const LIST_ELEMENT_BYTES = 4;
 
 const READ_KEYS: KeySpec[] = [
   keyAt(1, 'RO', 'access'),
@@ -137,6 +141,7 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   const count = isRange ? countOf(size, options) : size;
   const isReversed = isRange && options.direction === -1;
   const first = !isRange ? 0 : isReversed ? size - options.offset - count : options.offset;
+  if (!mayTake(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1))) return false;
   if (isRange) options.offset = 0;
   collected.clear();
   if (type === TypeCode.SortedSet) {
@@ -228,6 +233,7 @@ function storeOutput(client: Client, request: Request, options: SortOptions, isS
         result.free();
         return client.reply.error(STRING_TOO_LONG);
       }
+      if (!mayTake(client, current.length + LIST_ELEMENT_BYTES)) return result.free();
       list.push(false, current.bytes, current.start, current.end);
     }
   }

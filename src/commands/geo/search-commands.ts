@@ -126,16 +126,10 @@ function searching(form: SearchForm): CommandHandler {
     if (direction !== null && (storeIndex === 0 || count < found.size)) found.sort(direction, false);
     if (count < found.size) found.size = count;
     if (storeIndex === 0) writeFound(client.reply, query, hashes);
-    else
-      storeResult(
-        client,
-        request,
-        storeIndex,
-        resultOf(client, query, hashes),
-        event,
-        found.size,
-        query.shape === 'polygon',
-      );
+    else {
+      const result = resultOf(client, query, hashes);
+      if (result !== null) storeResult(client, request, storeIndex, result, event, found.size, query.shape === 'polygon');
+    }
     found.clear();
   };
 }
@@ -154,7 +148,7 @@ function writeFound(reply: ReplySink, query: SearchQuery, hashes: readonly numbe
   }
 }
 
-function resultOf(client: Client, query: SearchQuery, hashes: readonly number[]): Value {
+function resultOf(client: Client, query: SearchQuery, hashes: readonly number[]): Value | null {
   for (let rank = 0; rank < collected.size; rank++) {
     collected.seek(rank);
     const { item, score } = collected;

@@ -11,6 +11,7 @@ import { integerFrom } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
+import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
 import { storeResult } from '../storing.js';
 import { writeMembersAt, writeSet } from './members.js';
 
@@ -79,13 +80,14 @@ function intersect(sets: MemberSet[], limit = Infinity): number[] {
   return select(sets, true, limit);
 }
 
-/** The positions of the members of the first set that no other set has. */
-function subtract(sets: MemberSet[]): number[] {
+/** The positions of the members of the first set that no other set has; null after an error. */
+function subtract(client: Client, sets: MemberSet[]): number[] | null {
   let otherMembers = 0;
   for (let i = 1; i < sets.length; i++) otherMembers += sets[i].size;
   if (sets[0].size * (sets.length - 2) <= otherMembers * LOOKUPS_PER_ADDITION)
     return select(sets, false, Infinity);
-  const others = unite(sets.slice(1));
+  const others = unite(client, sets.slice(1));
+  if (others === null) return null;
   const positions = select([sets[0], new MemberSet(others)], false, Infinity);
   others.free();
   return positions;
@@ -106,10 +108,15 @@ function select(sets: readonly MemberSet[], isInOthers: boolean, limit: number):
   return positions;
 }
 
-function unite(sets: readonly MemberSet[]): DetachedValue {
+/** Null after an error. */
+function unite(client: Client, sets: readonly MemberSet[]): DetachedValue | null {
   const result = new DetachedValue(TypeCode.Set, sets[0].value.limits);
   const union = new MemberSet(result);
   for (const set of sets) {
+    if (!mayTake(client, set.value.sizeBytes + (set.value.large === null ? set.size * ELEMENT_OVERHEAD_BYTES : 0))) {
+      result.free();
+      return null;
+    }
     const areNew = union.size === 0;
     for (let position = 0, { size } = set; position < size; position++)
       union.addMemberOf(set, position, areNew);
@@ -124,6 +131,18 @@ function copyMembers(source: MemberSet, positions: readonly number[], keepsOrder
   if (keepsOrder) set.expect(0, false);
   for (const position of positions) set.addMemberOf(source, position, true);
   return result;
+}
+
+/** The members are measured only if a copy of the whole set would not fit. */
+function mayCopy(client: Client, source: MemberSet, positions: readonly number[]): boolean {
+  const { sizeBytes } = source.value;
+  if (client.server.memory.process.take(sizeBytes)) return true;
+  let bytes = positions.length * ELEMENT_OVERHEAD_BYTES;
+  for (const position of positions) {
+    source.seek(position);
+    bytes += source.end - source.start;
+  }
+  return mayTake(client, bytes);
 }
 
 function areIntegers(set: MemberSet, positions: readonly number[]): boolean {
@@ -144,14 +163,16 @@ function sinter(client: Client, request: Request): void {
 function sunion(client: Client, request: Request): void {
   const sets = readSets(client, request, 1);
   if (sets === null) return;
-  const result = unite(sets);
+  const result = unite(client, sets);
+  if (result === null) return;
   writeSet(client, new MemberSet(result));
   result.free();
 }
 
 function sdiff(client: Client, request: Request): void {
   const sets = readSets(client, request, 1);
-  if (sets !== null) writeMembersAt(client, sets[0], subtract(sets));
+  const positions = sets && subtract(client, sets);
+  if (sets !== null && positions !== null) writeMembersAt(client, sets[0], positions);
 }
 
 function sintercard(client: Client, request: Request): void {
@@ -173,6 +194,7 @@ function sinterstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
   if (sets === null) return;
   const positions = intersect(sets);
+  if (!mayCopy(client, sets[0], positions)) return;
   storeResult(
     client,
     request,
@@ -184,10 +206,13 @@ function sinterstore(client: Client, request: Request): void {
 
 function sunionstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
-  if (sets !== null) storeResult(client, request, 1, unite(sets), SUNIONSTORE);
+  const result = sets && unite(client, sets);
+  if (result !== null) storeResult(client, request, 1, result, SUNIONSTORE);
 }
 
 function sdiffstore(client: Client, request: Request): void {
   const sets = readSets(client, request, 2);
-  if (sets !== null) storeResult(client, request, 1, copyMembers(sets[0], subtract(sets), false), SDIFFSTORE);
+  const positions = sets && subtract(client, sets);
+  if (sets !== null && positions !== null && mayCopy(client, sets[0], positions))
+    storeResult(client, request, 1, copyMembers(sets[0], positions, false), SDIFFSTORE);
 }

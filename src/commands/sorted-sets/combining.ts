@@ -17,14 +17,16 @@ type Aggregate = (typeof AGGREGATES)[number];
 export interface Combination {
   readonly operands: Operand[];
   readonly hashSeed: HashSeed;
+  /** Returns false after an error reply if a list of so many members does not fit in memory. */
+  readonly mayList: (count: number) => boolean;
   aggregate: Aggregate;
   withScores: boolean;
   /** The greatest number of common members to count; 0 for no limit. */
   limit: number;
 }
 
-/** Adds the members of the result to an empty list. */
-export type Operation = (combination: Combination, result: ScoredList) => unknown;
+/** Adds the members of the result to an empty list. Returns false after an error reply. */
+export type Operation = (combination: Combination, result: ScoredList) => boolean;
 
 /** A sorted set or a set, with the weight of its scores. */
 class Operand {
@@ -78,18 +80,26 @@ export function operandAt(client: Client, request: Request, index: number): Oper
   return set === null ? null : new Operand(set);
 }
 
-export function unite({ operands, aggregate, hashSeed }: Combination, result: ScoredList): void {
+export function unite({ operands, aggregate, hashSeed, mayList }: Combination, result: ScoredList): boolean {
   for (const operand of bySize(operands)) {
+    if (!mayList(result.size + operand.size)) return false;
     while (operand.next()) {
       const score = orZero(operand.weighted(aggregate));
       const item = result.findOrAdd(operand, score, hashSeed);
       if (item !== -1) result.scores[item] = combine(aggregate, result.scores[item], score);
     }
   }
+  return true;
+}
+
+export function intersect(combination: Combination, result: ScoredList): boolean {
+  if (!combination.mayList(bySize(combination.operands)[0].size)) return false;
+  findCommon(combination, result);
+  return true;
 }
 
 /** Returns the number of common members. */
-export function intersect({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
+export function findCommon({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
   const smallest = bySize(operands)[0];
   let count = 0;
   while (smallest.next()) {
@@ -105,22 +115,24 @@ export function intersect({ operands, aggregate, limit }: Combination, result: S
 }
 
 /** Looks for each member in each other operand, or in their union if building it takes less time. */
-export function subtract({ operands, hashSeed }: Combination, result: ScoredList): void {
+export function subtract(combination: Combination, result: ScoredList): boolean {
+  const { operands, hashSeed, mayList } = combination;
   const first = operands[0];
+  if (!mayList(first.size)) return false;
   let otherMembers = 0;
   for (let i = 1; i < operands.length; i++) otherMembers += operands[i].size;
   const usesUnion = 2 * (first.size + otherMembers) < first.size * (operands.length - 1);
-  if (usesUnion)
-    unite(
-      { operands: operands.slice(1), aggregate: 'sum', withScores: false, limit: 0, hashSeed },
-      auxiliary.clear(),
-    );
+  if (usesUnion && !unite({ ...combination, operands: operands.slice(1) }, auxiliary.clear())) {
+    auxiliary.clear();
+    return false;
+  }
   while (first.next()) {
     let isKept = !usesUnion || auxiliary.findOrAdd(first, 0, hashSeed) === -1;
     for (let i = 1; !usesUnion && isKept && i < operands.length; i++) isKept = !operands[i].find(first);
     if (isKept) result.add(first.bytes, first.start, first.end, first.score, first.isSet);
   }
   auxiliary.clear();
+  return true;
 }
 
 /** Sorts the operands by size, as Redis does, because the sum of doubles depends on the order. */

@@ -6,9 +6,11 @@ import { keyAt, keysCountedAt, type CommandHandler } from '../../server/dispatch
 import { doubleAt, integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
+import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
 import { storeResult } from '../storing.js';
 import {
   AGGREGATES,
+  findCommon,
   intersect,
   operandAt,
   subtract,
@@ -66,7 +68,7 @@ function replying(operation: Operation): CommandHandler {
   return (client, request) => {
     const combination = readCombination(client, request, 'reply', operation !== subtract);
     if (combination === null) return;
-    operation(combination, collected.clear());
+    if (!operation(combination, collected.clear())) return void collected.clear();
     const { reply } = client;
     writeRange(reply, collected.sort(), 0, collected.size, false, layoutFor(reply, combination.withScores));
     collected.clear();
@@ -78,16 +80,16 @@ function storing(operation: Operation, name: string): CommandHandler {
   return (client, request) => {
     const combination = readCombination(client, request, 'store', operation !== subtract);
     if (combination === null) return;
-    operation(combination, collected.clear());
+    if (!operation(combination, collected.clear())) return void collected.clear();
     const result = collect(client, collected.sort(), 0, collected.size, collected.longestBytes);
     collected.clear();
-    storeResult(client, request, 1, result, event, 1, combination.aggregate === 'count');
+    if (result !== null) storeResult(client, request, 1, result, event, 1, combination.aggregate === 'count');
   };
 }
 
 function zintercard(client: Client, request: Request): void {
   const combination = readCombination(client, request, 'count', false);
-  if (combination !== null) client.reply.integer(intersect(combination, null));
+  if (combination !== null) client.reply.integer(findCommon(combination, null));
 }
 
 /** Reads `numkeys key ...` and the options; null after an error. */
@@ -100,7 +102,8 @@ function readCombination(client: Client, request: Request, use: Use, mayWeigh: b
     return refuse(`ERR at least 1 input key is needed for '${client.command?.fullName ?? ''}' command`);
   if (keyCount > request.count - i) return refuse(SYNTAX_ERROR);
   const { hashSeed } = client.server.keyspace.limits;
-  const combination: Combination = { operands: [], aggregate: 'sum', withScores: false, limit: 0, hashSeed };
+  const mayList = (count: number): boolean => mayTake(client, count * ELEMENT_OVERHEAD_BYTES);
+  const combination: Combination = { operands: [], aggregate: 'sum', withScores: false, limit: 0, hashSeed, mayList };
   while (combination.operands.length < keyCount) {
     const operand = operandAt(client, request, i++);
     if (operand === null) return null;

@@ -132,7 +132,8 @@ function zrangestore(client: Client, request: Request): void {
   const set = query.read(client, request, 3, null, false) ? readAs(client, request, 2, SORTED_SET) : null;
   if (set === null) return;
   const { rank, count } = query.locate(set, request);
-  storeResult(client, request, 1, collect(client, set, rank, count), ZRANGESTORE);
+  const result = collect(client, set, rank, count);
+  if (result !== null) storeResult(client, request, 1, result, ZRANGESTORE);
 }
 
 function counting(kind: RangeKind): CommandHandler {

@@ -3,6 +3,10 @@ import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../../server/clients/client.js';
 import { SortedSet, type Ranked } from '../../value-types/sorted-set/sorted-set.js';
+import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
+
+/** A member of a large sorted set is in a dictionary and in a tree. */
+const SORTED_ELEMENT_BYTES = 1.5 * ELEMENT_OVERHEAD_BYTES;
 
 /** Members alone, members and scores in turn, or an array for each member with its score. */
 export type Layout = 'members' | 'flat' | 'pairs';
@@ -32,15 +36,21 @@ export function writeMember(reply: ReplySink, source: Ranked, rank: number, layo
   if (layout !== 'members') reply.double(source.score);
 }
 
-/** A new sorted set; see {@link SortedSet.fill}. */
+/** A new sorted set; see {@link SortedSet.fill}. Null after an error. */
 export function collect(
-  { server }: Client,
+  client: Client,
   source: Ranked,
   rank: number,
   count: number,
   longestBytes = 0,
-): Value {
-  const set = new SortedSet(new DetachedValue(TypeCode.SortedSet, server.keyspace.limits));
+): Value | null {
+  let bytes = count * SORTED_ELEMENT_BYTES;
+  for (let i = 0; i < count; i++) {
+    source.seek(rank + i);
+    bytes += source.end - source.start;
+  }
+  if (!mayTake(client, bytes)) return null;
+  const set = new SortedSet(new DetachedValue(TypeCode.SortedSet, client.server.keyspace.limits));
   set.fill(source, rank, count, longestBytes);
   return set.value;
 }

@@ -7,7 +7,8 @@ import { setRange, StringVariant } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
-import { writeAs } from '../lookups.js';
+import { asType } from '../lookups.js';
+import { mayGrow } from '../memory-room.js';
 import { mayHaveLength } from '../value-length.js';
 
 const APPEND = keyEvent('String', 'append');
@@ -29,8 +30,9 @@ export const changeCommands = [
 
 function append(client: Client, request: Request): void {
   const entry = client.database.at(request, 1);
-  if (writeAs(client, entry, STRING) === null || !mayHaveLength(client, entry.length + request.lengthOf(2)))
-    return;
+  if (asType(client, entry.forWrite(), STRING) === null) return;
+  const length = entry.length + request.lengthOf(2);
+  if (!mayHaveLength(client, length) || !mayGrow(client, entry, length)) return;
   const { exists } = entry;
   setRange(entry, entry.length, request.buffer, request.startOf(2), request.lengthOf(2));
   if (!exists) entry.setVariant(StringVariant.AsGiven);
@@ -43,10 +45,10 @@ function setrange(client: Client, request: Request): void {
   if (Number.isNaN(offset)) return;
   if (offset < 0) return client.reply.error('ERR offset is out of range');
   const entry = client.database.at(request, 1);
-  if (writeAs(client, entry, STRING) === null) return;
+  if (asType(client, entry.forWrite(), STRING) === null) return;
   const length = request.lengthOf(3);
   if (length > 0) {
-    if (!mayHaveLength(client, offset + length)) return;
+    if (!mayHaveLength(client, offset + length) || !mayGrow(client, entry, offset + length)) return;
     setRange(entry, offset, request.buffer, request.startOf(3), length);
     entry.changed(SETRANGE);
   }

@@ -11,6 +11,7 @@ import { textOf } from '../../value-types/string/string.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
+import { mayTake } from '../memory-room.js';
 
 export const lcsCommand = commandsWith({
   group: 'string',
@@ -61,6 +62,8 @@ function lcs(client: Client, request: Request): void {
   const cells = (first.length + 1) * (second.length + 1);
   if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
     return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+  // The table, a carry for each byte, and the text of the first string.
+  if (!mayTake(client, first.length * (4 * Math.ceil(second.length / 32) + 2))) return;
   const matches = matchesFromEnd(makeTable(first, second), first, second);
   const length = matches.reduce((sum, { aStart, aEnd }) => sum + aEnd - aStart + 1, 0);
   if (options.lengthOnly) return reply.integer(length);

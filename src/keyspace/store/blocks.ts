@@ -36,6 +36,8 @@ export const blockCounts = {
   round: 0,
   /** The bytes of freed blocks that only the garbage collector can give back. */
   garbageBytes: 0,
+  /** The bytes of all blocks that were ever made. */
+  allocatedBytes: 0,
 };
 
 /** The system has refused a block. A collection that asked for it may have stopped between two steps of a change. */
@@ -58,6 +60,7 @@ export function allocateBlock(leastBytes: number): Buffer {
 }
 
 function newBlock(sizeBytes: number, source: Regions | null): Buffer {
+  blockCounts.allocatedBytes += sizeBytes;
   try {
     return source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
   } catch (cause) {

@@ -35,8 +35,7 @@ export class LongBytes extends LargeValue {
   resize(length: number, keptBytes: number): void {
     const old = this.block;
     const roomBytes = old.length;
-    const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length * 1.25) + 512;
-    if (length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues())) {
+    if (this.keepsBlock(length, keptBytes)) {
       this.length = length;
       return;
     }
@@ -49,6 +48,13 @@ export class LongBytes extends LargeValue {
     this.free();
     this.block = block;
     this.length = length;
+  }
+
+  /** Whether {@link resize} needs no new block. */
+  keepsBlock(length: number, keptBytes: number): boolean {
+    const roomBytes = this.block.length;
+    const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length * 1.25) + 512;
+    return length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues());
   }
 
   copy(): LongBytes {

@@ -13,7 +13,7 @@ import {
   versionFor,
   type Dialect,
 } from '../../rdb/dialect.js';
-import { MalformedPart } from '../../rdb/errors.js';
+import { MalformedPart, NoRoomToExpand } from '../../rdb/errors.js';
 import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import type { BackLengthForm } from '../../rdb/listpack-size.js';
@@ -29,8 +29,9 @@ import { writeFunction } from './writer.js';
  * - `footer`: the version or the checksum is wrong. RESTORE replies "DUMP payload version or checksum are wrong".
  * - `format`: the value cannot be decoded, or is an empty collection. RESTORE replies "Bad data format".
  * - `unsupported`: this server cannot hold the value. RESTORE adds the reason to that reply.
+ * - `memory`: the expanded value does not fit in the memory of the process.
  */
-export type DumpProblem = 'footer' | 'format' | 'unsupported';
+export type DumpProblem = 'footer' | 'format' | 'unsupported' | 'memory';
 
 export type DecodedDump<T> =
   | { readonly ok: true; readonly content: T }
@@ -128,11 +129,13 @@ export function decodeDumpPayload(
   payload: Buffer,
   limits: EncodingLimits,
   verifyChecksum: boolean,
+  mayExpand: RdbInput['mayExpand'] = null,
 ): DecodedDump<DetachedValue> {
   const { length } = payload;
   if (!isFooterRight(payload, length, verifyChecksum)) return WRONG_FOOTER;
   const input = new RdbInput();
   input.restart(payload, length - FOOTER_BYTES);
+  input.mayExpand = mayExpand;
   input.version = payload.readUInt16LE(length - FOOTER_BYTES);
   return decoding(() => {
     const { value, step } = beginSupportedLoad(input.valueType(), input, limits);
@@ -172,6 +175,7 @@ export function decoding<T>(decode: () => T | null): DecodedDump<T> {
       : { ok: true, content };
   } catch (problem) {
     if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
+    if (problem instanceof NoRoomToExpand) return { ok: false, problem: 'memory', reason: 'The value does not fit' };
     if (!(problem instanceof MalformedPart)) throw problem;
     return problem.code === 'corrupt'
       ? badFormat(problem.reason)

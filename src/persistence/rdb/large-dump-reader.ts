@@ -30,7 +30,10 @@ export class LargeDumpReader {
     private readonly payload: Buffer,
     private readonly limits: EncodingLimits,
     private readonly verifiesChecksum: boolean,
-  ) {}
+    mayExpand: RdbInput['mayExpand'] = null,
+  ) {
+    this.input.mayExpand = mayExpand;
+  }
 
   /** The result. Null until the whole payload has been read. */
   get outcome(): DecodedDump<DetachedValue> | null {

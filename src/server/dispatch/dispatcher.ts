@@ -33,6 +33,9 @@ const ALLOWED_IN_PUBSUB = new Set([
   'reset',
 ]);
 
+/** The memory that a command may leave on the heap beyond its arguments, for example as a consumer of a stream. */
+const COMMAND_BYTES = 128;
+
 export class Dispatcher {
   /** Nesting of executions: EXEC and scripts run commands inside a command. */
   private depth = 0;
@@ -170,10 +173,12 @@ export class Dispatcher {
    */
   execute(client: Client, command: Command, request: Request): void {
     const { server } = this;
+    if (this.depth > 0 && this.refusesInUnit(client, command)) return;
     this.timing.begin(command);
     const { errorCount: errorsBefore, pendingBytes: bytesBefore } = client.reply;
     this.call(client, command, request);
     const replyBytes = client.reply.pendingBytes - bytesBefore;
+    server.memory.process.note(request.end - request.start + replyBytes + COMMAND_BYTES);
     if (replyBytes > server.largeReplyBytes || request.end - request.start > server.largeRequestBytes) {
       this.recordLarge(client, command, request, replyBytes);
     }
@@ -189,6 +194,14 @@ export class Dispatcher {
       server.monitorFeed(client, client.withoutSecrets(request));
     }
     client.secretArguments = null;
+  }
+
+  private refusesInUnit(client: Client, command: Command): boolean {
+    const refusal = this.server.memory.refusalInUnit(client, command);
+    if (refusal === null) return false;
+    this.reject(client, command, refusal);
+    this.accountedErrors = client.reply.errorCount;
+    return true;
   }
 
   /** Records a command for COMMANDLOG. The commands of scripts and of files do not pass the network. */

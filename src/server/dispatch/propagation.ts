@@ -68,6 +68,10 @@ export class Propagation {
     return this.count;
   }
 
+  get sizeBytes(): number {
+    return this.writer.length;
+  }
+
   /** True if no command was added since the last unit ended. */
   get isEmpty(): boolean {
     return this.count === 0;

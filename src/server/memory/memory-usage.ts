@@ -9,7 +9,7 @@ import type { Command } from '../dispatch/command.js';
 import { Eviction } from './eviction.js';
 import { GateRank, type Gate } from '../dispatch/gates.js';
 import type { Server } from '../server.js';
-import { ProcessMemory } from './process-memory.js';
+import { DOES_NOT_FIT, ProcessMemory } from './process-memory.js';
 
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 export const PROCESS_IS_FULL = 'OOM command not allowed when the process is near its memory limit.';
@@ -17,6 +17,10 @@ export const PROCESS_IS_FULL = 'OOM command not allowed when the process is near
 const ALWAYS_ALLOWED_IN_MULTI = new Set(['exec', 'discard', 'multi', 'quit', 'reset']);
 /** The counted memory of an empty server, about that of Redis. */
 const STARTUP_BYTES = 1024 * 1024;
+/** The writes of a unit are copied as its buffer grows, and again for the replicas and for the log. */
+const COPIES_OF_UNIT = 3;
+/** Deletions may add so much to a unit, however short memory is. */
+const SMALL_UNIT_BYTES = 1024 * 1024;
 /** Pause between two rounds of an eviction that needs several. */
 const EVICTION_PAUSE_MS = 1;
 
@@ -95,6 +99,19 @@ export class MemoryUsage implements Gate {
           : !ALWAYS_ALLOWED_IN_MULTI.has(command.name)));
     if (!isRefused) return null;
     return hasRoom ? PROCESS_IS_FULL : OUT_OF_MEMORY;
+  }
+
+  /**
+   * The error for a command inside a transaction or a script, which the gates have admitted as a whole. Stopping it half-way is
+   * better than the end of the process.
+   */
+  refusalInUnit(client: Client, command: Command): string | null {
+    if (client.isTrusted || !(command.isWrite || command.mayReplicate)) return null;
+    // The commands of a script are checked one by one.
+    if (!command.isWrite && command.spec.group === 'scripting') return null;
+    const unitBytes = this.server.propagation.sizeBytes;
+    if (command.isWrite && !command.deniedWhenOutOfMemory && unitBytes <= SMALL_UNIT_BYTES) return null;
+    return this.process.hasRoom(unitBytes * COPIES_OF_UNIT) ? null : DOES_NOT_FIT;
   }
 
   private isWithinLimit(): boolean {

@@ -2,13 +2,24 @@
  * Compares the memory of the whole process with the size at which it dies: the limit of its container or machine, or that of
  * V8's heap. This holds with and without `maxmemory`.
  */
+import { blockCounts } from '../../keyspace/store/blocks.js';
 import type { Logger } from '../../log/logger.js';
 import type { MemoryReadings } from '../../platform/platform.js';
+
+export const DOES_NOT_FIT = 'OOM command not allowed because it would exceed the memory limit of the process.';
 
 const MEGABYTE = 1024 * 1024;
 /** Writes are refused above these shares of the limits. The rest is for replies, snapshots and the garbage collector. */
 const RESIDENT_SHARE = 0.85;
 const HEAP_SHARE = 0.92;
+/** A command, transaction or script that has begun may go on up to this share, so that few stop half-way. */
+const FINAL_RESIDENT_SHARE = (1 + RESIDENT_SHARE) / 2;
+const FINAL_HEAP_SHARE = (1 + HEAP_SHARE) / 2;
+/** The system's figures are read again when this share of the free memory may have been used, but not for less than these bytes. */
+const READING_SHARE = 1 / 4;
+const LEAST_READING_BYTES = 256 * 1024;
+/** A collection is worth its time when this share of the limit may have become garbage. */
+const GARBAGE_SHARE = 1 / 8;
 /** With more free memory than this, the writes of a second cannot use it up. */
 const FAR_BYTES = 2048 * MEGABYTE;
 /** The periodic checks between two readings while the limit is far, and between two collections while it is reached. */
@@ -28,6 +39,14 @@ export class ProcessMemory {
   private freeBytes = Infinity;
   /** The server's own count at the last reading. */
   private countedBytes = 0;
+  /** The room up to the final shares at the last reading: that of the process, and that of the heap. */
+  private residentRoomBytes = Infinity;
+  private heapRoomBytes = Infinity;
+  /** The bytes that commands have noted since the start, and {@link takenBytes} at the last reading and collection. */
+  private notedBytes = 0;
+  private takenAtReading = 0;
+  private takenAtCollection = 0;
+  private nextReadingAt = 0;
   private checksSinceReading = 0;
   private checksSinceCollection = CHECKS_PER_SECOND;
 
@@ -35,7 +54,7 @@ export class ProcessMemory {
     private readonly readings: MemoryReadings,
     private readonly log: Logger,
   ) {
-    this.freeBytes = this.readFreeBytes();
+    this.measure();
   }
 
   /** Whether commands must call {@link noteCount}, because they could use the memory up between two checks. */
@@ -51,7 +70,7 @@ export class ProcessMemory {
 
   /** The unsent replies of a client at which its command is stopped. */
   get replyLimitBytes(): number {
-    return Math.max(this.freeBytes, 0) + (this.limitBytes * (1 - RESIDENT_SHARE)) / 2;
+    return Math.max(this.freeBytes, 0) + this.limitBytes * (FINAL_RESIDENT_SHARE - RESIDENT_SHARE);
   }
 
   /** The periodic check. @param countedBytes the server's own count of its memory */
@@ -65,6 +84,27 @@ export class ProcessMemory {
     if (!this.isFull && countedBytes - this.countedBytes > this.freeBytes / 4) this.read(countedBytes);
   }
 
+  /** Counts bytes that a command may have taken. A script or a long pipeline leaves no time for the periodic check. */
+  note(bytes: number): void {
+    this.notedBytes += bytes;
+    if (this.takenBytes > this.nextReadingAt) this.read(this.countedBytes);
+  }
+
+  /** Counts bytes that a command is about to take. Returns false if there is no room for them. */
+  take(bytes: number): boolean {
+    if (bytes > 0 && !this.hasRoom(bytes)) return false;
+    this.notedBytes += bytes;
+    return true;
+  }
+
+  /** Whether the process stays within the final shares of its limits with so many more bytes outside of the heap. */
+  hasRoom(bytes: number): boolean {
+    if (this.takenBytes <= this.nextReadingAt && this.seemsToFit(bytes)) return true;
+    this.read(this.countedBytes);
+    if (!this.seemsToFit(bytes) && this.mayCollect) this.collect();
+    return this.seemsToFit(bytes);
+  }
+
   /** Warns if the process could reach its limit before keys are evicted. */
   checkMaxmemory(maxmemory: number): void {
     const limitBytes = this.readings.limitBytes();
@@ -76,16 +116,28 @@ export class ProcessMemory {
     );
   }
 
+  /** An estimate of all memory that was ever taken. It only grows, because the system's figure falls late. */
+  private get takenBytes(): number {
+    return this.notedBytes + blockCounts.allocatedBytes;
+  }
+
+  private get mayCollect(): boolean {
+    return (
+      this.checksSinceCollection >= CHECKS_PER_SECOND ||
+      this.takenBytes - this.takenAtCollection > this.limitBytes * GARBAGE_SHARE
+    );
+  }
+
+  private seemsToFit(bytes: number): boolean {
+    return this.heapRoomBytes > 0 && bytes + this.takenBytes - this.takenAtReading <= this.residentRoomBytes;
+  }
+
   private read(countedBytes: number): void {
     this.countedBytes = countedBytes;
     this.checksSinceReading = 0;
-    this.freeBytes = this.readFreeBytes();
+    this.measure();
     // V8 does not know the limit, so garbage may be the reason.
-    if (this.freeBytes <= 0 && this.checksSinceCollection >= CHECKS_PER_SECOND) {
-      this.checksSinceCollection = 0;
-      this.readings.collectGarbage();
-      this.freeBytes = this.readFreeBytes();
-    }
+    if (this.freeBytes <= 0 && this.checksSinceCollection >= CHECKS_PER_SECOND) this.collect();
     const wasFull = this.isFull;
     this.isFull = this.freeBytes <= 0;
     if (this.isFull && !wasFull && this.checksSinceCollection === 0) {
@@ -95,14 +147,23 @@ export class ProcessMemory {
     }
   }
 
-  private readFreeBytes(): number {
+  private collect(): void {
+    this.checksSinceCollection = 0;
+    this.takenAtCollection = this.takenBytes;
+    this.readings.collectGarbage();
+    this.measure();
+  }
+
+  private measure(): void {
     const { readings } = this;
     const [systemBytes, heapBytes] = [readings.limitBytes(), readings.heapLimitBytes()];
+    const [residentBytes, heapUsedBytes] = [readings.residentBytes(), readings.heapUsedBytes()];
     this.limitBytes = Math.min(systemBytes, heapBytes);
-    return Math.min(
-      systemBytes * RESIDENT_SHARE - readings.residentBytes(),
-      heapBytes * HEAP_SHARE - readings.heapUsedBytes(),
-    );
+    this.freeBytes = Math.min(systemBytes * RESIDENT_SHARE - residentBytes, heapBytes * HEAP_SHARE - heapUsedBytes);
+    this.residentRoomBytes = systemBytes * FINAL_RESIDENT_SHARE - residentBytes;
+    this.heapRoomBytes = heapBytes * FINAL_HEAP_SHARE - heapUsedBytes;
+    this.takenAtReading = this.takenBytes;
+    this.nextReadingAt = this.takenBytes + Math.max(LEAST_READING_BYTES, this.freeBytes * READING_SHARE);
   }
 }
 

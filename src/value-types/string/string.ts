@@ -48,18 +48,22 @@ export function setInteger(value: Value, integer: number): void {
 
 /** Prepares a change in place: pads the string with zeros up to a length. */
 export function padTo(value: Value, length: number): void {
-  const oldLength = value.length;
-  if (length <= oldLength && (value.variant as StringVariant) === StringVariant.Raw) return;
-  value.variant = StringVariant.Raw;
-  value.resize(Math.max(length, oldLength), oldLength);
-  const { bytes, start } = value;
-  if (length - oldLength > 16) bytes.fill(0, start + oldLength, start + length);
-  else for (let i = oldLength; i < length; i++) bytes[start + i] = 0;
+  if (length > value.length || (value.variant as StringVariant) !== StringVariant.Raw) grow(value, length, length);
 }
 
 /** Overwrites a part of the string, which grows as needed. */
 export function setRange(value: Value, at: number, source: Buffer, start: number, length: number): void {
-  padTo(value, at);
-  if (at + length > value.length) value.resize(at + length, value.length);
+  if (at + length > value.length) grow(value, at + length, at);
+  else padTo(value, at);
   copyBytes(source, start, value.bytes, value.start + at, length);
+}
+
+/** The new bytes before `zerosEnd` are zeros. The caller writes the others. */
+function grow(value: Value, length: number, zerosEnd: number): void {
+  const oldLength = value.length;
+  value.variant = StringVariant.Raw;
+  value.resize(Math.max(length, oldLength), oldLength);
+  const { bytes, start } = value;
+  if (zerosEnd - oldLength > 16) bytes.fill(0, start + oldLength, start + zerosEnd);
+  else for (let i = oldLength; i < zerosEnd; i++) bytes[start + i] = 0;
 }

@@ -1,11 +1,17 @@
 /** The server stays within the memory limit of its container, with and without `maxmemory`. */
 import { beforeEach, expect, test } from 'vitest';
+import { blockCounts } from '../../../src/keyspace/store/blocks.js';
+import { Persistence } from '../../../src/persistence/persistence.js';
+import { withFooter } from '../../../src/persistence/rdb/dump-payload.js';
+import { ValueTypeCode } from '../../../src/rdb/format.js';
+import { RdbOutput } from '../../../src/rdb/output.js';
 import { Scripting } from '../../../src/scripting/scripting.js';
 import { errorReply } from '../../support/resp.js';
 import { TestServer, type TestClient } from '../../support/test-server.js';
 
 const MB = 1024 * 1024;
 const FULL = errorReply('OOM command not allowed when the process is near its memory limit.');
+const DOES_NOT_FIT = errorReply('OOM command not allowed because it would exceed the memory limit of the process.');
 const TOO_LARGE = errorReply("OOM the reply does not fit in the server's memory");
 
 let server: TestServer;
@@ -20,6 +26,7 @@ function limit(containerMegabytes: number, residentMegabytes: number): void {
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
   new Scripting(server.server);
+  new Persistence(server.server);
   client = server.connect();
 });
 
@@ -46,6 +53,94 @@ test('a burst of writes is stopped between two periodic checks', () => {
     server.memoryFigures.residentBytes += MB;
   }
   expect(written).toBe(18);
+});
+
+/** Leaves so many megabytes below the limit for writes, and 4.8 more for a command that has begun. The process grows with each new block. */
+function leave(megabytes: number): void {
+  const otherBytes = (64 * 0.85 - megabytes) * MB - blockCounts.allocatedBytes;
+  server.memoryFigures.containerBytes = 64 * MB;
+  Object.defineProperty(server.memoryFigures, 'residentBytes', { configurable: true, get: () => otherBytes + blockCounts.allocatedBytes });
+  server.advance(1100);
+}
+
+test('a short command whose result does not fit is refused, and changes nothing', () => {
+  client.call('config', 'set', 'busy-reply-threshold', 0);
+  const fill = `for i = 1, 100 do
+    local member = i .. ('x'):rep(80000)
+    redis.call('sadd', 'set', member) redis.call('geoadd', 'zset', 0, 0, member) redis.call('rpush', 'ids', 1)
+  end
+  redis.call('setrange', 'string', 8000000, 'x') redis.call('set', 'weight:1', ('x'):rep(80000))`;
+  expect(client.call('eval', fill, 0)).toBeNull();
+  client.call('set', 'target', 'kept');
+  const compressed = new RdbOutput(true);
+  compressed.byte(ValueTypeCode.List);
+  compressed.lengthOf(150);
+  for (let i = 0; i < 150; i++) compressed.string('x'.repeat(60_000));
+  const payload = withFooter(compressed.take(), 10).latin1Slice();
+  server.connect().call('subscribe', 'news');
+  server.connect().call('psubscribe', '*');
+  leave(1);
+  const commands = [
+    'setrange target 8000000 x',
+    'setbit target 64000000 1',
+    'bitfield target set u8 64000000 1',
+    'setrange string 9000000 x',
+    'bitop not target string',
+    'copy string target replace',
+    'copy set target replace',
+    'sunionstore target set',
+    'sinterstore target set set',
+    'sdiffstore target set missing',
+    'sunion set missing',
+    'zunionstore target 1 zset',
+    'zinterstore target 2 zset set',
+    'zdiffstore target 1 zset',
+    'zrangestore target zset 0 -1',
+    'geosearchstore target zset fromlonlat 0 0 byradius 1 km',
+    'lcs string target',
+    'dump set',
+  ].map((line) => line.split(' '));
+  for (const command of [...commands, ['publish', 'news', 'x'.repeat(4 * MB)]]) {
+    expect([command[0], client.call(...command)]).toEqual([command[0], DOES_NOT_FIT]);
+  }
+  expect(client.call('setbit', 'string', 5, 1)).toBe(0);
+  expect(client.call('zrangestore', 'part', 'zset', 0, 2)).toBe(3);
+  // These two learn the size of their result while they build it.
+  for (const command of [['sort', 'ids', 'get', 'weight:*', 'store', 'target'], ['restore', 'target', '0', payload, 'replace']]) {
+    leave(1);
+    client.send(...command);
+    server.advance(10);
+    expect(client.replies()).toEqual([DOES_NOT_FIT]);
+  }
+  expect(client.call('get', 'target')).toBe('kept');
+});
+
+test.each([
+  "redis.call('copy', 'k', 'k' .. i)",
+  "redis.call('set', 'k' .. i, ARGV[1])",
+  // Only the stream for the replicas grows.
+  "redis.call('set', 'k', ARGV[1])",
+])('a script is stopped before %s passes the limit', (call) => {
+  const value = 'x'.repeat(100_000);
+  client.call('config', 'set', 'busy-reply-threshold', 0);
+  client.call('set', 'k', value);
+  leave(10);
+  const propagated = server.propagatedBy(() => {
+    expect(client.call('eval', `for i = 1, 600 do ${call} end`, 0, value)).toMatchObject({
+      text: expect.stringContaining(DOES_NOT_FIT.text),
+    });
+  });
+  expect(propagated.length).toBeGreaterThan(20);
+  expect(server.memoryFigures.residentBytes).toBeLessThan(60 * MB);
+});
+
+test('a transaction gets errors for the writes that do not fit, and may still delete', () => {
+  client.call('setrange', 'k', 2 * MB, 'x');
+  leave(1);
+  client.call('multi');
+  for (let i = 0; i < 4; i++) client.call('copy', 'k', `k${i}`);
+  client.call('del', 'k');
+  expect(client.call('exec')).toEqual([1, 1, DOES_NOT_FIT, DOES_NOT_FIT, 1]);
 });
 
 test('a maxmemory that does not fit gets a warning with one that does', () => {
