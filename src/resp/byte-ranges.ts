@@ -31,6 +31,11 @@ export function withView(bytes: Buffer): Buffer {
   return bytes;
 }
 
+/** Gives a buffer a view that throws, for the checks of freed memory. */
+export function revokeView(bytes: ViewedBuffer, throwing: DataView): void {
+  bytes[VIEW] = throwing;
+}
+
 /** A buffer for the hot path. Its content is undefined. */
 export function allocateBytes(sizeBytes: number): Buffer {
   return withView(Buffer.allocUnsafeSlow(sizeBytes));

@@ -35,6 +35,9 @@ afterAll(() => {
   file.meta.cpuSeconds = cpuSeconds() - secondsBefore;
 });
 
+const { storeChecks } = await import('../../src/keyspace/store/checks.js');
+storeChecks.areOn = true;
+
 /** The CPU time of this process and of its children that have ended; 0 without /proc. */
 function cpuSeconds(): number {
   if (!existsSync('/proc/self/stat')) return 0;

@@ -7,6 +7,7 @@
 import { isAllocationFailure } from '../../platform/is-error.js';
 import { allocateBytes } from '../../resp/byte-ranges.js';
 import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
+import { spoilFreed, spoilNew, storeChecks } from './checks.js';
 import type { Regions } from './regions.js';
 
 /** The heap memory of a block: its Buffer, its DataView and the note of its place. */
@@ -62,7 +63,9 @@ export function allocateBlock(leastBytes: number): Buffer {
 function newBlock(sizeBytes: number, source: Regions | null): Buffer {
   blockCounts.allocatedBytes += sizeBytes;
   try {
-    return source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+    const block = source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+    if (storeChecks.areOn) spoilNew(block);
+    return block;
   } catch (cause) {
     throw isAllocationFailure(cause)
       ? new BlockRefused(`allocation failed for ${sizeBytes} bytes`, { cause })
@@ -75,8 +78,9 @@ export function freeBlock(block: Buffer): void {
   const { length } = block;
   if (length === 0) return;
   if (isPostponing) return void postponedBlocks.push(block);
+  if (storeChecks.areOn) spoilFreed(block);
   if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
-  else if (length > LARGEST_KEPT_BYTES) regions?.free(block);
+  else if (length > LARGEST_KEPT_BYTES || storeChecks.areOn) regions?.free(block);
   else if (regions?.isLeaving(block) === true) regions.free(block);
   else {
     if (keptBytes + length > MOST_KEPT_BYTES) dropKeptBlocks();
@@ -102,7 +106,7 @@ export function freePostponedBlocks(count: number): boolean {
 /** As {@link freeBlock}, for a block that a frozen value may still read. */
 export function freeSharedBlock(block: Buffer): void {
   if (frozenValues === 0) freeBlock(block);
-  else if (regions !== null) sharedBlocks.push(block);
+  else if (regions !== null || storeChecks.areOn) sharedBlocks.push(block);
 }
 
 export function hasFrozenValues(): boolean {

@@ -8,6 +8,8 @@ import type { Randomness } from '../../platform/platform.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
 import { HAS_EXTENSION, type TypeCode } from '../value.js';
 import { blockCounts } from './blocks.js';
+import { CheckedRecords } from './checked-records.js';
+import { storeChecks } from './checks.js';
 import { ExpiringRecords } from './expiring-records.js';
 import { ExtendedKeys } from './extended-keys.js';
 import { HashIndex } from './hash-index.js';
@@ -34,7 +36,7 @@ export class KeyTable implements Prefetchable {
     private readonly hashSeed: HashSeed,
     hasSlots: boolean,
   ) {
-    this.records = new Records(hasSlots);
+    this.records = storeChecks.areOn ? new CheckedRecords(hasSlots) : new Records(hasSlots);
     this.expiring = new ExpiringRecords(this.records);
     this.slots = hasSlots ? new SlotLists(this.records) : null;
   }

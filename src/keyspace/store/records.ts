@@ -52,11 +52,10 @@ const timeMs = new Float64Array(1);
 const timeWords = new Int32Array(timeMs.buffer);
 
 export class Records {
-  readonly memory = new SlabMemory();
   private readonly expiryAt: number;
 
   /** @param hasSlots the records are linked by slot */
-  constructor(hasSlots: boolean) {
+  constructor(hasSlots: boolean, readonly memory = new SlabMemory()) {
     this.expiryAt = HEADER_BYTES + (hasSlots ? SLOT_LINK_BYTES : 0);
   }
 

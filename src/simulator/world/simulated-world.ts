@@ -8,6 +8,7 @@
 import type { Cluster } from '../../cluster/cluster.js';
 import { CommandLink } from '../../client/command-link.js';
 import type { Reply } from '../../client/reply.js';
+import { storeChecks } from '../../keyspace/store/checks.js';
 import type { DataService } from '../../launch/data-server.js';
 import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../platform/virtual/index.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
@@ -35,6 +36,7 @@ export class SimulatedWorld {
   private readonly operator: VirtualProcess;
 
   constructor(options: WorldOptions = {}) {
+    storeChecks.areOn = true;
     this.virtualWorld = new VirtualWorld({ seed: 1, syncLatency: 2, diskLatency: 0.1, ...options });
     this.virtualWorld.onExit = (process) => {
       const member = this.membersByName.get(process.name);
