@@ -9,12 +9,15 @@ import { Client } from '../server/clients/client.js';
 import { CommandFailure } from '../server/dispatch/command-failure.js';
 import type { Command } from '../server/dispatch/command.js';
 import { GateRank } from '../server/dispatch/gates.js';
+import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import type { Server } from '../server/server.js';
 import type { Heap } from './lua/heap.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
 import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
+
+const SHORT_REQUEST_BYTES = 64 * 1024;
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
 
@@ -81,6 +84,11 @@ export class ScriptClient {
    */
   call(run: ScriptRun, values: readonly LuaValue[], from: number, count: number): LuaValue {
     const { client, collector, server } = this;
+    if (!this.hasRoomFor(values, from, count)) {
+      server.statistics.countError(DOES_NOT_FIT);
+      collector.error(DOES_NOT_FIT);
+      return collector.takeValue();
+    }
     const request = this.encode(values, from, count);
     const command = server.commands.findCalled(request);
     const refusal = this.refusal(run, command, request);
@@ -123,6 +131,16 @@ export class ScriptClient {
       if (refused !== null) return refused;
     }
     return server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
+  }
+
+  /** A script can name one long string thousands of times. The buffer of the request doubles as it grows. */
+  private hasRoomFor(values: readonly LuaValue[], from: number, count: number): boolean {
+    let bytes = 0;
+    for (let i = from; i < from + count; i++) {
+      const value = values[i];
+      if (typeof value === 'string') bytes += value.length;
+    }
+    return bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted;
   }
 
   private encode(values: readonly LuaValue[], from: number, count: number): Request {

@@ -173,7 +173,7 @@ export class Dispatcher {
    */
   execute(client: Client, command: Command, request: Request): void {
     const { server } = this;
-    if (this.depth > 0 && this.refusesInUnit(client, command)) return;
+    if (this.depth > 0 && this.refusesInUnit(client, command, request)) return;
     this.timing.begin(command);
     const { errorCount: errorsBefore, pendingBytes: bytesBefore } = client.reply;
     this.call(client, command, request);
@@ -196,8 +196,8 @@ export class Dispatcher {
     client.secretArguments = null;
   }
 
-  private refusesInUnit(client: Client, command: Command): boolean {
-    const refusal = this.server.memory.refusalInUnit(client, command);
+  private refusesInUnit(client: Client, command: Command, request: Request): boolean {
+    const refusal = this.server.memory.refusalInUnit(client, command, request);
     if (refusal === null) return false;
     this.reject(client, command, refusal);
     this.accountedErrors = client.reply.errorCount;

@@ -4,6 +4,7 @@
  * `maxmemory` is compared with the server's own count of its dataset, buffers, scripts and backlog, because the system's figure
  * covers the whole process and falls only after garbage collection. process-memory.ts watches that figure.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import { Eviction } from './eviction.js';
@@ -105,13 +106,15 @@ export class MemoryUsage implements Gate {
    * The error for a command inside a transaction or a script, which the gates have admitted as a whole. Stopping it half-way is
    * better than the end of the process.
    */
-  refusalInUnit(client: Client, command: Command): string | null {
+  refusalInUnit(client: Client, command: Command, request: Request): string | null {
     if (client.isTrusted || !(command.isWrite || command.mayReplicate)) return null;
     // The commands of a script are checked one by one.
     if (!command.isWrite && command.spec.group === 'scripting') return null;
-    const unitBytes = this.server.propagation.sizeBytes;
+    const { propagation } = this.server;
+    const requestBytes = request.end - request.start;
+    const unitBytes = propagation.isActive ? propagation.sizeBytes + requestBytes : 0;
     if (command.isWrite && !command.deniedWhenOutOfMemory && unitBytes <= SMALL_UNIT_BYTES) return null;
-    return this.process.hasRoom(unitBytes * COPIES_OF_UNIT) ? null : DOES_NOT_FIT;
+    return this.process.hasRoom(requestBytes + unitBytes * COPIES_OF_UNIT) ? null : DOES_NOT_FIT;
   }
 
   private isWithinLimit(): boolean {

@@ -110,7 +110,7 @@ test('a short command whose result does not fit is refused, and changes nothing'
     leave(1);
     client.send(...command);
     server.advance(10);
-    expect(client.replies()).toEqual([DOES_NOT_FIT]);
+    expect(client.replies()).toMatchObject([{ text: expect.stringMatching(/^OOM .* memory limit/) as string }]);
   }
   expect(client.call('get', 'target')).toBe('kept');
 });
@@ -132,6 +132,12 @@ test.each([
   });
   expect(propagated.length).toBeGreaterThan(20);
   expect(server.memoryFigures.residentBytes).toBeLessThan(60 * MB);
+});
+
+test('a script cannot make a request that does not fit by repeating a string', () => {
+  leave(10);
+  const source = "local t, s = {}, ('x'):rep(100000) for i = 1, 500 do t[i] = s end return redis.pcall('exists', unpack(t))";
+  expect(client.call('eval', source, 0)).toEqual(DOES_NOT_FIT);
 });
 
 test('a transaction gets errors for the writes that do not fit, and may still delete', () => {
