@@ -44,7 +44,11 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause } = client.server;
   const messageBytes = request.lengthOf(2);
   // Each subscriber gets a copy. Short messages always pass, because those of sentinels must.
-  if (messageBytes > SHORT_MESSAGE_BYTES && !mayTake(client, messageBytes * pubsub.countReceivers(request.text(1), isSharded))) return;
+  if (
+    messageBytes > SHORT_MESSAGE_BYTES &&
+    !mayTake(client, messageBytes * pubsub.countReceivers(request.text(1), isSharded))
+  )
+    return;
   pubsub.publishedCount++;
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');

@@ -96,7 +96,8 @@ function dump(
   };
   if (needsSteps(entry)) {
     // The payload is copied into the reply. A shared encoder would keep its buffer.
-    if (mayTake(client, 2 * entry.sizeBytes)) client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
+    if (mayTake(client, 2 * entry.sizeBytes))
+      client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
     return;
   }
   const name = `${options.version} ${options.backLengths} ${options.compression}`;
@@ -127,7 +128,8 @@ function restore(
   if (timeToLive < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
   const payload = request.buffer.subarray(request.startOf(3), request.endOf(3));
   const decoded =
-    largePayloads.take(request) ?? decodeDumpPayload(payload, keyspace.limits, persistence.verifiesChecksums, expansionCheckOf(client));
+    largePayloads.take(request) ??
+    decodeDumpPayload(payload, keyspace.limits, persistence.verifiesChecksums, expansionCheckOf(client));
   if (!decoded.ok) {
     if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');

@@ -140,7 +140,9 @@ export class ScriptClient {
       const value = values[i];
       if (typeof value === 'string') bytes += value.length;
     }
-    return bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted;
+    return (
+      bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted
+    );
   }
 
   private encode(values: readonly LuaValue[], from: number, count: number): Request {

@@ -117,7 +117,8 @@ export class PubSub {
   countReceivers(channel: string, isSharded: boolean): number {
     if (isSharded) return this.shardChannels.get(channel)?.size ?? 0;
     let receivers = this.countSubscribers(channel);
-    for (const [pattern, clients] of this.patterns) if (matchesGlob(pattern, channel)) receivers += clients.size;
+    for (const [pattern, clients] of this.patterns)
+      if (matchesGlob(pattern, channel)) receivers += clients.size;
     return receivers;
   }
 

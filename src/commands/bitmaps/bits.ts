@@ -52,7 +52,8 @@ function setbit(client: Client, request: Request): void {
   const bit = request.safeInteger(3);
   if (bit !== 0 && bit !== 1) return client.reply.error('ERR bit is not an integer or out of range');
   const entry = client.database.at(request, 1);
-  if (asType(client, entry.forWrite(), STRING) === null || !mayGrow(client, entry, byteOf(offset) + 1)) return;
+  if (asType(client, entry.forWrite(), STRING) === null || !mayGrow(client, entry, byteOf(offset) + 1))
+    return;
   const grows = byteOf(offset) >= entry.length;
   const before = readBits(entry, offset, 1);
   padTo(entry, byteOf(offset) + 1);

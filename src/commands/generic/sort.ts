@@ -141,7 +141,8 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   const count = isRange ? countOf(size, options) : size;
   const isReversed = isRange && options.direction === -1;
   const first = !isRange ? 0 : isReversed ? size - options.offset - count : options.offset;
-  if (!mayTake(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1))) return false;
+  if (!mayTake(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1)))
+    return false;
   if (isRange) options.offset = 0;
   collected.clear();
   if (type === TypeCode.SortedSet) {

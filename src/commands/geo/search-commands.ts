@@ -128,7 +128,8 @@ function searching(form: SearchForm): CommandHandler {
     if (storeIndex === 0) writeFound(client.reply, query, hashes);
     else {
       const result = resultOf(client, query, hashes);
-      if (result !== null) storeResult(client, request, storeIndex, result, event, found.size, query.shape === 'polygon');
+      if (result !== null)
+        storeResult(client, request, storeIndex, result, event, found.size, query.shape === 'polygon');
     }
     found.clear();
   };

@@ -113,7 +113,12 @@ function unite(client: Client, sets: readonly MemberSet[]): DetachedValue | null
   const result = new DetachedValue(TypeCode.Set, sets[0].value.limits);
   const union = new MemberSet(result);
   for (const set of sets) {
-    if (!mayTake(client, set.value.sizeBytes + (set.value.large === null ? set.size * ELEMENT_OVERHEAD_BYTES : 0))) {
+    if (
+      !mayTake(
+        client,
+        set.value.sizeBytes + (set.value.large === null ? set.size * ELEMENT_OVERHEAD_BYTES : 0),
+      )
+    ) {
       result.free();
       return null;
     }

@@ -103,7 +103,14 @@ function readCombination(client: Client, request: Request, use: Use, mayWeigh: b
   if (keyCount > request.count - i) return refuse(SYNTAX_ERROR);
   const { hashSeed } = client.server.keyspace.limits;
   const mayList = (count: number): boolean => mayTake(client, count * ELEMENT_OVERHEAD_BYTES);
-  const combination: Combination = { operands: [], aggregate: 'sum', withScores: false, limit: 0, hashSeed, mayList };
+  const combination: Combination = {
+    operands: [],
+    aggregate: 'sum',
+    withScores: false,
+    limit: 0,
+    hashSeed,
+    mayList,
+  };
   while (combination.operands.length < keyCount) {
     const operand = operandAt(client, request, i++);
     if (operand === null) return null;

@@ -55,7 +55,10 @@ export class Records {
   private readonly expiryAt: number;
 
   /** @param hasSlots the records are linked by slot */
-  constructor(hasSlots: boolean, readonly memory = new SlabMemory()) {
+  constructor(
+    hasSlots: boolean,
+    readonly memory = new SlabMemory(),
+  ) {
     this.expiryAt = HEADER_BYTES + (hasSlots ? SLOT_LINK_BYTES : 0);
   }
 

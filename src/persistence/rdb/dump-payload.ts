@@ -175,7 +175,8 @@ export function decoding<T>(decode: () => T | null): DecodedDump<T> {
       : { ok: true, content };
   } catch (problem) {
     if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
-    if (problem instanceof NoRoomToExpand) return { ok: false, problem: 'memory', reason: 'The value does not fit' };
+    if (problem instanceof NoRoomToExpand)
+      return { ok: false, problem: 'memory', reason: 'The value does not fit' };
     if (!(problem instanceof MalformedPart)) throw problem;
     return problem.code === 'corrupt'
       ? badFormat(problem.reason)

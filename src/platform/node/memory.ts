@@ -57,6 +57,8 @@ export class NodeMemory implements MemoryReadings {
       setFlagsFromString('--expose-gc');
       this.collect = runInNewContext('gc') as () => void;
     }
+    // Buffers are freed in the background. The second collection waits for those of the first.
+    this.collect();
     this.collect();
   }
 }

@@ -6,7 +6,8 @@ import { blockCounts } from '../../keyspace/store/blocks.js';
 import type { Logger } from '../../log/logger.js';
 import type { MemoryReadings } from '../../platform/platform.js';
 
-export const DOES_NOT_FIT = 'OOM command not allowed because it would exceed the memory limit of the process.';
+export const DOES_NOT_FIT =
+  'OOM command not allowed because it would exceed the memory limit of the process.';
 
 const MEGABYTE = 1024 * 1024;
 /** Writes are refused above these shares of the limits. The rest is for replies, snapshots and the garbage collector. */
@@ -159,7 +160,10 @@ export class ProcessMemory {
     const [systemBytes, heapBytes] = [readings.limitBytes(), readings.heapLimitBytes()];
     const [residentBytes, heapUsedBytes] = [readings.residentBytes(), readings.heapUsedBytes()];
     this.limitBytes = Math.min(systemBytes, heapBytes);
-    this.freeBytes = Math.min(systemBytes * RESIDENT_SHARE - residentBytes, heapBytes * HEAP_SHARE - heapUsedBytes);
+    this.freeBytes = Math.min(
+      systemBytes * RESIDENT_SHARE - residentBytes,
+      heapBytes * HEAP_SHARE - heapUsedBytes,
+    );
     this.residentRoomBytes = systemBytes * FINAL_RESIDENT_SHARE - residentBytes;
     this.heapRoomBytes = heapBytes * FINAL_HEAP_SHARE - heapUsedBytes;
     this.takenAtReading = this.takenBytes;

@@ -48,7 +48,8 @@ export function setInteger(value: Value, integer: number): void {
 
 /** Prepares a change in place: pads the string with zeros up to a length. */
 export function padTo(value: Value, length: number): void {
-  if (length > value.length || (value.variant as StringVariant) !== StringVariant.Raw) grow(value, length, length);
+  if (length > value.length || (value.variant as StringVariant) !== StringVariant.Raw)
+    grow(value, length, length);
 }
 
 /** Overwrites a part of the string, which grows as needed. */

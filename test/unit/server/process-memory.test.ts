@@ -11,7 +11,9 @@ import { TestServer, type TestClient } from '../../support/test-server.js';
 
 const MB = 1024 * 1024;
 const FULL = errorReply('OOM command not allowed when the process is near its memory limit.');
-const DOES_NOT_FIT = errorReply('OOM command not allowed because it would exceed the memory limit of the process.');
+const DOES_NOT_FIT = errorReply(
+  'OOM command not allowed because it would exceed the memory limit of the process.',
+);
 const TOO_LARGE = errorReply("OOM the reply does not fit in the server's memory");
 
 let server: TestServer;
@@ -59,7 +61,10 @@ test('a burst of writes is stopped between two periodic checks', () => {
 function leave(megabytes: number): void {
   const otherBytes = (64 * 0.85 - megabytes) * MB - blockCounts.allocatedBytes;
   server.memoryFigures.containerBytes = 64 * MB;
-  Object.defineProperty(server.memoryFigures, 'residentBytes', { configurable: true, get: () => otherBytes + blockCounts.allocatedBytes });
+  Object.defineProperty(server.memoryFigures, 'residentBytes', {
+    configurable: true,
+    get: () => otherBytes + blockCounts.allocatedBytes,
+  });
   server.advance(1100);
 }
 
@@ -106,11 +111,16 @@ test('a short command whose result does not fit is refused, and changes nothing'
   expect(client.call('setbit', 'string', 5, 1)).toBe(0);
   expect(client.call('zrangestore', 'part', 'zset', 0, 2)).toBe(3);
   // These two learn the size of their result while they build it.
-  for (const command of [['sort', 'ids', 'get', 'weight:*', 'store', 'target'], ['restore', 'target', '0', payload, 'replace']]) {
+  for (const command of [
+    ['sort', 'ids', 'get', 'weight:*', 'store', 'target'],
+    ['restore', 'target', '0', payload, 'replace'],
+  ]) {
     leave(1);
     client.send(...command);
     server.advance(10);
-    expect(client.replies()).toMatchObject([{ text: expect.stringMatching(/^OOM .* memory limit/) as string }]);
+    expect(client.replies()).toMatchObject([
+      { text: expect.stringMatching(/^OOM .* memory limit/) as string },
+    ]);
   }
   expect(client.call('get', 'target')).toBe('kept');
 });
@@ -136,7 +146,8 @@ test.each([
 
 test('a script cannot make a request that does not fit by repeating a string', () => {
   leave(10);
-  const source = "local t, s = {}, ('x'):rep(100000) for i = 1, 500 do t[i] = s end return redis.pcall('exists', unpack(t))";
+  const source =
+    "local t, s = {}, ('x'):rep(100000) for i = 1, 500 do t[i] = s end return redis.pcall('exists', unpack(t))";
   expect(client.call('eval', source, 0)).toEqual(DOES_NOT_FIT);
 });
 
