@@ -2,7 +2,7 @@
  * Compares the memory of the whole process with the size at which it dies: the limit of its container or machine, or that of
  * V8's heap. This holds with and without `maxmemory`.
  */
-import { blockCounts } from '../../keyspace/store/blocks.js';
+import { blockCounts, freePostponedBlocks } from '../../keyspace/store/blocks.js';
 import type { Logger } from '../../log/logger.js';
 import type { MemoryReadings } from '../../platform/platform.js';
 
@@ -151,6 +151,8 @@ export class ProcessMemory {
   private collect(): void {
     this.checksSinceCollection = 0;
     this.takenAtCollection = this.takenBytes;
+    // A script that deletes large values leaves no turn in which they could be freed.
+    freePostponedBlocks(Infinity);
     this.readings.collectGarbage();
     this.measure();
   }
