@@ -107,7 +107,7 @@ export class MemoryUsage implements Gate {
    * better than the end of the process.
    */
   refusalInUnit(client: Client, command: Command, request: Request): string | null {
-    if (client.isTrusted || !(command.isWrite || command.mayReplicate)) return null;
+    if (client.isTrusted || command.isReadOnly || !(command.isWrite || command.mayReplicate)) return null;
     // The commands of a script are checked one by one.
     if (!command.isWrite && command.spec.group === 'scripting') return null;
     const { propagation } = this.server;
