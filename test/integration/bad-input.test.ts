@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { infoFields } from '../../src/client/info.js';
 import { encodeRequest } from '../support/resp.js';
 import { OUR_SERVER, RunningServer, type RawClient } from '../support/running-server.js';
 
@@ -78,7 +79,7 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
 
 async function infoField(name: string): Promise<string> {
   const info = String(await client.call('info'));
-  return new RegExp(`^${name}:(.*)\r$`, 'm').exec(info)?.[1] ?? '';
+  return infoFields(info).get(name) ?? '';
 }
 
 describe('a malformed request', () => {

@@ -2,10 +2,13 @@
 import { execFile } from 'node:child_process';
 import { Cluster } from 'ioredis';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createNodePlatform } from '../../src/platform/node/index.js';
 import { keySlot } from '../../src/resp/key-slot.js';
+import { formCluster } from '../../src/topologies/cluster/cluster-formation.js';
+import { clusterProblem } from '../../src/topologies/cluster/cluster-readiness.js';
 import type { Member } from '../../src/topologies/member.js';
 import type { Engine } from '../../src/topologies/programs.js';
-import { freePorts } from '../support/ports.js';
+import { waitUntil } from '../../src/topologies/wait.js';
 import { needs } from '../support/programs.js';
 import { RealServers, until } from '../support/real-servers.js';
 import { pauseWriter } from '../support/steady-writer.js';
@@ -15,6 +18,8 @@ const HOST = '127.0.0.1';
 const MOVING_SLOTS = 60;
 const COUNTERS = 300;
 const WRITERS = 4;
+const LIMIT_MS = 30_000;
+const platform = createNodePlatform();
 
 let servers: RealServers;
 beforeEach(() => {
@@ -24,46 +29,16 @@ afterEach(() => servers.close());
 
 /** Starts masters of one cluster, with equal shares of the slots. */
 async function startCluster(engines: readonly Engine[]): Promise<Member[]> {
-  const busPorts = await freePorts(engines.length);
-  const nodes: Member[] = [];
-  for (const [index, engine] of engines.entries()) {
-    const directives = [
-      'cluster-enabled yes',
-      `cluster-port ${busPorts[index]}`,
-      'cluster-node-timeout 15000',
-    ];
-    nodes.push(await servers.start(engine, directives));
-  }
-  const share = Math.ceil(16384 / nodes.length);
-  for (const [index, node] of nodes.entries()) {
-    const last = Math.min(16383, (index + 1) * share - 1);
-    await node.call('CLUSTER', 'ADDSLOTSRANGE', String(index * share), String(last));
-    await node.call('CLUSTER', 'SET-CONFIG-EPOCH', String(index + 1));
-  }
-  for (const [index, node] of nodes.entries()) {
-    await nodes[0].call('CLUSTER', 'MEET', HOST, String(node.address.port), String(busPorts[index]));
-  }
+  const nodes = servers.members;
+  for (const engine of engines) await servers.start(engine, ['cluster-enabled yes']);
+  await formCluster(platform, { masters: nodes, replicas: [] }, () => LIMIT_MS);
   await agreed(nodes);
   return nodes;
 }
 
 /** Waits until all nodes know each other and agree on the slots, and `--cluster check` finds no problem. */
 async function agreed(nodes: readonly Member[]): Promise<void> {
-  for (const node of nodes) {
-    await until(async () => {
-      const info = String(await node.call('CLUSTER', 'INFO'));
-      return info.includes('cluster_state:ok') && info.includes(`cluster_known_nodes:${nodes.length}`);
-    }, node);
-  }
-  await until(async () => {
-    const views = await Promise.all(nodes.map((node) => node.call('CLUSTER', 'SLOTS')));
-    const owners = views.map((view) =>
-      (view as unknown[][]).map(
-        ([first, last, master]) => `${first}-${last}:${String((master as unknown[])[2])}`,
-      ),
-    );
-    return new Set(owners.map((ranges) => ranges.sort().join())).size === 1;
-  }, nodes[0]);
+  await waitUntil(platform, LIMIT_MS, () => clusterProblem(nodes, null));
   const checked = `${HOST}:${nodes[0].address.port}`;
   await until(async () => (await manage('check', checked)) === null, nodes[0]);
 }

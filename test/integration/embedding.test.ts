@@ -342,6 +342,8 @@ test('faults and reset() work with separate processes', async () => {
   else await master.kill();
   const successor = await topology.waitForFailover();
   expect(successor.name).not.toBe(master.name);
+  const sighting = { kind: 'sighting', observer: 'sentinel-1', event: '+odown' };
+  expect(topology.timeline()).toContainEqual(expect.objectContaining(sighting));
   await topology.reset();
   expect((await topology.master()).name).toBe(master.name);
   await eventually(async () => (await redis.set('key', '2')) === 'OK');

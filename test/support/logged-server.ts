@@ -1,4 +1,5 @@
 /** A server with persistence on a virtual machine that can lose power, for tests of the append-only log. */
+import { infoFields } from '../../src/client/info.js';
 import { Persistence } from '../../src/persistence/persistence.js';
 import type { Logger } from '../../src/log/logger.js';
 import type { FileSystem, VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
@@ -69,7 +70,7 @@ export class LoggedServer {
   info(field: string): string | undefined {
     this.test.server.beginTurn();
     const text = this.test.server.info.render(['persistence']);
-    return new RegExp(`^${field}:(.*)\r$`, 'm').exec(text)?.[1];
+    return infoFields(text).get(field);
   }
 
   /** Rewrites the log and waits for the end of the rewrite. */

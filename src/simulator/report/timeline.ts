@@ -1,5 +1,6 @@
 /** The events of a run as lines of text: faults, steps of failovers, starts and ends of processes, violations. */
-import type { FailoverEvent } from '../../failover/events.js';
+import type { AbortReason, FailoverEvent, HoldReason } from '../../failover/events.js';
+import { toldOf } from '../../failover/steps.js';
 import { describeFault } from '../faults/fault.js';
 import type { Ending, Scene } from '../run/scene.js';
 
@@ -20,6 +21,10 @@ const ENDINGS: Readonly<Record<Ending, string>> = {
   exit: 'ends itself',
 };
 
+const causeOf = (reason: AbortReason | HoldReason): string =>
+  reason.cause + ('why' in reason ? ` (${reason.why})` : '');
+const CAUSES = { hold: causeOf, abort: causeOf };
+
 export function recordTimeline(scene: Scene): TimelineEntry[] {
   const entries: TimelineEntry[] = [];
   const add = (member: string, text: string, peer = ''): void => {
@@ -39,46 +44,15 @@ export function recordTimeline(scene: Scene): TimelineEntry[] {
   return entries;
 }
 
-/** The kind of the event with its most important details. */
+/** The words of the member's history, with short ids; otherwise the kind of the event. */
 function describeEvent(event: FailoverEvent): string {
-  switch (event.kind) {
-    case 'vote-cast':
-      return `votes for ${event.candidate.slice(0, 8)} in epoch ${event.votedEpoch}`;
-    case 'vote-received':
-      return `has the vote of ${event.voter.slice(0, 8)} for ${event.candidate.slice(0, 8)} in epoch ${event.votedEpoch}`;
-    case 'elected':
-      return `is elected in epoch ${event.electedEpoch}${event.forced ? ' (forced)' : ''}`;
-    case 'confirmed':
-      return `confirms the failure (${event.agreeing}/${event.quorum})`;
-    case 'switched':
-      return `switches to ${event.to.host} with configuration ${event.configEpoch}`;
-    case 'aborted':
-      return `aborts: ${event.reason.cause}${'why' in event.reason ? ` (${event.reason.why})` : ''}`;
-    case 'held-back':
-      return `holds back: ${event.reason.cause}`;
-    case 'stage-entered':
-    case 'reconfiguration':
-      return `${event.kind} ${event.stage}`;
-    case 'suspected':
-    case 'cleared':
-    case 'lapsed':
-    case 'node-forgotten':
-    case 'found-dead':
-    case 'chain-stopped':
-    case 'master-refused':
-    case 'epoch-advanced':
-    case 'delayed':
-    case 'attempt-started':
-    case 'replica-chosen':
-    case 'choice-refused':
-    case 'promoted':
-    case 'ended':
-    case 'configuration-adopted':
-      return event.kind === 'epoch-advanced' ? `is in epoch ${event.epoch}` : event.kind;
-  }
+  const detail =
+    'stage' in event ? ` ${event.stage}` : event.kind === 'epoch-advanced' ? ` ${event.epoch}` : '';
+  const words = toldOf(event.kind, event, CAUSES) ?? event.kind + detail;
+  return words.replace(/\b([0-9a-f]{8})[0-9a-f]{32}\b/g, '$1');
 }
 
-/** `   12.345 s  sentinel-1  is elected in epoch 3  (server-1)` */
+/** `   12.345 s  sentinel-1  wins epoch 3  (server-1)` */
 export function timelineLine({ atMs, member, peer, text }: TimelineEntry): string {
   const time = (atMs / 1000).toFixed(3).padStart(9);
   return `${time} s  ${(member === '' ? '***' : member).padEnd(11)} ${text}${peer === '' ? '' : `  (${peer})`}`;

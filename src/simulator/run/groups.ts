@@ -1,4 +1,5 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
+import { infoFields } from '../../client/info.js';
 import { maxOf } from '../../platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -23,8 +24,7 @@ export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
 
 /** A field of a running data server's INFO replication; null: it has no such field. */
 export function replicationField({ dataService }: SimulatedMember, field: string): string | null {
-  const text = dataService?.server.info.render(['replication']) ?? '';
-  return new RegExp(`^${field}:(.*)\\r$`, 'm').exec(text)?.[1] ?? null;
+  return infoFields(dataService?.server.info.render(['replication'])).get(field) ?? null;
 }
 
 /** Whether a master of this member's group says that it would not survive a failure, although it has a server to spare. */

@@ -1,5 +1,6 @@
 /** Saving and loading as clients and operators see them, on a disk that can fail and a machine that can lose power. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { infoFields } from '../../../src/client/info.js';
 import { Persistence } from '../../../src/persistence/persistence.js';
 import type { Logger } from '../../../src/log/logger.js';
 import { VirtualWorld, type FileSystem } from '../../../src/platform/virtual/index.js';
@@ -34,7 +35,7 @@ class Fixture {
   }
 
   info(field: string): string | undefined {
-    return new RegExp(`^${field}:(.*)\r$`, 'm').exec(String(this.call('INFO', 'everything')))?.[1];
+    return infoFields(this.call('INFO', 'everything')).get(field);
   }
 
   /** Makes a sync take some time from now on, as on a real disk. */
