@@ -62,6 +62,7 @@ export class ReportHandler {
   /** When to ask next; null while a reply is pending or no command can be sent. */
   dueMs(server: Server): number | null {
     if (!server.link.isUp || server.infoAsked > 0 || server.link.isOverloaded) return null;
+    if (server.infoRefusedMs !== null) return server.infoRefusedMs + URGENT_INFO_MS;
     if (server.infoAtMs === null) return -Infinity;
     const dueMs = Math.min(server.infoAtMs + this.#periodMs(server), server.infoWantedMs);
     if (!(server instanceof Replica)) return dueMs;
@@ -130,6 +131,7 @@ export class ReportHandler {
   }
 
   #take(server: Server, reply: Reply, askedMs: number): void {
+    server.infoRefusedMs = typeof reply === 'string' ? null : this.sentinel.nowMs();
     if (typeof reply !== 'string' || !this.sentinel.isWatched(server)) {
       this.sentinel.checkNow(server);
       return;

@@ -18,6 +18,8 @@ export abstract class ServerInstance extends Instance {
   /** The number of pending INFO replies, and when the last one was asked for. */
   infoAsked = 0;
   infoAskedMs = -Infinity;
+  /** When the last reply to INFO came, if it was an error. The next question waits, or it would flood the server. */
+  infoRefusedMs: number | null = null;
   /** When to ask for INFO before the period is over. */
   infoWantedMs = Infinity;
   /** The number of INFO replies received so far. */
