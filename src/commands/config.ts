@@ -6,6 +6,7 @@ import { isLocal } from '../server/clients/clients.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
+import { answerWithChecks, stateFileTrials } from './failover-checks.js';
 import { writeHelp } from './help.js';
 
 function get(client: Client, request: Request): void {
@@ -106,6 +107,7 @@ function help(client: Client): void {
   writeHelp(client, 'CONFIG', [
     ['GET <pattern> [<pattern> ...]', 'Return directives that match the patterns, and their values.'],
     ['SET <directive> <value> [<directive> <value> ...]', 'Change directives: all of them or none.'],
+    ['CKFILES [<timeout>]', 'Check whether the server could save a vote or a new role.'],
     ['RESETSTAT', 'Reset the statistics that INFO reports.'],
     ['REWRITE', 'Write the configuration into the file the server was started with.'],
   ]);
@@ -151,6 +153,18 @@ export const configCommand: CommandSpec = {
       arity: 2,
       flags: ['loading', 'stale'],
       handler: help,
+    },
+    {
+      name: 'ckfiles',
+      syntax: '[timeout:integer]',
+      summary: 'Checks whether the server could save a vote or a new role.',
+      since: '7.2.0',
+      group: 'server',
+      complexity: 'O(1)',
+      arity: -2,
+      flags: ['admin', 'noscript', 'loading', 'stale'],
+      handler: (client, request) =>
+        answerWithChecks(client, request.texts(2), stateFileTrials(client.server)),
     },
     {
       name: 'resetstat',

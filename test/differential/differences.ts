@@ -346,7 +346,7 @@ const SENTINEL: readonly Difference[] = [
     reason: 'They are extensions of Vedette.',
     subjects: named(
       "a sentinel's command",
-      'sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
+      'sentinel|ckfailover sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
     ),
   },
   {

@@ -84,6 +84,10 @@ function withPrimaryNames(subcommands: readonly CommandSpec[]): CommandSpec[] {
 
 function writeSentinelHelp(client: Client): void {
   writeHelp(client, 'sentinel', [
+    [
+      'CKFAILOVER <master-name> [<timeout>]',
+      'Check whether this sentinel could save its vote and promote each replica.',
+    ],
     ['CKQUORUM <master-name>', 'Check whether quorum and majority can be reached to fail over a master.'],
     ['CONFIG SET <param> <value> [<param> <value> ...]', 'Change settings of the sentinel as a whole.'],
     ['CONFIG GET <param> [<param> ...]', 'Show settings of the sentinel as a whole.'],

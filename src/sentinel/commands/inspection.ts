@@ -1,9 +1,11 @@
 /** Subcommands that only show state. */
+import { answerWithChecks } from '../../commands/failover-checks.js';
 import { writeHistory } from '../../commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal } from '../../failover/replica-ranking.js';
 import type { Client } from '../../server/clients/client.js';
 import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
+import { trialsFor } from '../failover/rehearsal.js';
 import { announcedHost } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
@@ -59,6 +61,15 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
           (ready) => sentinel.store.check(ready),
           (problem) => writeQuorumCheck(client, master, problem, sentinel.failovers.outlook(master)),
         ),
+      ),
+    ),
+    subcommand(
+      'ckfailover',
+      'master-name [timeout:integer]',
+      -3,
+      'Checks whether this sentinel could save its vote and promote each replica.',
+      withMaster(sentinel, (client, master, args) =>
+        answerWithChecks(client, args.slice(3), trialsFor(sentinel, master)),
       ),
     ),
     subcommand(

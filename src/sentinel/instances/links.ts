@@ -87,7 +87,7 @@ export class Links {
   }
 }
 
-function serverAuth({ authUser, authPass }: MasterSettings): readonly string[] | null {
+export function serverAuth({ authUser, authPass }: MasterSettings): readonly string[] | null {
   if (authPass === '') return null;
   return authUser === '' ? [authPass] : [authUser, authPass];
 }

@@ -1,0 +1,33 @@
+/** The results of SENTINEL CKFAILOVER and CONFIG CKFILES: a member tries the steps of a failover without their effect. */
+
+export const CHECK_CODES = [
+  'ok',
+  /** The replica or the disk has not answered in time, or the connection has failed. */
+  'no-answer',
+  /** The replica refuses the sentinel's user or password. */
+  'login-refused',
+  /** The sentinel's user may not change the replica's role. */
+  'denied',
+  /** The replica has no command of that name. */
+  'unknown-command',
+  /** The replica refuses the order for another reason, or has refused a real one a short time ago. */
+  'refused',
+  /** The member cannot save its file, and so it can neither vote nor change its role. */
+  'unwritable',
+] as const;
+
+export type CheckCode = (typeof CHECK_CODES)[number];
+
+export interface CheckResult {
+  readonly code: CheckCode;
+  /** For people. Programs decide by the code. */
+  readonly reason: string;
+}
+
+export interface Check extends CheckResult {
+  readonly subject: 'file' | 'replica';
+  /** The path of the file, or the address of the replica. */
+  readonly name: string;
+}
+
+export const PASSED: CheckResult = { code: 'ok', reason: '' };
