@@ -62,7 +62,7 @@ export function launch(platform: Platform, host: HostProcess, composers: Compose
       const { start } = request;
       const input = start.readStandardInput ? host.readStandardInput().latin1Slice() : null;
       void composers[start.mode]().then((compose) =>
-        platform.processes.exit(testConfig(platform, start, input, compose)),
+        testConfig(platform, start, input, compose, (status) => platform.processes.exit(status)),
       );
       return;
     }

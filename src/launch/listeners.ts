@@ -47,9 +47,14 @@ interface Open {
 }
 
 /** Turns a `bind` address into one to listen on: `*` is any IPv4 address, `::*` any IPv6 one. */
-function hostOf(bindAddress: string): string {
+export function hostOf(bindAddress: string): string {
   if (bindAddress === '*') return '0.0.0.0';
   return bindAddress === '::*' ? '::' : textFromBytes(bindAddress);
+}
+
+/** Whether a server starts without a socket that has failed with this error. */
+export function mayBeSkipped(code: string, isOptional: boolean): boolean {
+  return UNSUPPORTED_FAMILY.has(code) || (isOptional && code === 'EADDRNOTAVAIL');
 }
 
 export interface ListenersParts {
@@ -167,7 +172,7 @@ export class Listeners {
       const place = 'path' in address ? address.path : `${address.host}:${address.port}`;
       const reason = systemErrorText(error);
       log.warning(bytesFromText(`Warning: Could not create server listening socket ${place}: ${reason}`));
-      done(UNSUPPORTED_FAMILY.has(code) || (wanted.optional && code === 'EADDRNOTAVAIL'));
+      done(mayBeSkipped(code, wanted.optional));
     });
   }
 

@@ -17,20 +17,25 @@ import { AclStartError } from '../server/acl/acl.js';
 import { findFiles, readFilesSync } from '../server/tls/files.js';
 import { configuredFiles, settingsFrom, TlsConfigurationError } from '../server/tls/settings.js';
 import type { StartRequest } from './command-line.js';
+import { findBindMistakes, portMistakes, type Mistake } from './listening-mistakes.js';
 import type { Compose } from './service.js';
 
-/** @returns the exit status */
+/** @param done called with the exit status */
 export function testConfig(
   machine: Platform,
   request: StartRequest,
   input: string | null,
   compose: Compose,
-): number {
+  done: (status: number) => void,
+): void {
   const platform = { ...machine, disk: withoutWrites(machine.disk) };
   const config = new ServerConfig(platform.processes, request.mode);
   const path = request.path === null ? null : platform.disk.absolutePath(request.path);
   const mistakes: ConfigFileError[] = [];
   let warnings: readonly string[] = [];
+  let places: LoadedLines['places'] = new Map();
+  const add = ([directive, reason]: Mistake): number =>
+    mistakes.push(new ConfigFileError(reason, places.get(directive) ?? null));
   try {
     const sources = { path, standardInput: input, options: request.options };
     const lines = loadConfig(config, platform.disk, sources, (mistake) => mistakes.push(mistake));
@@ -39,6 +44,8 @@ export function testConfig(
         new ConfigFileError('A sentinel needs a file that it can write, to keep its state', null),
       );
     }
+    places = lines.places;
+    [...portMistakes(platform, config), ...dataMistakes(platform, config)].forEach(add);
     pushAll(mistakes, [
       ...fileMistakes(platform, config, lines),
       ...partMistakes(platform, config, lines, compose),
@@ -50,7 +57,19 @@ export function testConfig(
       mistakes.push(new ConfigFileError(bytesFromText(error.message), null));
     else throw error;
   }
-  const name = bytesFromText(request.path ?? 'configuration');
+  findBindMistakes(machine, config, (found) => {
+    found.forEach(add);
+    report(machine, bytesFromText(request.path ?? 'configuration'), mistakes, warnings);
+    done(mistakes.length === 0 ? 0 : 1);
+  });
+}
+
+function report(
+  machine: Platform,
+  name: string,
+  mistakes: ConfigFileError[],
+  warnings: readonly string[],
+): void {
   const fileOf = ({ line }: ConfigFileError): string =>
     line?.includedFrom ? bytesFromText(line.includedFrom) : '';
   mistakes.sort(
@@ -65,14 +84,34 @@ export function testConfig(
   }
   if (mistakes.length === 0) machine.logs.standardOutput().write(`${name}: OK\n`);
   else errors.write(`${mistakes.length} ${mistakes.length === 1 ? 'mistake' : 'mistakes'}\n`);
-  return mistakes.length === 0 ? 0 : 1;
+}
+
+/** The places of the files that a start opens. `vedette-check-rdb` and `vedette-check-aof` check their content. */
+function* dataMistakes({ disk }: Platform, { values, mode }: ServerConfig): Iterable<Mistake> {
+  if (mode === 'sentinel') return;
+  const statusOf = (name: string) => (name === '' ? null : disk.statusSync(textFromBytes(name)));
+  const nodesFile = disk.absolutePath(textFromBytes(values['cluster-config-file']));
+  const isLocked = [nodesFile, disk.absolutePath(`${nodesFile}/..`)].every(
+    (path) => !disk.isWritableSync(path),
+  );
+  if (values['cluster-enabled'] && disk.statusSync(nodesFile) !== null && isLocked)
+    yield ['cluster-config-file', 'Permission denied'];
+  if (!values.appendonly) {
+    if (statusOf(values.dbfilename)?.isDirectory === true) yield ['dbfilename', 'Is a directory'];
+    return;
+  }
+  const log = statusOf(values.appenddirname);
+  if (log?.isDirectory === false) yield ['appenddirname', 'Not a directory'];
+  else if (!disk.isWritableSync(log === null ? '.' : textFromBytes(values.appenddirname)))
+    yield ['appendonly', "Can't write the append-only log: Permission denied"];
 }
 
 /** A write fails if the real one would, and otherwise does nothing. */
 function withoutWrites(disk: Disk): Disk {
   const tryWrite = (path: string): void => {
     const folder = disk.absolutePath(`${path}/..`);
-    if (disk.statusSync(folder) === null) throw new Error('No such file or directory');
+    if (disk.statusSync(folder)?.isDirectory !== true) throw new Error('No such file or directory');
+    if (disk.statusSync(path)?.isDirectory === true) throw new Error('Is a directory');
     if (!disk.isWritableSync(disk.statusSync(path) === null ? folder : path))
       throw new Error('Permission denied');
   };

@@ -67,3 +67,17 @@ test('all mistakes of a sentinel', () => {
     places: ['a.conf:2', 'a.conf:3', 'a.conf:4'],
   });
 });
+
+test.each([
+  [['port 0'], 1],
+  [['port 7', 'unixsocket none/a.sock'], 2],
+  [['unixsocket .'], 1],
+  [['bind 127.0.0.1 127.0.0.1'], 1],
+  [['cluster-enabled yes', 'port 7000', 'cluster-port 7000'], 3],
+  [['appendonly yes', 'appenddirname a.conf'], 2],
+])('%j does not start', (lines, line) => {
+  expect(check('vedette-server', { 'a.conf': lines })).toMatchObject({
+    status: 1,
+    places: [`a.conf:${line}`],
+  });
+});
