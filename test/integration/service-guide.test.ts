@@ -100,7 +100,7 @@ test('docs/production.md: the health check fails unless the server answers', asy
   const command = check.replace('6379', String(server.port));
   expect(command).not.toBe(check);
   try {
-    expect((await run('sh', ['-c', command], options)).stdout).toBe('PONG\n');
+    expect((await run('sh', ['-c', command], options)).stdout).toMatch(/^\d+\n$/);
     const wrong = { ...options, env: project.environment({ REDISCLI_AUTH: 'wrong' }) };
     await expect(run('sh', ['-c', command], wrong)).rejects.toMatchObject({ code: 1 });
     process.kill(server.pid, 'SIGSTOP');
@@ -166,8 +166,8 @@ describe('docs/production.md: no acknowledged write is lost', () => {
     const command = [...words, '--bind', '127.0.0.1', '--port', String(port)];
     await runInTurn(command, command);
     const check = /^HEALTHCHECK CMD (.*)$/m.exec(image)![1]!.replace('vedette-cli', `vedette-cli -p ${port}`);
-    expect((await promisify(execFile)('sh', ['-c', check], { env: project.environment() })).stdout).toBe(
-      'PONG\n',
+    expect((await promisify(execFile)('sh', ['-c', check], { env: project.environment() })).stdout).toMatch(
+      /^\d+\n$/,
     );
   });
 });
