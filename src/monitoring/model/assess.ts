@@ -36,8 +36,15 @@ function summaryOf(health: Health, groups: readonly GroupStatus[], findings: rea
       return groups.length === 1
         ? 'A failover would work now.'
         : `A failover would work now for each of the ${counted(groups.length, 'master')}.`;
-    case 'at-risk':
-      return `A failover would not work now for ${listed(affected, 2)}.`;
+    case 'at-risk': {
+      const verdicts = groups.map(({ verdict }) => verdict).filter((verdict) => verdict.health === health);
+      const masters = listed(affected, 2);
+      if (verdicts.some(({ obstacle }) => obstacle !== null))
+        return `A failover would not work now for ${masters}.`;
+      return verdicts.some(({ risks }) => risks.length > 0)
+        ? `A failover is not safe now for ${masters}.`
+        : `It could not be checked whether a failover would work for ${masters}.`;
+    }
     case 'down':
       return affected.length === 0
         ? `${findings[0].title}.`

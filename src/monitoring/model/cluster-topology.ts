@@ -4,7 +4,8 @@ import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { listed } from '../format.js';
 import type { Answer, ClusterView, Readings } from '../reading/reading.js';
-import { replicaFacts } from './replica-facts.js';
+import { CLUSTER_DEFAULTS } from './cluster-election.js';
+import { candidateOf } from './replica-facts.js';
 import {
   answersById,
   commonest,
@@ -21,7 +22,8 @@ import {
 
 /** The time from the end of `cluster-node-timeout` to the first write, as `vedette compare` measures it. */
 const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
-const DEFAULTS = { nodeTimeoutMs: 15_000, validityFactor: 10, pingSeconds: 10 };
+/** Gossip passes on the times of replies from other clocks, and nodes accept those that are so far ahead. */
+const CLOCK_ERROR_MS = 500;
 const NO_OWNER = -1;
 
 interface Node extends Server {
@@ -36,19 +38,12 @@ export function clusterTopology(readings: Readings): Topology {
   const masters = nodes.filter(({ id }) => ranges.has(id));
   const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
   masters.sort((a, b) => firstSlot(a) - firstSlot(b));
-  const working = masters.filter(({ isAlive, isSuspected }) => isAlive && !isSuspected);
   const groups = masters.map((master) => {
     const [first, ...further] = ranges.get(master.id)!;
-    const votes = {
-      known: masters.length,
-      working: working.length - Number(working.includes(master)),
-      needed: majorityOf(masters.length),
-    };
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
     return {
       name: further.length === 0 ? first : `${first}+${further.length}`,
       voters: masters,
-      votes,
       ...shard(master, replicas),
     };
   });
@@ -90,8 +85,13 @@ function nodesIn({ byAddress }: Readings): Node[] {
       ? { kind: 'unexpected' as const, text, sinceMs: 0 }
       : (reading?.problem ?? null);
     const suspecting = suspicions.get(id) ?? 0;
-    // A node that hangs keeps its connections, so the links of the others prove nothing.
-    const mayRun = !hasNoAddress && problem?.kind !== 'silent' && suspecting === 0;
+    const mayRun = !hasNoAddress && suspecting < majorityOf(views.length);
+    const hasEnded = problem?.kind === 'refused' && (reading?.lastAnswer ?? null) !== null;
+    // A node that hangs keeps its connections, so only a later reply to another node proves that it runs.
+    const isVouchedFor =
+      problem?.kind === 'silent'
+        ? views.some(({ heardMs }) => (heardMs.get(id) ?? 0) > problem.sinceMs + CLOCK_ERROR_MS)
+        : !hasEnded && isLinked(id, answers, problem?.sinceMs ?? 0);
     return {
       address,
       id,
@@ -99,7 +99,7 @@ function nodesIn({ byAddress }: Readings): Node[] {
       answer,
       lastAnswer: answer ?? (hasNoAddress ? null : (reading?.lastAnswer ?? null)),
       problem,
-      isAlive: answer !== null || (mayRun && isLinked(id, answers, problem?.sinceMs ?? 0)),
+      isAlive: answer !== null || problem?.kind === 'denied' || (mayRun && isVouchedFor),
       isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
       epoch: line.configEpoch,
       disagreement: null,
@@ -109,10 +109,16 @@ function nodesIn({ byAddress }: Readings): Node[] {
   return nodes.sort((a, b) => compareAddresses(a.address, b.address));
 }
 
-/** Whether the first node that has answered since then has a link to this one. */
+/**
+ * Whether the first node that has shown its view since then has a link to this one. A stock node shows each attempt to
+ * connect as a link, so the replicas of that node must not have lost theirs.
+ */
 function isLinked(id: string, answers: readonly Answer[], sinceMs: number): boolean {
-  const witness = answers.find(({ atMs, cluster }) => atMs >= sinceMs && cluster!.nodes.has(id));
-  return witness?.cluster!.nodes.get(id)!.isConnected === true;
+  const witness = answers.find(({ cluster }) => cluster!.atMs >= sinceMs && cluster!.nodes.has(id));
+  const replicas = answers.filter(({ cluster }) => cluster!.myself.masterId === id);
+  const isLost =
+    replicas.length > 0 && replicas.every(({ info }) => info.get('master_link_status') === 'down');
+  return witness?.cluster!.nodes.get(id)!.isConnected === true && !isLost;
 }
 
 /** Gives each slot to the claim with the greatest epoch, as the nodes do. Ranges are texts such as `0-5460`. */
@@ -158,32 +164,32 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
   );
 }
 
-function shard(master: Node, nodes: readonly Node[]): Omit<Group, 'name' | 'voters' | 'votes'> {
+function shard(master: Node, nodes: readonly Node[]): Omit<Group, 'name' | 'voters'> {
+  const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
   const replicas = nodes.map((replica): Candidate => {
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
-    const facts = replicaFacts(replica, master, { priority: 1, preferredZone });
-    const refusal = replica.line.flags.has('nofailover') ? 'cluster-replica-no-failover is set' : null;
-    return { ...replica, facts: { ...facts, promotionRefused: refusal ?? facts.promotionRefused } };
+    const candidate = candidateOf(replica, [master, ...nodes], { priority: 1, preferredZone });
+    if (replica.answer !== null || !isDurable) return candidate;
+    // Nothing is known against it. The election reports that as a doubt.
+    return { ...candidate, facts: { ...candidate.facts, durable: { isMember: true, historyTerm: null } } };
   });
   // The settings of the replica decide when it asks for votes.
   const deciding = replicas.find(({ answer }) => answer !== null) ?? master;
-  const timeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? DEFAULTS.nodeTimeoutMs;
-  const factor = numberSetting(deciding, 'cluster-replica-validity-factor') ?? DEFAULTS.validityFactor;
-  const pingMs = 1000 * (numberSetting(deciding, 'repl-ping-replica-period') ?? DEFAULTS.pingSeconds);
+  const timeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
   const isFast = settingOf(deciding, 'cluster-election-delay') === 'fast';
   const failoverMs = FAILOVER_MS[isFast ? 'fast' : isVedette(deciding) ? 'vedette' : 'stock'];
-  const isUnlimited = factor === 0 || deciding.info.get('empty_master') === 'refused';
   return {
     master,
     replicas,
     limits: {
       maxSilentMs: Infinity,
       maxInfoAgeMs: Infinity,
-      maxMasterLinkDownMs: isUnlimited ? Infinity : pingMs + timeoutMs * (factor + 1),
-      membersOnly: [master, ...replicas].some(({ info }) => info.has('durable_state')),
+      // Each replica has a limit of its own.
+      maxMasterLinkDownMs: Infinity,
+      membersOnly: isDurable,
     },
     outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
-    obstacle: null,
+    suspicion: 'most voters do not reach it',
     takesMs: timeoutMs + failoverMs,
     takesAfterExitMs:
       failoverMs + (settingOf(deciding, 'cluster-down-when-refused') === 'yes' ? 0 : timeoutMs),

@@ -1,22 +1,60 @@
 /** The facts for the ranking of replicas, from the INFO of a replica and of its master. Pure. */
-import { fieldsOfValue } from '../../client/info.js';
 import type { ReplicaFacts } from '../../failover/replica-ranking.js';
 import { parseDurableReport } from '../../sentinel/instances/durable-report.js';
-import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
-import type { Server } from './topology.js';
+import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
+import { numberSetting, type Candidate, type Server } from './topology.js';
 
 export interface Preferences {
   readonly priority: number;
   readonly preferredZone: string;
 }
 
-export function replicaFacts(replica: Server, master: Server, preferences: Preferences): ReplicaFacts {
+/** A replica confirms its position each second, and the master sends PING every ten seconds by default. */
+const SILENT_SECONDS = 4;
+
+export function candidateOf(replica: Server, group: readonly Server[], preferences: Preferences): Candidate {
+  const isLinked = linkOf(replica, group);
+  return { ...replica, isLinked, facts: replicaFacts(replica, group[0], isLinked, preferences) };
+}
+
+/**
+ * A link that has been cut stays `up` until `repl-timeout`, so the times of the last messages count too.
+ * @param group the master, then its replicas
+ */
+function linkOf(replica: Server, group: readonly Server[]): boolean | null {
+  const { info, address } = replica;
+  const [master] = group;
+  if (info.get('role') === 'master') return false;
+  if (!info.has('master_link_status')) return null;
+  if (info.get('master_link_status') !== 'up' || !hasDataOf(info, master)) return false;
+  const followed = addressIn(info, 'master_host', 'master_port');
+  const others = group.filter((server) => server !== replica);
+  const source = others.find((server) => server.address === followed) ?? master;
+  if (source !== master && linkOf(source, others) === false) return false;
+  const lagSeconds = numberIn(listedReplicas(source.info).get(address), 'lag');
+  if (lagSeconds !== null) return lagSeconds < SILENT_SECONDS;
+  if (source.info.get('connected_slaves') === '0') return false;
+  const pingSeconds = numberSetting(master, 'repl-ping-replica-period') ?? Infinity;
+  return (numberIn(info, 'master_last_io_seconds_ago') ?? 0) < pingSeconds + SILENT_SECONDS;
+}
+
+function replicaFacts(
+  replica: Server,
+  master: Server,
+  isLinked: boolean | null,
+  preferences: Preferences,
+): ReplicaFacts {
   const { info } = replica;
   const isReplica = info.get('role') !== 'master';
   const zone = info.get('availability_zone') ?? '';
-  // The servers were not asked at the same moment. A replica that is ahead of its master's answer has everything.
-  const masterOffset = master.answer === null ? null : numberIn(master.info, 'master_repl_offset');
-  const offset = Math.min(numberIn(info, 'slave_repl_offset') ?? 0, masterOffset ?? Infinity);
+  // The offset that a sentinel knows of a linked replica is up to ten seconds old.
+  const isOutdated = replica.answer === null && master.answer !== null && isLinked === true;
+  const own =
+    numberIn(isOutdated ? master.info : info, isOutdated ? 'master_repl_offset' : 'slave_repl_offset') ?? 0;
+  const produced = master.answer === null ? null : numberIn(master.info, 'master_repl_offset');
+  // The servers were not asked at the same moment, so a replica may be ahead of its master's answer. The next write
+  // leaves a replica without a link behind.
+  const offset = produced === null ? own : Math.min(own, isLinked === true ? produced : produced - 1);
   return {
     name: replica.address,
     runId: (info.get('run_id') ?? '').toLowerCase(),
@@ -40,16 +78,6 @@ function hasDataOf(info: Fields, master: Server): boolean {
   const id = info.get('master_replid');
   if (master.answer === null || id === undefined) return info.get('master_link_down_since_seconds') !== '-1';
   return id === master.info.get('master_replid') || id === master.info.get('master_replid2');
-}
-
-/** The lines that a master's INFO has for its replicas, by their addresses. */
-export function listedReplicas(info: Fields): Map<string, Fields> {
-  const listed = new Map<string, Fields>();
-  for (let index = 0; info.has(`slave${index}`); index++) {
-    const fields = fieldsOfValue(info.get(`slave${index}`)!);
-    listed.set(addressIn(fields), fields);
-  }
-  return listed;
 }
 
 export interface Lag {

@@ -1,8 +1,9 @@
 /** Puts the views of all sentinels and the answers of their servers together. Pure. */
 import { maxOf } from '../../platform/arrays.js';
-import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
 import type { Answer, Readings, SentinelView } from '../reading/reading.js';
-import { replicaFacts } from './replica-facts.js';
+import { candidateOf } from './replica-facts.js';
+import { flagsOf, isPingRefused, isReached, viewOf } from './sentinel-views.js';
 import {
   answersById,
   commonest,
@@ -61,10 +62,6 @@ export function sentinelTopology(readings: Readings): Topology {
   };
 }
 
-export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
-  return answer?.masters.find((view) => view.name === name);
-}
-
 /** The sentinels that answer, and those that the answering ones know. */
 function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
   const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
@@ -92,7 +89,10 @@ function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
       problem: isReplaced
         ? { kind: 'unexpected', text: 'another sentinel has its address', sinceMs: 0 }
         : (reading?.problem ?? null),
-      isAlive: answer !== null || (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
+      isAlive:
+        answer !== null ||
+        reading?.problem?.kind === 'denied' ||
+        (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
       isSuspected: isSuspectedByMost(known),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
       disagreement: null,
@@ -105,14 +105,6 @@ function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
       peers.push(peerOf(id, address, []));
   }
   return peers.sort((a, b) => compareAddresses(a.address, b.address));
-}
-
-function flagsOf(fields: Fields): string[] {
-  return (fields.get('flags') ?? '').split(',');
-}
-
-function isReached(fields: Fields): boolean {
-  return !flagsOf(fields).some((flag) => flag === 's_down' || flag === 'disconnected');
 }
 
 /** Whether a sentinel has heard from a member that does not answer this program. */
@@ -147,6 +139,11 @@ function groupOf(
       opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
     }
   }
+  // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
+  const hidden = [
+    ...listedReplicas(readings.byAddress.get(masterAddress)?.lastAnswer?.info ?? new Map()).keys(),
+  ].filter((address) => readings.byAddress.get(address)?.answer?.info.get('replica_announced') === '0');
+  for (const address of hidden) if (!opinions.has(address)) opinions.set(address, []);
   const servers = [...opinions].map(([address, known]) => serverOf(readings, address, known));
   const master = servers[0];
   const { fields } = latest[0].view;
@@ -158,27 +155,24 @@ function groupOf(
     .sort((a, b) => compareAddresses(a.address, b.address))
     .map((replica) => {
       const priority = numberIn(replica.info, 'slave_priority') ?? 100;
-      const facts = replicaFacts(replica, master, { priority, preferredZone });
-      return { ...replica, facts, disagreement: roleDisagreement(replica, master) };
+      const candidate = candidateOf(replica, servers, { priority, preferredZone });
+      return { ...candidate, disagreement: roleDisagreement(replica, master) };
     });
   const ids = new Set(witnesses.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
   const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
-  const [votes] = witnesses
-    .map((witness) => votesFor(witness, voters))
-    .sort((a, b) => b.working - b.needed - (a.working - a.needed));
   const downAfterMs = detectionMs(witnesses, numberIn(fields, 'quorum') ?? 1);
   const isOurs = witnesses.every(({ sentinel }) => isVedette(sentinel));
   const failoverMs = isOurs ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
   const noticing = witnesses.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
   const isAgreedDown = latest.some(
-    ({ view }) => addressIn(view.fields) === masterAddress && isObjectivelyDown(view),
+    ({ view }) => addressIn(view.fields) === masterAddress && isAboutToFailOver(view),
   );
   const masterDownMs = maxOf(
     latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0),
     0,
   );
   const isDurable = servers.some(({ info }) => info.has('durable_state'));
-  const unsafe = witnesses.map(({ view }) => /^NOTSAFE .*?reached\. (.*)/.exec(view.quorumCheck)?.[1]);
+  const isLoginRefused = witnesses.some(({ view }) => isPingRefused(view.fields));
   const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
   return {
     name,
@@ -187,21 +181,26 @@ function groupOf(
     limits: {
       maxSilentMs: Infinity,
       maxInfoAgeMs: Infinity,
-      maxMasterLinkDownMs: hasLostData ? Infinity : LINK_DOWN_FACTOR * downAfterMs + masterDownMs,
+      // A link that is down now is down for longer when the sentinels suspect the master.
+      maxMasterLinkDownMs: hasLostData
+        ? Infinity
+        : (LINK_DOWN_FACTOR - Number(master.isAlive)) * downAfterMs + masterDownMs,
       membersOnly: isDurable,
     },
     voters,
-    votes,
     outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
-    // The master's own word about its durable group is newer than that of the sentinels.
-    obstacle: master.answer === null && unsafe.every((text) => text !== undefined) ? unsafe[0] : null,
+    suspicion: isLoginRefused
+      ? 'it refuses the PING of the sentinels, so they hold it to be down'
+      : 'most voters do not reach it',
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
   };
 }
 
-function isObjectivelyDown({ fields }: SentinelView): boolean {
-  return flagsOf(fields).includes('o_down');
+/** With a quorum of 1 a sentinel that is cut off agrees with itself, but it cannot act. */
+function isAboutToFailOver({ fields, sentinels }: SentinelView): boolean {
+  const reached = sentinels.filter(isReached).length + 1;
+  return flagsOf(fields).includes('o_down') && reached >= majorityOf(sentinels.length + 1);
 }
 
 /** The time after which as many sentinels as the quorum suspect a dead master. */
@@ -221,7 +220,7 @@ function serverOf({ byAddress }: Readings, address: string, opinions: readonly O
     answer,
     lastAnswer,
     problem,
-    isAlive: answer !== null || isVouchedFor(opinions, problem),
+    isAlive: answer !== null || problem?.kind === 'denied' || isVouchedFor(opinions, problem),
     isSuspected: isSuspectedByMost(opinions),
     epoch: null,
     disagreement: null,
@@ -247,31 +246,6 @@ function infoFrom(known: Fields): Fields {
   const downMs = numberIn(known, 'master-link-down-time') ?? 0;
   info.set('master_link_status', known.get('master-link-status') === 'ok' ? 'up' : 'down');
   return info.set('master_link_down_since_seconds', String(downMs < 0 ? -1 : downMs / 1000));
-}
-
-/** The votes that one sentinel would get as a candidate. Each sentinel counts the majority of those that it knows. */
-function votesFor({ sentinel, view }: Witness, voters: readonly Peer[]): Group['votes'] {
-  const reached = new Set(view.sentinels.filter(isReached).map((fields) => fields.get('runid')));
-  const supporters = voters.filter((voter) => voter === sentinel || reached.has(voter.id));
-  const known = view.sentinels.length + 1;
-  return {
-    known,
-    working:
-      whyNoVote(sentinel, view.name) === null
-        ? supporters.filter((voter) => whyNoVote(voter, view.name) === null).length
-        : 0,
-    needed: Math.max(numberIn(view.fields, 'quorum') ?? 1, majorityOf(known)),
-  };
-}
-
-/** Null if the sentinel would take part in a failover of that master. */
-export function whyNoVote(sentinel: Peer, name: string): string | null {
-  if (!sentinel.isAlive) return 'is down';
-  if (sentinel.answer === null) return null;
-  const view = viewOf(sentinel, name);
-  if (view === undefined) return 'does not monitor this master';
-  if (sentinel.answer.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
-  return view.quorumCheck.includes('cannot save') ? 'cannot save its file' : null;
 }
 
 function disagreementOf({ view }: Witness, master: Server): string | null {

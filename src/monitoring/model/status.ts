@@ -3,7 +3,7 @@
  * show it. It is plain data without passwords, and it is the JSON that docs/monitoring.md describes.
  */
 
-/** `at-risk`: a failover would not work now. `down`: some data cannot be written now, or no member answers. */
+/** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
 
 export interface Status {
@@ -74,8 +74,14 @@ export interface Verdict {
   /** Why no replica would take over; null if one would. */
   readonly obstacle: string | null;
   readonly successor: string | null;
-  /** Replicas of a cluster with the same data as the successor. Chance decides between them. */
+  /** Replicas that may take over instead of the successor. Chance decides between them. */
   readonly rivals: readonly string[];
+  /** The replicas that may take over if the master's host fails. The successor and its rivals if all members are on one host. */
+  readonly successorsWithoutHost: readonly string[];
+  /** Why the successor would not give clients a working master with their data. */
+  readonly risks: readonly string[];
+  /** The questions that could not be checked. */
+  readonly unchecked: readonly string[];
   /** An estimate of the time without a master, if it hangs or its machine fails. */
   readonly takesMs: number | null;
   /** The same, if only its process ends. It is shorter with `down-when-refused`. */
@@ -86,18 +92,30 @@ export interface Verdict {
 }
 
 export const FINDING_CODES = [
-  ...[
-    'no-answer',
-    'master-down',
-    'uncovered-slots',
-    'no-quorum',
-    'no-replica',
-    'no-successor',
-    'member-down',
-  ],
-  ...['unreachable-address', 'no-access', 'disagreement', 'broken-replication', 'left-over-sentinels'],
-  ...['passwords-differ', 'certificate', 'open-slot', 'no-persistence', 'small-backlog', 'settings-differ'],
-  ...['even-voters', 'one-host'],
+  'no-answer',
+  'master-down',
+  'uncovered-slots',
+  'no-quorum',
+  'no-replica',
+  'no-successor',
+  'shared-host',
+  'unchecked',
+  'member-down',
+  'unreachable-address',
+  'no-access',
+  'disagreement',
+  'broken-replication',
+  'order-refused',
+  'unwritable-file',
+  'left-over-sentinels',
+  'passwords-differ',
+  'certificate',
+  'open-slot',
+  'no-persistence',
+  'small-backlog',
+  'settings-differ',
+  'even-voters',
+  'one-host',
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];

@@ -1,8 +1,7 @@
 /** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
 import type { EligibilityLimits, ReplicaFacts } from '../../failover/replica-ranking.js';
-import { numberIn, type Fields } from '../reading/member-text.js';
+import { numberIn, partsOf, type Fields } from '../reading/member-text.js';
 import type { Answer, Problem, Reading } from '../reading/reading.js';
-import type { GroupStatus } from './status.js';
 
 /** A member, with its own answer and the opinion of the voters. */
 export interface Peer {
@@ -30,6 +29,8 @@ export interface Server extends Peer {
 
 export interface Candidate extends Server {
   readonly facts: ReplicaFacts;
+  /** The master's writes arrive at it; null if it does not tell. */
+  readonly isLinked: boolean | null;
 }
 
 export interface Group {
@@ -39,11 +40,10 @@ export interface Group {
   readonly limits: EligibilityLimits;
   /** All that have a vote in a failover of this master. */
   readonly voters: readonly Peer[];
-  readonly votes: GroupStatus['voters'];
   /** A reason outside of the master itself why it does not serve. */
   readonly outage: string | null;
-  /** A reason that only the voters know why no failover would work. */
-  readonly obstacle: string | null;
+  /** The cause in words, if the master runs and is suspected. */
+  readonly suspicion: string;
   readonly takesMs: number;
   readonly takesAfterExitMs: number;
 }
@@ -78,6 +78,14 @@ export function settingOf({ answer }: Peer, name: string): string | null {
 
 export function numberSetting({ answer }: Peer, name: string): number | null {
   return numberIn(answer?.settings, name);
+}
+
+export const LOOPBACK = 'localhost';
+
+/** The host of a member, as far as its address tells it. */
+export function machineOf({ address }: Pick<Peer, 'address'>): string {
+  const { host } = partsOf(address);
+  return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;
 }
 
 export function majorityOf(count: number): number {

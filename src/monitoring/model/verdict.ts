@@ -1,117 +1,145 @@
-/** Predicts the failover that would follow if the master of a group died now. The replicas are ranked by the function that failovers use. Pure. */
-import { describeRefusal, rankReplicas, type ReplicaFacts } from '../../failover/replica-ranking.js';
+/**
+ * Predicts the failover that would follow if the master of a group, or its host, died now. Pure.
+ *
+ * A group is healthy on evidence alone: the master takes writes, enough voters would vote, a replica would take the order
+ * and would then serve all data, and none of this is in doubt. The replicas are ranked by the function that failovers use.
+ */
 import { counted, formatBytes, formatDuration, listed } from '../format.js';
-import { numberIn } from '../reading/member-text.js';
 import type { Mode } from '../reading/reading.js';
+import { clusterElection } from './cluster-election.js';
+import type { Doubt, Elect, Election } from './election.js';
 import { lagOf } from './replica-facts.js';
+import { doubtsAboutSuccessor, risksOf, type Risk } from './risks.js';
+import { sentinelElection } from './sentinel-election.js';
 import type { Verdict } from './status.js';
-import { numberSetting, settingOf, type Candidate, type Group } from './topology.js';
+import { LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
+import { doubtAboutWrites, outageOf } from './writes.js';
 
-/** A verdict, with the part of its obstacle that is not about votes. */
+/** A verdict, with the parts from which findings are made. */
 export interface Judgement {
   readonly verdict: Verdict;
+  readonly votes: Election['votes'];
+  /** The part of the obstacle that is not about votes. */
   readonly replicaObstacle: string | null;
+  readonly risks: readonly Risk[];
+  readonly doubts: readonly Doubt[];
 }
+
+interface HostLoss extends Pick<Election, 'winners' | 'doubts'> {
+  readonly risk: Risk | null;
+}
+
+const ELECTIONS: Readonly<Record<Mode, Elect>> = { sentinel: sentinelElection, cluster: clusterElection };
 
 export function judge(group: Group, mode: Mode): Judgement {
-  const { master, replicas, limits, votes } = group;
-  const ranking = rankReplicas(
-    replicas.map(({ facts }) => facts),
-    limits,
-  );
-  const refused = ranking.refused.map(({ replica, refusal }) => ({
-    replica: replica.name,
-    reason: refusal.kind === 'promotion-refused' ? refusal.text : describeRefusal(refusal),
-  }));
-  const best = replicas.find(({ facts }) => facts === ranking.ranked[0]);
-  const replicaObstacle =
-    best === undefined ? noSuccessor(refused) : (group.obstacle ?? obstacleTo(best, group));
-  const voters = mode === 'sentinel' ? 'sentinel' : 'master';
-  const voteObstacle = `${counted(votes.working, voters)} would vote, and a failover needs ${votes.needed}`;
-  const obstacle = votes.working < votes.needed ? voteObstacle : replicaObstacle;
   const outage = outageOf(group);
-  const health = outage !== null ? 'down' : obstacle !== null ? 'at-risk' : 'healthy';
-  const premise =
-    outage === null ? `If ${master.address} died now,` : `${master.address} is down: ${outage}.`;
-  const facts = { health, outage, obstacle, refused } as const;
-  if (best === undefined || obstacle !== null) {
-    const text = `${premise} ${outage === null ? 'no replica would' : 'No replica can'} take over: ${obstacle}.`;
-    const nothing = { successor: null, rivals: [], takesMs: null, takesAfterExitMs: null, loss: null };
-    return { verdict: { ...facts, text, ...nothing }, replicaObstacle };
-  }
-  const { takesMs, takesAfterExitMs } = group;
-  const rivals = mode === 'cluster' ? rivalsOf(best.facts, ranking.ranked) : [];
-  const who = rivals.length === 0 ? best.address : `${best.address} (or ${listed(rivals)})`;
-  const sooner =
-    takesAfterExitMs < takesMs ? `, or ${formatDuration(takesAfterExitMs)} if only its process ends` : '';
-  const loss = lossAt(best, group);
-  const isReplaced = outage !== null && (!master.isAlive || master.isSuspected);
-  const text = isReplaced
-    ? `${premise} ${who} is to take over.`
-    : `${outage === null ? premise : `${premise} If it died,`} ${who} would take over in about ${formatDuration(takesMs)}${sooner}. ${loss}`;
-  const verdict = { ...facts, text, successor: best.address, rivals, takesMs, takesAfterExitMs, loss };
-  return { verdict, replicaObstacle };
+  const election = ELECTIONS[mode](group, new Set());
+  const { votes, refused } = election;
+  const replicaObstacle = replicaObstacleIn(election);
+  const obstacle = voteObstacleIn(election, mode) ?? replicaObstacle;
+  const winners = obstacle === null ? election.winners : [];
+  const ownRisks = obstacle === null ? [...risksOf(election, group)] : [];
+  const hostLoss = outage === null && obstacle === null ? hostLossOf(group, mode) : null;
+  const risks = ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks;
+  const doubts = [
+    ...(outage === null ? [doubtAboutWrites(group.master) ?? []].flat() : []),
+    ...election.doubts,
+    ...(obstacle === null ? doubtsAboutSuccessor(election, group) : []),
+    ...(hostLoss?.doubts ?? []),
+  ].filter((doubt, index, all) => all.findIndex(({ text }) => text === doubt.text) === index);
+  const isProven = obstacle === null && risks.length === 0 && !doubts.some(({ isDecisive }) => isDecisive);
+  const [best, ...rivals] = winners;
+  const facts: Omit<Verdict, 'text'> = {
+    health: outage !== null ? 'down' : isProven ? 'healthy' : 'at-risk',
+    outage,
+    obstacle,
+    refused,
+    successor: best?.address ?? null,
+    rivals: rivals.map(({ address }) => address),
+    takesMs: best === undefined ? null : group.takesMs,
+    takesAfterExitMs: best === undefined ? null : group.takesAfterExitMs,
+    loss: best === undefined ? null : lossAt(best, group),
+    risks: risks.map(({ text }) => text),
+    unchecked: doubts.map(({ text }) => text),
+    successorsWithoutHost: (hostLoss?.winners ?? winners).map(({ address }) => address),
+  };
+  const tellsLoss = !risks.some(({ code }) => code === 'broken-replication');
+  return {
+    verdict: { ...facts, text: textOf(facts, group, tellsLoss) },
+    votes,
+    replicaObstacle,
+    risks,
+    doubts,
+  };
 }
 
-function noSuccessor(refused: Verdict['refused']): string {
+function voteObstacleIn({ votes: { working, needed } }: Election, mode: Mode): string | null {
+  const voters = counted(working, mode === 'sentinel' ? 'sentinel' : 'master');
+  return working < needed ? `${voters} would vote, and a failover needs ${needed}` : null;
+}
+
+function replicaObstacleIn({ winners, refused }: Election): string | null {
+  if (winners.length > 0) return null;
   if (refused.length === 0) return 'it has no replica';
   return listed(refused.map(({ replica, reason }) => `${replica} (${reason})`));
 }
 
-/** Why the promotion of the best replica would not give clients a working master with their data. */
-function obstacleTo(best: Candidate, { master, replicas, limits }: Group): string | null {
-  const others = replicas.filter((replica) => replica !== best && !replica.facts.suspected).length;
-  if (limits.membersOnly) {
-    const survives = master.info.get('durable_survives_failure');
-    const acknowledgements = numberIn(best.info, 'min_replicas_to_acknowledge') ?? 1;
-    if (others < acknowledgements) {
-      return `a durable master needs ${counted(acknowledgements, 'replica')}, and the new one would have ${others}`;
-    }
-    return survives === '0' ? 'the durable group would not survive one more failure' : null;
+/** Null if the master has its host to itself, or if all members are on one host, which the finding `one-host` tells. */
+function hostLossOf(group: Group, mode: Mode): HostLoss | null {
+  const { master, replicas, voters } = group;
+  const host = machineOf(master);
+  const others: Peer[] = [...replicas, ...voters].filter((member) => member !== master);
+  const members = others.filter((member) => machineOf(member) === host);
+  if (host === LOOPBACK || members.length === 0 || members.length === others.length) return null;
+  const election = ELECTIONS[mode](group, new Set(members));
+  const obstacle = voteObstacleIn(election, mode) ?? replicaObstacleIn(election);
+  const cause =
+    obstacle === null ? [...risksOf(election, group)].at(0)?.text : `no replica would take over: ${obstacle}`;
+  const winners = obstacle === null ? election.winners : [];
+  const doubts = [...election.doubts, ...(obstacle === null ? doubtsAboutSuccessor(election, group) : [])];
+  if (cause === undefined) return { winners, doubts, risk: null };
+  const lacksVotes = election.votes.working < election.votes.needed;
+  const risk: Risk = {
+    code: 'shared-host',
+    title: 'A master shares its host with members that its failover needs',
+    text: `if the host ${host} failed, ${cause}`,
+    members: [master, ...members],
+    mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
+  };
+  return { winners, doubts, risk };
+}
+
+function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean): string {
+  const { outage, obstacle, successor, rivals, risks, unchecked, successorsWithoutHost } = facts;
+  const { master, takesMs, takesAfterExitMs } = group;
+  const sentences = [
+    outage === null ? `If ${master.address} died now,` : `${master.address} is down: ${outage}.`,
+  ];
+  const who = rivals.length === 0 ? successor : `${successor} (or ${listed(rivals)})`;
+  if (successor === null) {
+    sentences.push(`${outage === null ? 'no replica would' : 'No replica can'} take over: ${obstacle}.`);
+  } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
+    sentences.push(`${who} is to take over.`);
+  } else {
+    const sooner =
+      takesAfterExitMs < takesMs ? `, or ${formatDuration(takesAfterExitMs)} if only its process ends` : '';
+    sentences.push(
+      `${outage === null ? '' : 'If it died, '}${who} would take over in about ${formatDuration(takesMs)}${sooner}.`,
+    );
+    if (successorsWithoutHost.length > 0 && !successorsWithoutHost.includes(successor))
+      sentences.push(`If its host failed, ${successorsWithoutHost[0]} would.`);
+    if (tellsLoss) sentences.push(facts.loss!);
   }
-  if (best.facts.dataGeneration === 0)
-    return `${best.address} has none of the data, and no other replica is eligible`;
-  const needed = numberSetting(best, 'min-replicas-to-write') ?? 0;
-  return others < needed
-    ? `${best.address} would refuse writes, because min-replicas-to-write is ${needed}`
-    : null;
-}
-
-/** Why the master does not take writes now. */
-function outageOf({ master, replicas, outage }: Group): string | null {
-  const { info } = master;
-  if (!master.isAlive) return master.problem?.text ?? 'it does not answer';
-  if (master.isSuspected) return 'most voters do not reach it';
-  if (info.get('role') === 'slave') return 'it acts as a replica';
-  if (info.get('loading') === '1') return 'it is loading its data';
-  if (replicas.some((replica) => replica.info.get('empty_master') === 'refused'))
-    return 'it has come back empty';
-  const isLeading = (info.get('durable_state') ?? 'leading') === 'leading';
-  const lacksReplicas =
-    (numberIn(info, 'durable_members_connected') ?? Infinity) <
-      (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
-    (numberIn(info, 'min_slaves_good_slaves') ?? Infinity) <
-      (numberSetting(master, 'min-replicas-to-write') ?? 0);
-  if (!isLeading || info.get('durable_isolated') === '1' || lacksReplicas)
-    return 'it has too few replicas to accept writes';
-  const stopsOnError =
-    settingOf(master, 'stop-writes-on-bgsave-error') === 'yes' && settingOf(master, 'save') !== '';
-  const hasFailedSave = stopsOnError && info.get('rdb_last_bgsave_status') === 'err';
-  if (hasFailedSave || info.get('aof_last_write_status') === 'err')
-    return 'it refuses writes, because its disk fails';
-  return outage;
-}
-
-function rivalsOf(best: ReplicaFacts, ranked: readonly ReplicaFacts[]): string[] {
-  const isEqual = (other: ReplicaFacts): boolean =>
-    other.offset === best.offset && other.isInPreferredZone === best.isInPreferredZone;
-  return ranked.filter((other) => other !== best && isEqual(other)).map(({ name }) => name);
+  if (risks.length > 0) sentences.push(`But ${risks[0]}.`);
+  if (unchecked.length > 0) sentences.push(`It could not be checked ${unchecked.join(', and ')}.`);
+  return sentences.join(' ');
 }
 
 function lossAt(best: Candidate, { master, limits }: Group): string {
   if (limits.membersOnly) return 'No acknowledged write would be lost.';
-  const downMs = best.facts.masterLinkDownMs;
-  if (best.info.get('master_link_status') === 'down') {
+  if (best.facts.dataGeneration === 0) return 'All data would be lost.';
+  if (best.isLinked === false) {
+    const downMs = best.facts.masterLinkDownMs;
     const since = downMs > 0 ? `for ${formatDuration(downMs)}` : 'now';
     return `Its link is down ${since}, and all writes since it broke would be lost.`;
   }

@@ -1,6 +1,6 @@
 /** Turns the bytes that a member sends into text that is safe to show. All replies pass here before anything uses them. Pure. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { infoFields } from '../../client/info.js';
+import { fieldsOfValue, infoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { textFromBytes } from '../../resp/ascii.js';
 
@@ -54,4 +54,14 @@ export function partsOf(address: string): HostAndPort {
     host: address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'),
     port: Number(address.slice(colon + 1)),
   };
+}
+
+/** The lines that a master's INFO has for its replicas, by their addresses. */
+export function listedReplicas(info: Fields): Map<string, Fields> {
+  const listed = new Map<string, Fields>();
+  for (let index = 0; info.has(`slave${index}`); index++) {
+    const fields = fieldsOfValue(info.get(`slave${index}`)!);
+    listed.set(addressIn(fields), fields);
+  }
+  return listed;
 }

@@ -8,14 +8,17 @@ import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import { numberIn, partsOf, printable, type Fields } from './member-text.js';
 import { askMember, type Ask } from './questions.js';
+import { Trials } from './trials.js';
 import type { Answer, MemberKind, Problem, Reading } from './reading.js';
 
-export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock'>;
+export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
 
 export interface ProbeOptions {
   readonly address: string;
   readonly kind: MemberKind;
   readonly credentials: Credentials;
+  /** A sentinel checks only this master; null: all. */
+  readonly masterName: string | null;
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Called when the member closes a connection on which it has answered. */
@@ -32,11 +35,14 @@ export class Probe {
   private connection: ClientConnection | null = null;
   private underWay: Promise<void> | null = null;
   private isClosed = false;
+  private readonly trials: Trials;
 
   constructor(
     private readonly platform: ProbePlatform,
     readonly options: ProbeOptions,
-  ) {}
+  ) {
+    this.trials = new Trials(platform, options, () => this.open());
+  }
 
   /**
    * Asks the member, unless that is under way. Never rejects: a failure becomes the problem of the reading.
@@ -70,6 +76,7 @@ export class Probe {
 
   close(): void {
     this.isClosed = true;
+    this.trials.close();
     this.connection?.close();
   }
 
@@ -88,8 +95,15 @@ export class Probe {
     const atMs = this.platform.clock.monotonicMs();
     const wasConnected = this.connection !== null;
     try {
-      const facts = await askMember(this.ask, kind, isBrief && wasConnected ? earlier : null);
-      const answer = { ...facts, atMs, streamBytesPerSecond: streamRate(facts.info, atMs, earlier) };
+      const reusable = isBrief && wasConnected ? earlier : null;
+      const facts = await askMember(this.ask, kind, reusable, atMs);
+      const tried = await this.trials.run(facts, reusable);
+      const answer = {
+        ...facts,
+        ...tried,
+        atMs,
+        streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
+      };
       this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
     } catch (error) {
       if (!isError(error)) throw error;

@@ -7,6 +7,7 @@ import {
   addressIn,
   fieldsOfLines,
   fieldsOfMap,
+  numberIn,
   printable,
   printableLines,
   type Fields,
@@ -16,13 +17,18 @@ import type { Answer, ClusterView, MemberKind, SentinelView } from './reading.js
 /** Sends a command. An error reply is a reply. Rejects if the connection fails. */
 export type Ask = (...args: readonly string[]) => Promise<Reply>;
 
-type Facts = Omit<Answer, 'atMs' | 'streamBytesPerSecond'>;
+export type Facts = Omit<Answer, 'atMs' | 'streamBytesPerSecond' | 'write' | 'checks'>;
 
 /** CONFIG GET shows some of them only when it gets their whole names. */
 const SETTINGS = [
   ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
   ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
-  ...['min-replicas-to-write', 'min-replicas-to-acknowledge', 'replica-refuse-empty-master'],
+  ...[
+    'min-replicas-to-write',
+    'min-replicas-max-lag',
+    'min-replicas-to-acknowledge',
+    'replica-refuse-empty-master',
+  ],
   ...[
     'cluster-node-timeout',
     'cluster-election-delay',
@@ -48,7 +54,12 @@ const VIEW_FIELDS = [
  * @param earlier an answer whose settings, and whose view of a cluster, may be used again; null: ask for everything
  * @throws ReplyError if the member refuses a needed command; ClientError if it is not of that kind
  */
-export async function askMember(ask: Ask, kind: MemberKind, earlier: Answer | null): Promise<Facts> {
+export async function askMember(
+  ask: Ask,
+  kind: MemberKind,
+  earlier: Answer | null,
+  atMs: number,
+): Promise<Facts> {
   if (kind === 'sentinel') return askSentinel(ask);
   const [infoText, clusterText, settings] = await Promise.all([
     ask('INFO'),
@@ -61,7 +72,7 @@ export async function askMember(ask: Ask, kind: MemberKind, earlier: Answer | nu
   for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
   const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
   const cluster =
-    (isUnchanged ? earlier?.cluster : null) ?? clusterView(textOf(await ask('CLUSTER', 'NODES')));
+    (isUnchanged ? earlier?.cluster : null) ?? clusterView(textOf(await ask('CLUSTER', 'NODES')), info, atMs);
   return { id: cluster.myself.id, info, settings, masters: [], cluster };
 }
 
@@ -72,8 +83,13 @@ async function askSettings(ask: Ask): Promise<Fields> {
   return fieldsOfMap(takesOne ? await ask('CONFIG', 'GET', '*') : reply);
 }
 
-function clusterView(text: string): ClusterView {
-  const all = printableLines(text).flatMap((line) => parseNodeLine(line) ?? []);
+function clusterView(text: string, info: Fields, atMs: number): ClusterView {
+  const lines = printableLines(text);
+  const shiftMs = atMs - (numberIn(info, 'server_time_usec') ?? Infinity) / 1000;
+  const pongs = lines
+    .map((line) => line.split(' ', 6))
+    .map((words) => [words[0], Number(words[5]) + shiftMs] as const);
+  const all = lines.flatMap((line) => parseNodeLine(line) ?? []);
   const members = all.filter(({ id, flags }) => id !== '' && !flags.has('handshake'));
   const myself = members.find(({ flags }) => flags.has('myself'));
   if (myself === undefined) throw new ClientError('BAD_ANSWER', 'its CLUSTER NODES does not list itself');
@@ -81,6 +97,8 @@ function clusterView(text: string): ClusterView {
     .filter(({ slots }) => slots.length > 0)
     .map(({ id, slots }) => `${id} ${slots.join()}`);
   return {
+    atMs,
+    heardMs: new Map(pongs),
     myself,
     nodes: new Map(members.map((node) => [node.id, node])),
     owners: claims.sort().join(' '),
@@ -131,7 +149,7 @@ async function askAboutMaster(ask: Ask, master: Reply): Promise<SentinelView> {
     fields,
     replicas: elementsOf(replicas).map(fieldsOfMap),
     sentinels: elementsOf(sentinels).map(fieldsOfMap),
-    quorumCheck: printable(check instanceof ReplyError ? check.message : String(check)),
+    quorumCode: printable(check instanceof ReplyError ? check.code : String(check).split(' ')[0]),
   };
 }
 

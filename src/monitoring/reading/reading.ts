@@ -1,5 +1,6 @@
 /** The answers of the members of a topology. The model is made from these values alone. */
 import type { NodeView } from '../../client/cluster-nodes.js';
+import type { Check, CheckResult } from '../../failover/checks.js';
 import type { Fields } from './member-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
@@ -23,18 +24,59 @@ export interface SentinelView {
   readonly fields: Fields;
   readonly replicas: readonly Fields[];
   readonly sentinels: readonly Fields[];
-  /** The reply to SENTINEL CKQUORUM, error or not. */
-  readonly quorumCheck: string;
+  /** The first word of the reply to SENTINEL CKQUORUM, such as OK or NOQUORUM. */
+  readonly quorumCode: string;
 }
 
 /** A cluster as one node sees it. */
 export interface ClusterView {
+  /** When it was asked for, on the monotonic clock. An answer may contain an earlier view. */
+  readonly atMs: number;
+  /** When each node has last replied to a PING, on the same clock. */
+  readonly heardMs: ReadonlyMap<string, number>;
   readonly myself: NodeView;
   readonly nodes: ReadonlyMap<string, NodeView>;
   /** Equal in two views that give all slots to the same owners. */
   readonly owners: string;
   /** The nodes that it holds to have failed, or suspects. */
   readonly suspects: readonly NodeView[];
+}
+
+/** The reply of a master to a write that was queued and then discarded. */
+export interface WriteTrial {
+  /** QUEUED, the code of the error, or TIMEOUT. */
+  readonly code: string;
+  readonly text: string;
+}
+
+/** An enabled user in ACL LIST. */
+export interface User {
+  readonly needsPassword: boolean;
+  readonly passwordHashes: readonly string[];
+}
+
+/** The commands of a failover that a user may not run at a server, each with the reason. */
+export type Refusals = ReadonlyMap<string, CheckResult>;
+
+/** The rights at a server. A value is null if the server does not tell it to this program. */
+export interface Rights {
+  readonly users: ReadonlyMap<string, User> | null;
+  /** For the comparison with the users of other servers. */
+  readonly masterauthHash: string;
+  /** Some user may write. */
+  readonly hasWriter: boolean | null;
+  /** The user in its own `masteruser`, which is usually that of the whole group, may replicate from it. */
+  readonly servesReplicas: boolean | null;
+  /** For a replica, by the first characters of the id of a sentinel. The empty key stands for all other sentinels. */
+  readonly ofSentinels: ReadonlyMap<string, Refusals>;
+}
+
+/** The checks that cost too much for each reading. */
+export interface Checks {
+  /** The replies to SENTINEL CKFAILOVER by the name of the master, or that to CONFIG CKFILES by the empty name. Stock members have none. */
+  readonly own: ReadonlyMap<string, readonly Check[]>;
+  /** Null for a sentinel. */
+  readonly rights: Rights | null;
 }
 
 export interface Answer {
@@ -51,6 +93,9 @@ export interface Answer {
   /** Only sentinels have these. */
   readonly masters: readonly SentinelView[];
   readonly cluster: ClusterView | null;
+  /** Null if it is no master, or if this program may not try a write. */
+  readonly write: WriteTrial | null;
+  readonly checks: Checks;
 }
 
 export interface Reading {

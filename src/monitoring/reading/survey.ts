@@ -2,7 +2,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
-import { addressIn } from './member-text.js';
+import { addressIn, listedReplicas } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type { Answer, MemberKind, Mode, Reading, Readings } from './reading.js';
 
@@ -59,9 +59,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
   async readAll(): Promise<Readings> {
     await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
     const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
+    const isComplete = answering.length === this.probes.size || this.target.mode === 'sentinel';
     if (answering.length > 0) {
       await new Promise<void>((resolve) => this.platform.timers.after(SECOND_LOOK_MS, resolve));
-      await Promise.all(answering.map((probe) => this.read(probe, true)));
+      await Promise.all(answering.map((probe) => this.read(probe, isComplete)));
     }
     return this.readings;
   }
@@ -104,8 +105,11 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return [...new Set(views.map(({ name }) => name))].sort();
   }
 
-  private namedBy({ masters, cluster }: Answer): Map<string, MemberKind> {
+  private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
     const named = new Map<string, MemberKind>();
+    // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
+    if (cluster === null && info.get('role') === 'master')
+      for (const address of listedReplicas(info).keys()) named.set(address, 'server');
     for (const { address } of cluster?.nodes.values() ?? []) {
       if (address !== null) named.set(formatAddress(address), 'node');
     }
@@ -125,6 +129,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
       address,
       kind,
       credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
+      masterName: this.target.name,
       timeoutMs,
       onDisconnect: () => void this.read(probe),
     });

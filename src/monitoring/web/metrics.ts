@@ -3,9 +3,9 @@ import { Counter, Gauge, Registry } from 'prom-client';
 import { fieldsOfValue } from '../../client/info.js';
 import type { HttpResponse } from '../../platform/http.js';
 import { certificateEnds } from '../model/findings/member-rules.js';
-import { listedReplicas } from '../model/replica-facts.js';
+import { flagsOf } from '../model/sentinel-views.js';
 import { FINDING_CODES, type Status } from '../model/status.js';
-import { numberIn, partsOf } from '../reading/member-text.js';
+import { listedReplicas, numberIn, partsOf } from '../reading/member-text.js';
 import type { Answer, Readings } from '../reading/reading.js';
 import { respond } from './site.js';
 
@@ -64,6 +64,14 @@ const INFO_METRICS = Object.entries({
   keyspace_hits: 'keyspace_hits_total',
   keyspace_misses: 'keyspace_misses_total',
 });
+
+/** These have the address of the master as labels. */
+const LINK_METRICS: ReadonlySet<string> = new Set([
+  'master_link_up',
+  'master_sync_in_progress',
+  'master_last_io_seconds_ago',
+  'slave_repl_offset',
+]);
 
 /** The values of one scrape. A name that ends with `_total` is a counter. */
 export class Scrape {
@@ -126,8 +134,14 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
     // The second name is Valkey's.
     redis_mode: info.get('redis_mode') ?? info.get('server_mode') ?? '',
   });
+  const followed = { master_host: info.get('master_host') ?? '', master_port: info.get('master_port') ?? '' };
   for (const [field, name] of INFO_METRICS) {
-    if (info.has(field)) add(name, numberIn(info, field) ?? ['ok', 'up'].includes(info.get(field)!));
+    if (!info.has(field)) continue;
+    add(
+      name,
+      numberIn(info, field) ?? ['ok', 'up'].includes(info.get(field)!),
+      LINK_METRICS.has(name) ? followed : {},
+    );
   }
   for (const [db, value] of info)
     if (/^db\d+$/.test(db)) add('db_keys', numberIn(fieldsOfValue(value), 'keys'), { db });
@@ -139,7 +153,9 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
   }
   for (const { name, master, fields, replicas, sentinels } of masters) {
     const labels = { master_name: name, master_address: master };
-    add('sentinel_master_status', !/[so]_down/.test(fields.get('flags') ?? ''), labels);
+    const flags = flagsOf(fields);
+    const status = flags.includes('o_down') ? 'odown' : flags.includes('s_down') ? 'sdown' : 'ok';
+    add('sentinel_master_status', status === 'ok', { ...labels, master_status: status });
     add('sentinel_master_slaves', replicas.length, labels);
     add('sentinel_master_sentinels', sentinels.length + 1, labels);
   }

@@ -1,7 +1,8 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { listed } from '../../format.js';
 import type { Finding } from '../status.js';
-import { numberSetting, type Candidate, type Group } from '../topology.js';
+import type { Candidate, Group } from '../topology.js';
+import { mendOrders } from './evidence-rules.js';
 import { allServers, type Rule, type Scene } from './rule.js';
 import type { Shell } from './shell.js';
 
@@ -50,7 +51,9 @@ function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
       commands:
         stopped.length > 0
           ? stopped.map((server) => shell.start(server, 'server'))
-          : [shell.at(master, 'INFO')],
+          : master.answer?.write?.code === 'OOM'
+            ? [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', 'MORE')]
+            : [shell.at(master, 'INFO')],
     };
   }
 }
@@ -95,7 +98,8 @@ function* noSuccessor({ groups, shell }: Scene): Iterable<Finding> {
   }
 }
 
-function mendReplica(replica: Candidate, { limits, master, replicas }: Group, shell: Shell): string[] {
+function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
+  const { limits, master } = group;
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
   if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
@@ -107,9 +111,8 @@ function mendReplica(replica: Candidate, { limits, master, replicas }: Group, sh
       shell.set(replica, 'min-replicas-to-acknowledge', master.info.get('min_replicas_to_acknowledge') ?? 1),
     ];
   }
-  if ((numberSetting(replica, 'min-replicas-to-write') ?? 0) >= replicas.length) {
-    return [shell.set(replica, 'min-replicas-to-write', replicas.length - 1)];
-  }
+  const forOrders = mendOrders(group, replica, shell);
+  if (forOrders.length > 0) return forOrders;
   return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
 }
 

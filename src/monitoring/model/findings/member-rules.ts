@@ -1,7 +1,8 @@
 /** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
 import { fieldsOfValue } from '../../../client/info.js';
 import { formatDuration } from '../../format.js';
-import { numberIn, partsOf, type Fields } from '../../reading/member-text.js';
+import { addressIn, numberIn, partsOf, type Fields } from '../../reading/member-text.js';
+import { isPingRefused, viewOf } from '../sentinel-views.js';
 import type { Finding } from '../status.js';
 import type { Peer } from '../topology.js';
 import { allServers, type Rule, type Scene } from './rule.js';
@@ -21,8 +22,8 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
     const isSentinel = sentinels.has(member);
     const common = { severity: 'advice', members: [member.address] } as const;
     const announce = isSentinel
-      ? shell.at(member, 'SENTINEL', 'CONFIG', 'SET', 'announce-ip', 'REACHABLE_IP')
-      : shell.set(member, `${serverPrefix}-ip`, 'REACHABLE_IP');
+      ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip', 'REACHABLE_IP']
+      : ['CONFIG', 'SET', `${serverPrefix}-ip`, 'REACHABLE_IP'];
     if (problem?.kind === 'denied') {
       const option = isSentinel ? '--sentinel-password' : '--password';
       yield {
@@ -36,6 +37,15 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
             : shell.set(member, 'requirepass', 'PASSWORD'),
         ],
       };
+    } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
+      if (!isSentinel) continue;
+      yield {
+        ...common,
+        code: 'passwords-differ',
+        title: 'Passwords differ',
+        reason: 'This sentinel refuses the others, as it does if its password is not their sentinel-pass.',
+        commands: [shell.at(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')],
+      };
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
       const from =
         problem === null ? 'Most voters do not reach it' : `This program does not reach it (${problem.text})`;
@@ -45,9 +55,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         title: 'An announced address cannot be reached',
         reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
         commands: [
-          answer === null || problem !== null
-            ? announce.replace(/ -h \S+ -p \S+/, ' -h ITS_HOST -p ITS_PORT')
-            : announce,
+          answer === null || problem !== null ? shell.atUnknownAddress(announce) : shell.at(member, announce),
         ],
       };
     } else if (!isAlive && !told.has(member.id)) {
@@ -64,6 +72,14 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       };
     }
   }
+}
+
+/** The sentinels reach such a member, so its address is not the cause of their suspicion. */
+function repliesWithErrors({ address }: Peer, groups: Scene['groups']): boolean {
+  const views = groups.flatMap(({ name, voters }) => voters.flatMap((voter) => viewOf(voter, name) ?? []));
+  return views
+    .flatMap(({ fields, replicas, sentinels }) => [fields, ...replicas, ...sentinels])
+    .some((fields) => addressIn(fields) === address && isPingRefused(fields));
 }
 
 /** Whether a master has a working replica that announces this address. */
@@ -110,14 +126,15 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Finding> {
     if (verdict.outage !== null) continue;
     for (const replica of replicas) {
       const info = replica.answer?.info;
-      if (info?.get('master_link_status') !== 'down' || info.get('master_sync_in_progress') === '1') continue;
+      if (info?.get('role') !== 'slave' || replica.isLinked || info.get('master_sync_in_progress') === '1')
+        continue;
       const cause = info.get('master_link_problem_reason');
       yield {
         code: 'broken-replication',
         severity: 'advice',
         title: 'A replica has no link to its master',
         members: [replica.address],
-        reason: `It gets no new writes. ${cause === undefined ? 'Its log tells the cause.' : `The cause: ${cause}`}`,
+        reason: `It gets no new writes. ${cause === undefined ? 'Its log or that of the master tells the cause.' : `The cause: ${cause}`}`,
         commands: [shell.at(replica, 'INFO', 'replication')],
       };
     }

@@ -1,6 +1,6 @@
 /** Findings about settings: those that differ between members, and those that make a failure worse. */
 import { formatBytes, formatDuration } from '../../format.js';
-import { viewOf } from '../sentinel-topology.js';
+import { viewOf } from '../sentinel-views.js';
 import type { Finding } from '../status.js';
 import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
 import { addressesOf, allServers, serversOf, type Rule, type Scene } from './rule.js';
@@ -99,21 +99,6 @@ function* passwordsDiffer({ groups, shell }: Scene): Iterable<Finding> {
           'Its masterauth is not the password of the other servers, so it cannot follow a new master.';
         yield { ...common, members, reason, commands: [mend(server, 'masterauth')] };
       }
-    }
-    // A sentinel with a wrong auth-pass gets replies to PING, but no valid ones.
-    for (const sentinel of group.voters) {
-      const fields = viewOf(sentinel, group.name)?.fields;
-      const ageOf = (name: string): number => Number(fields?.get(name));
-      const isRefused =
-        ageOf('last-ok-ping-reply') - ageOf('last-ping-reply') >
-        Math.min(ageOf('down-after-milliseconds'), 2000);
-      if (!isRefused || password === '' || group.master.answer === null) continue;
-      yield {
-        ...common,
-        members: [sentinel.address],
-        reason: 'The master refuses the PING of this sentinel, as it does if auth-pass is wrong.',
-        commands: [shell.at(sentinel, 'SENTINEL', 'SET', group.name, 'auth-pass', 'PASSWORD')],
-      };
     }
   }
 }

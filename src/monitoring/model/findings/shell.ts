@@ -10,9 +10,14 @@ export class Shell {
   ) {}
 
   /** Sends a command to a member. */
-  at({ address }: Pick<Peer, 'address'>, ...words: readonly (string | number)[]): string {
+  at({ address }: Pick<Peer, 'address'>, ...words: readonly (string | number | readonly string[])[]): string {
     const { host, port } = partsOf(address);
-    return line([...this.cliWords, '-h', host, '-p', port, ...words]);
+    return line([...this.cliWords, '-h', host, '-p', port, ...words.flat()]);
+  }
+
+  /** Sends a command to a member whose announced address is of no use. */
+  atUnknownAddress(words: readonly string[]): string {
+    return line([...this.cliWords, '-h', 'ITS_HOST', '-p', 'ITS_PORT', ...words]);
   }
 
   set(server: Peer, name: string, value: string | number): string {
@@ -27,6 +32,13 @@ export class Shell {
   /** Starts a member again, on its own machine. */
   start({ lastAnswer }: Peer, program: 'server' | 'sentinel'): string {
     return line([`vedette-${program}`, lastAnswer?.info.get('config_file') || 'ITS_FILE']);
+  }
+
+  addVoter(voters: readonly Peer[]): string {
+    if (this.mode === 'sentinel') return line(['vedette-sentinel', 'NEW_FILE']);
+    const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
+    const rebalance = this.manager('rebalance', address, '--cluster-use-empty-masters');
+    return `${this.manager('add-node', 'NEW_HOST:PORT', address)} && ${rebalance}`;
   }
 
   /** Adds a replica to a master. */
@@ -44,7 +56,7 @@ export class Shell {
   }
 }
 
-export function line(words: readonly (string | number)[]): string {
+function line(words: readonly (string | number)[]): string {
   return words.map((word) => quoted(String(word))).join(' ');
 }
 

@@ -2,11 +2,12 @@
 import { maxOf } from '../../../platform/arrays.js';
 import { counted, listed } from '../../format.js';
 import { numberIn, partsOf } from '../../reading/member-text.js';
-import { viewOf, whyNoVote } from '../sentinel-topology.js';
+import { whyNodeIsAbsent } from '../cluster-election.js';
+import { whyNoVote } from '../sentinel-election.js';
+import { viewOf } from '../sentinel-views.js';
 import type { Finding } from '../status.js';
-import { majorityOf, type Group, type Peer } from '../topology.js';
+import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
 import { addressesOf, type Rule, type Scene } from './rule.js';
-import { line } from './shell.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
 
@@ -27,7 +28,8 @@ function* noQuorum(scene: Scene): Iterable<Finding> {
       members: addressesOf(absent),
       reason:
         `A failover needs ${counted(needed, 'vote')} of ${known}, and would get ${working}. ${causes}`.trimEnd(),
-      commands: commands.length > 0 && !isTooSmall ? commands : [...commands, addVoter(group, scene)],
+      commands:
+        commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
     };
   }
 }
@@ -38,7 +40,10 @@ interface Absence {
   readonly commands: readonly string[];
 }
 
-function absentSentinels({ name, master, voters, votes }: Group, { shell }: Scene): Absence {
+function absentSentinels(
+  { name, master, voters, votes }: Scene['groups'][number],
+  { shell }: Scene,
+): Absence {
   const whyAbsent = (voter: Peer): string | null =>
     whyNoVote(voter, name) ?? (voter.isSuspected ? 'is not reached by the others' : null);
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
@@ -62,10 +67,15 @@ function absentSentinels({ name, master, voters, votes }: Group, { shell }: Scen
 }
 
 function absentMasters({ voters }: Group, { shell }: Scene): Absence {
-  const absent = voters.filter(({ isAlive, isSuspected }) => !isAlive || isSuspected);
+  const absent = voters.filter((voter) => whyNodeIsAbsent(voter) !== null);
   return {
     absent,
-    causes: 'Only masters with slots vote, and a dead master does not.',
+    causes: [
+      'Only masters with slots vote, and a dead master does not.',
+      ...(absent.length === 0
+        ? []
+        : [`${listed(absent.map((voter) => `${voter.address} ${whyNodeIsAbsent(voter)}`))}.`]),
+    ].join(' '),
     commands: absent.map((voter) =>
       voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : shell.start(voter, 'server'),
     ),
@@ -74,13 +84,6 @@ function absentMasters({ voters }: Group, { shell }: Scene): Absence {
 
 function quorumAt(sentinel: Peer, name: string): number {
   return numberIn(viewOf(sentinel, name)?.fields, 'quorum') ?? 0;
-}
-
-function addVoter({ voters }: Group, { readings, shell }: Scene): string {
-  if (readings.mode === 'sentinel') return line(['vedette-sentinel', 'NEW_FILE']);
-  const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
-  const rebalance = shell.manager('rebalance', address, '--cluster-use-empty-masters');
-  return `${shell.manager('add-node', 'NEW_HOST:PORT', address)} && ${rebalance}`;
 }
 
 /**
@@ -131,14 +134,14 @@ function* evenVoters(scene: Scene): Iterable<Finding> {
       title: 'An even number of voters',
       members: [],
       reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority. Add one.`,
-      commands: [addVoter(group, scene)],
+      commands: [scene.shell.addVoter(group.voters)],
     };
   }
 }
 
 function* oneHost(scene: Scene): Iterable<Finding> {
   for (const group of electorates(scene)) {
-    const hosts = new Set(group.voters.map(({ address }) => machineOf(partsOf(address).host)));
+    const hosts = new Set(group.voters.map(machineOf));
     if (hosts.size > 1) continue;
     yield {
       code: 'one-host',
@@ -146,11 +149,7 @@ function* oneHost(scene: Scene): Iterable<Finding> {
       title: `All voters are on ${[...hosts][0]}`,
       members: [],
       reason: 'If that host fails, no failover happens. Run voters on three hosts.',
-      commands: [addVoter(group, scene)],
+      commands: [scene.shell.addVoter(group.voters)],
     };
   }
-}
-
-function machineOf(host: string): string {
-  return /^(127\.|::1$|localhost$)/.test(host) ? 'localhost' : host;
 }

@@ -1,0 +1,103 @@
+/** The outcome of a failover after the loss of some members, as sentinel-election.ts and cluster-election.ts predict it. */
+import type { CheckResult } from '../../failover/checks.js';
+import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
+import { numberIn } from '../reading/member-text.js';
+import { counted } from '../format.js';
+import type { GroupStatus, Verdict } from './status.js';
+import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+
+/** Something that this program could not find out. */
+export interface Doubt {
+  /** Continues "It could not be checked". */
+  readonly text: string;
+  readonly members: readonly Peer[];
+  /** The verdict rests on it. */
+  readonly isDecisive: boolean;
+}
+
+export interface Election {
+  readonly votes: GroupStatus['voters'];
+  /** The replicas that may take over, the likeliest first, if there are enough votes. */
+  readonly winners: readonly Candidate[];
+  readonly refused: Verdict['refused'];
+  /** The replicas that would be told to follow the winner. */
+  readonly directed: readonly Candidate[];
+  /** Attempts that may come first and fail, each of which delays the failover. */
+  readonly delays: readonly { readonly text: string; readonly member: Peer }[];
+  /** Most voters would hold this replica to be down when it has become the master. */
+  readonly losesSight: (winner: Candidate) => boolean;
+  readonly doubts: readonly Doubt[];
+}
+
+/** @param lost the members that fail together with the master */
+export type Elect = (group: Group, lost: ReadonlySet<Peer>) => Election;
+
+export function refusedIn({ refused }: Ranking): Verdict['refused'] {
+  return refused.map(({ replica, refusal }) => ({
+    replica: replica.name,
+    reason: refusal.kind === 'promotion-refused' ? refusal.text : describeRefusal(refusal),
+  }));
+}
+
+/**
+ * The member's own check of its files; null if it has made none.
+ * @param name the master's name for a sentinel
+ */
+export function fileCheck({ answer }: Peer, name = ''): CheckResult | null {
+  const checks = answer?.checks.own.get(name)?.filter(({ subject }) => subject === 'file') ?? [];
+  return checks.find(({ code }) => code !== 'ok') ?? checks.at(0) ?? null;
+}
+
+/** Null unless the member has found that it cannot save. */
+export function fileProblem(member: Peer, name = ''): string | null {
+  const check = fileCheck(member, name);
+  return check === null || check.code === 'ok' ? null : `cannot save its file (${check.reason})`;
+}
+
+/** False if the one server is known to be unable to replicate from the other. */
+function canFollow(replica: Server, master: Server): boolean {
+  const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
+  return canLogIn(replica, master) && !(isSameUser && master.answer?.checks.rights?.servesReplicas === false);
+}
+
+/** False if the other server is known to refuse the `masteruser` or `masterauth` of the one. */
+function canLogIn(replica: Server, master: Server): boolean {
+  const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
+  const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
+  if (user === null || password === null) return true;
+  if (!rights?.users || !own) {
+    const required = ['', 'default'].includes(user) ? settingOf(master, 'requirepass') : null;
+    return !required || required === password;
+  }
+  const known = rights.users.get(user || 'default');
+  return known !== undefined && (!known.needsPassword || known.passwordHashes.includes(own.masterauthHash));
+}
+
+/** The replicas that would count as those of a new master. */
+export function followersOf(winner: Candidate, directed: readonly Candidate[]): Candidate[] {
+  const counts = (replica: Candidate): boolean =>
+    winner.facts.durable === null || (replica.facts.durable !== null && fileProblem(replica) === null);
+  return directed.filter((replica) => replica !== winner && canFollow(replica, winner) && counts(replica));
+}
+
+/** Why a replica of a durable group would not get the consent of enough members; null if it would. */
+export function missingConsent(candidate: Candidate, group: Group, lost: ReadonlySet<Peer>): string | null {
+  if (!group.limits.membersOnly || candidate.facts.durable?.isMember !== true) return null;
+  if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
+  const members = group.replicas.filter(
+    (replica) =>
+      replica.isAlive &&
+      !lost.has(replica) &&
+      replica.facts.durable?.isMember === true &&
+      fileProblem(replica) === null,
+  );
+  const { master } = group;
+  // A master that runs and has stopped leading answers too.
+  const isAsked = master.answer !== null && master.isSuspected;
+  const answering = members.filter((member) => member === candidate || canLogIn(candidate, member));
+  const answers = answering.length + Number(isAsked);
+  const needed = numberIn(candidate.info, 'durable_answers_needed') ?? 1;
+  return answers < needed
+    ? `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`
+    : null;
+}

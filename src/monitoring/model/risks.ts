@@ -1,0 +1,155 @@
+/** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
+import { formatDuration, listed } from '../format.js';
+import { numberIn } from '../reading/member-text.js';
+import { followersOf, type Doubt, type Election } from './election.js';
+import type { Shell } from './findings/shell.js';
+import type { FindingCode } from './status.js';
+import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+import { keyCount, lacksReplicas, replicasNeededBy, unfitnessOf } from './writes.js';
+
+export interface Risk {
+  readonly code: FindingCode;
+  readonly title: string;
+  /** A clause that can follow "But". */
+  readonly text: string;
+  readonly members: readonly Peer[];
+  readonly mend: (shell: Shell) => string[];
+}
+
+export function* risksOf(election: Election, group: Group): Iterable<Risk> {
+  for (const winner of election.winners)
+    yield* risksAt(winner, followersOf(winner, election.directed), group);
+  for (const winner of election.winners.filter(election.losesSight)) {
+    yield {
+      code: 'no-successor',
+      title: 'The sentinels would lose the successor',
+      text: `most sentinels do not reach ${winner.address} or cannot log in there, and would hold the new master to be down`,
+      members: [winner],
+      mend: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
+    };
+  }
+  const { master } = group;
+  // The replicas that a master has lost may well go on without it.
+  if (master.info.get('durable_survives_failure') === '0' && !lacksReplicas(master)) {
+    yield {
+      code: 'no-successor',
+      title: 'A durable group has no member to spare',
+      text: 'the master reports that the durable group would not survive one more failure',
+      members: [master],
+      mend: (shell) => [shell.at(master, 'INFO', 'replication')],
+    };
+  }
+  for (const { text, member } of election.delays) {
+    const mend = (shell: Shell): string[] => [shell.at(member, 'INFO')];
+    yield {
+      code: 'no-successor',
+      title: 'The first attempt of a failover may fail',
+      text,
+      members: [member],
+      mend,
+    };
+  }
+}
+
+function* risksAt(
+  winner: Candidate,
+  followers: readonly Candidate[],
+  { master, limits }: Group,
+): Iterable<Risk> {
+  const members = [winner];
+  const loss = limits.membersOnly ? null : lossAt(winner, master);
+  if (loss !== null) {
+    const title = 'A failover would lose data';
+    yield {
+      code: 'broken-replication',
+      title,
+      text: loss,
+      members,
+      mend: (shell) => [shell.at(winner, 'INFO', 'replication')],
+    };
+  }
+  const unfitness = unfitnessOf(winner, master, followers.length);
+  if (unfitness !== null) {
+    const { text, mend } = unfitness;
+    const title = 'The successor would not serve as the master does';
+    yield {
+      code: 'no-successor',
+      title,
+      text,
+      members,
+      mend: (shell) => [mend ? shell.set(winner, mend[0], mend[1]) : shell.at(winner, 'INFO')],
+    };
+  }
+  const users = lockedOutAt(winner, master);
+  if (users.length === 0) return;
+  yield {
+    code: 'passwords-differ',
+    title: 'Clients could not log in at the successor',
+    text: `${winner.address} refuses the login of the user ${listed(users)} with the password that the master takes`,
+    members,
+    mend: (shell) =>
+      users.map((user) =>
+        user === 'default'
+          ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : 'PASSWORD')
+          : shell.at(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
+      ),
+  };
+}
+
+/** The loss beyond the last moments of writes, which asynchronous replication always risks. */
+function lossAt({ address, answer, info, facts, isLinked }: Candidate, master: Server): string | null {
+  if (facts.dataGeneration === 0) {
+    const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
+    return isEmpty
+      ? `${address} has none of the data, so all data would be lost`
+      : `${address} has not synchronised with the master, so its data may be old or foreign`;
+  }
+  // All links break with the master.
+  if (isLinked !== false || !master.isAlive || info.get('empty_master') === 'refused') return null;
+  const since = facts.masterLinkDownMs > 0 ? ` for ${formatDuration(facts.masterLinkDownMs)}` : '';
+  return `${address} has had no link to the master${since}, so all writes since then would be lost`;
+}
+
+/** Replication does not copy users. */
+function lockedOutAt(winner: Server, master: Server): string[] {
+  const [own, usual] = [winner, master].map(({ answer }) => answer?.checks.rights?.users);
+  if (!own || !usual) {
+    const [password, usualPassword] = [winner, master].map((server) => settingOf(server, 'requirepass'));
+    return password && usualPassword !== null && password !== usualPassword ? ['default'] : [];
+  }
+  const lockedOut = [...usual].filter(([name, { passwordHashes }]) => {
+    const user = own.get(name);
+    return (
+      user === undefined ||
+      (user.needsPassword && !passwordHashes.some((hash) => user.passwordHashes.includes(hash)))
+    );
+  });
+  return lockedOut.map(([name]) => name);
+}
+
+/** The parts of {@link risksOf} that could not be checked. */
+export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): Iterable<Doubt> {
+  const [winner] = election.winners;
+  if (winner === undefined) return;
+  const { answer, info, address } = winner;
+  const followers = followersOf(winner, election.directed);
+  const heard = followers.filter((follower) => follower.answer !== null);
+  if (heard.length < replicasNeededBy(winner) && followers.length >= replicasNeededBy(winner)) {
+    const members = followers.filter((follower) => !heard.includes(follower));
+    yield { text: `whether enough replicas would follow ${address}`, members, isDecisive: true };
+  }
+  const members = replicas.filter(({ isAlive, facts }) => isAlive && facts.durable?.isMember === true);
+  const unheard = members.filter((member) => member.answer === null);
+  if (unheard.length > 0 && members.length - unheard.length < (numberIn(info, 'durable_answers_needed') ?? 0))
+    yield { text: `whether enough members would answer ${address}`, members: unheard, isDecisive: true };
+  const dependsOnSettings =
+    info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
+  if (answer === null || (answer.settings.size === 0 && dependsOnSettings))
+    yield { text: `whether ${address} would take writes as the master`, members: [winner], isDecisive: true };
+  else if (!answer.checks.rights?.users && answer.settings.size === 0)
+    yield {
+      text: `whether ${address} has the passwords of the master`,
+      members: [winner],
+      isDecisive: false,
+    };
+}
