@@ -73,11 +73,6 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   await expect.poll(metrics, WAIT).toContain('vedette_failover_phase_seconds_count{phase="announcement"} 1');
   expect(await metrics()).toContain(`redis_up{addr="${master}"} 0`);
   expect(await metrics()).toContain('vedette_failovers_total 1');
-  const source = ['metrics', 'failover-counters']
-    .map((name) => readFileSync(join(ROOT, `src/monitoring/web/${name}.ts`), 'utf8'))
-    .join();
-  for (const [name] of readFileSync(join(ROOT, 'conf/alerts.yml'), 'utf8').matchAll(/(vedette|redis)_\w+/g))
-    expect(source).toContain(`'${name}'`);
 });
 
 test('status and the page work with TLS, and the page can require a certificate', async () => {

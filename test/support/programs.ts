@@ -42,6 +42,11 @@ const PROGRAMS = {
     howToGet: 'apt-get install chromium',
     isInstalled: () => isOnPath('chromium'),
   },
+  prometheus: {
+    name: 'Prometheus',
+    howToGet: 'apt-get install prometheus',
+    isInstalled: () => isOnPath('prometheus') && isOnPath('promtool'),
+  },
   busybox: { name: 'BusyBox', howToGet: 'apt-get install busybox', isInstalled: () => isOnPath('busybox') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   script: {
