@@ -12,7 +12,12 @@ import { shutDownOnSignals } from '../../launch/signals.js';
 import { startService } from '../../launch/start-service.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import { pushAll } from '../../platform/arrays.js';
-import type { ProcessOptions, VirtualProcess, VirtualWorld } from '../../platform/virtual/index.js';
+import type {
+  ProcessOptions,
+  VirtualHost,
+  VirtualProcess,
+  VirtualWorld,
+} from '../../platform/virtual/index.js';
 
 /** A data server (in a cluster or not), or a sentinel. */
 export type MemberKind = 'server' | 'sentinel';
@@ -20,6 +25,8 @@ export type MemberKind = 'server' | 'sentinel';
 export interface MemberDefinition {
   /** Name of the member, its process and its host. */
   readonly name: string;
+  /** The name of a host that it shares with other members. */
+  readonly host?: string;
   readonly kind: MemberKind;
   readonly port: number;
   /** The configuration file at the first start. Later starts read the file as the process left it. */
@@ -67,9 +74,13 @@ export class SimulatedMember {
     return this.definition.kind;
   }
 
+  get host(): VirtualHost {
+    return this.virtualWorld.host(this.definition.host ?? this.name);
+  }
+
   /** Numeric address of its host. */
   get address(): string {
-    return this.virtualWorld.host(this.name).address;
+    return this.host.address;
   }
 
   get port(): number {
@@ -120,7 +131,10 @@ export class SimulatedMember {
    */
   start(): void {
     if (this.isRunning) return;
-    const process = this.virtualWorld.createProcess(this.name, this.definition.clock);
+    const process = this.virtualWorld.createProcess(this.name, {
+      ...this.definition.clock,
+      host: this.host.name,
+    });
     try {
       this.compose(process);
     } catch (error) {
@@ -170,19 +184,19 @@ export class SimulatedMember {
   /** Adds lines to the configuration file, for the next start and for machines that replace this one. */
   appendConfiguration(lines: readonly string[]): void {
     const former = this.hasFile ? [this.fileText(this.configPath) ?? ''] : this.firstLines;
-    this.virtualWorld.host(this.name).disk.put(this.configPath, `${[...former, ...lines].join('\n')}\n`);
+    this.host.disk.put(this.configPath, `${[...former, ...lines].join('\n')}\n`);
     pushAll(this.firstLines, lines);
     this.hasFile = true;
   }
 
   /** The content of a file on the host's disk; null: no such file. */
   fileText(path: string): string | null {
-    return this.virtualWorld.host(this.name).disk.text(path);
+    return this.host.disk.text(path);
   }
 
   /** The content that the file would have after a power failure now; null: no such file. */
   durableText(path: string): string | null {
-    return this.virtualWorld.host(this.name).disk.durableText(path);
+    return this.host.disk.durableText(path);
   }
 
   /** Ends the process at once, as SIGKILL does. Written data stay on the disk. */
@@ -196,7 +210,7 @@ export class SimulatedMember {
    */
   replaceMachine(): void {
     this.losePower(false);
-    const { disk } = this.virtualWorld.host(this.name);
+    const { disk } = this.host;
     const nodesPath = `/${this.name}/nodes.conf`;
     const identity = disk.durableText(nodesPath);
     for (const name of disk.list('/')) disk.removeTree(`/${name}`);
@@ -206,6 +220,6 @@ export class SimulatedMember {
 
   /** The machine loses power. Data that were not synced are lost; with `torn` a part of them survives. */
   losePower(torn: boolean): void {
-    this.virtualWorld.host(this.name).powerLoss({ torn });
+    this.host.powerLoss({ torn });
   }
 }
