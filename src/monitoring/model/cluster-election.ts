@@ -48,7 +48,9 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
     votes,
     winners,
     refused: refusedIn(ranking),
-    directed: replicas.filter((replica) => !lost.has(replica) && whyNodeIsAbsent(replica) === null),
+    directed: replicas.filter(
+      (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
+    ),
     // In a durable shard a candidate takes the consent of the group away from the others with each attempt.
     delays: replicas
       .filter((replica) => limits.membersOnly && !lost.has(replica) && ownRefusal(replica, group) === null)
