@@ -128,6 +128,10 @@ export class Cluster implements BusHandler {
       this.parts.slotMigrations.check();
     });
     server.clusterUsage = () => this.connectionUsage();
+    this.replication.clusterNode = {
+      id: () => this.view.myself.id,
+      judgeMaster: (id) => this.parts.role.judgeMaster(id),
+    };
     this.replication.handOverWay = this.parts.handOver;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
     // nodes.conf must not be written before the lock is taken. The start writes it then.
@@ -184,7 +188,8 @@ export class Cluster implements BusHandler {
   }
 
   onConnected(link: BusLink): void {
-    if (link.node !== null) {
+    if (link.node !== null && this.parts.search.isNeedless(link)) this.bus.drop(link.node);
+    else if (link.node !== null) {
       this.parts.deadMasters.evidenceOf(link.node).accepted();
       this.parts.messenger.sendFirstMessage(link, link.node);
     }
@@ -217,7 +222,11 @@ export class Cluster implements BusHandler {
     const { detector, membership, lostNodes, manualFailover, state, standstill, candidate, handOver } =
       this.parts;
     const detectorMs = detector.runDue(nowMs);
-    const membershipMs = Math.min(membership.runDue(nowMs), lostNodes.runDue(nowMs));
+    const membershipMs = Math.min(
+      membership.runDue(nowMs),
+      lostNodes.runDue(nowMs),
+      this.parts.search.runDue(nowMs),
+    );
     const manualFailoverMs = manualFailover.runDue(nowMs);
     this.parts.openSlots.runDue();
     const stateMs = state.update();

@@ -27,7 +27,7 @@ export class Eligibility {
     // A durable group knows exactly which replica has all data.
     if (this.group.record !== null) return null;
     // The master has no data, so data of any age are better.
-    if (this.guard.isRefusing) return null;
+    if (this.guard.isRefusing || (master.isReplaced && this.lineage.offset > 0)) return null;
     const refusal = this.dataRefusal(master);
     if (refusal === null) return null;
     const { host, port } = myself;

@@ -148,7 +148,7 @@ export class FailureDetector {
     const { view } = this.parts.context;
     let nextMs = this.sample(nowMs);
     for (const node of [...view.nodes]) {
-      if (node === view.myself || node.hasNoAddress || node.membership !== 'member') continue;
+      if (node === view.myself || node.membership !== 'member') continue;
       nextMs = Math.min(nextMs, this.check(node, nowMs));
     }
     return nextMs;
@@ -157,7 +157,8 @@ export class FailureDetector {
   private check(node: KnownNode, nowMs: number): number {
     const { timeoutMs, pingIntervalMs } = this;
     if (nowMs >= this.linkReplacementMs(node)) this.parts.bus.reconnect(node);
-    if (node.pingSentMs === 0 && nowMs > node.pongReceivedMs + pingIntervalMs) this.ping(node);
+    if (node.pingSentMs === 0 && (node.hasNoAddress || nowMs > node.pongReceivedMs + pingIntervalMs))
+      this.ping(node);
     const suspicion = this.parts.suspicions.of(node);
     // Redis suspects a node after the timeout, not exactly at it.
     const toleranceMs = timeoutMs + 1;

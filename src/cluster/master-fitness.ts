@@ -11,7 +11,7 @@ import type { KnownNode } from './view/node.js';
 
 /** A master that says for longer that it does not lead its durable group is replaced. It may be asking its group. */
 const NOT_LEADING_MS = 1000;
-/** A replica that suspects the master of its durable group gives the other masters this time to agree on the failure. */
+/** A replica that suspects its master gives the other masters this time to agree on the failure. */
 const AGREEMENT_MS = 1000;
 
 export class MasterFitness {
@@ -49,16 +49,22 @@ export class MasterFitness {
   private isUnfit(master: KnownNode): boolean {
     return (
       this.guard.isRefusing ||
+      // Masters that run Redis never suspect a node without an address.
+      (master.isReplaced && this.isAgreementOverdue) ||
       this.group.masterUnableForMs >= NOT_LEADING_MS ||
       this.isUnwritable(master.unwritableSinceMs)
     );
+  }
+
+  private get isAgreementOverdue(): boolean {
+    return this.suspicion !== null && this.context.nowMs - this.suspicion.sinceMs >= AGREEMENT_MS;
   }
 
   /** The other masters may still reach the master of a durable shard, although it serves nobody without its replicas. */
   private isCutOff({ unwritableSinceMs }: KnownNode): boolean {
     if (this.group.record === null) return false;
     const { nowMs, nodeTimeoutMs } = this.context;
-    if (this.suspicion !== null && nowMs - this.suspicion.sinceMs >= AGREEMENT_MS) return true;
+    if (this.isAgreementOverdue) return true;
     return (
       unwritableSinceMs !== 0 && nowMs - unwritableSinceMs >= nodeTimeoutMs && this.persistence.worksOnDisk
     );

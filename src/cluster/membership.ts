@@ -1,5 +1,6 @@
 /** The members of the cluster: handshakes, nodes learned from gossip, addresses, names and forgotten nodes. */
 import { toNodeId, type NodeId } from '../failover/identity.js';
+import { isNumericAddress } from '../platform/numeric-address.js';
 import type { Randomness } from '../platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
@@ -9,12 +10,15 @@ import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import { nameOf } from './node-search.js';
 import type { OwnRole } from './own-role.js';
 import { KnownNode } from './view/node.js';
+import { SlotSet } from './view/slots.js';
 
 /** Redis's CLUSTER_BLACKLIST_TTL. */
 const FORGOTTEN_MS = 60_000;
 const SHORTEST_HANDSHAKE_MS = 1000;
+const REFUTED_MS = 1000;
 const ID_LENGTH = 40;
 /** Gossip adds no more nodes above this limit, which is larger than any real cluster. */
 const MAX_NODES = 16_384;
@@ -152,7 +156,7 @@ export class Membership {
     if (isDown) return;
     detector.pongReported(node, entry.pongReceivedSeconds * 1000);
     if (node.health === 'alive' || (entry.flags & NodeFlag.noAddress) !== 0 || entry.host === '') return;
-    if (!hasAddress(node, entry)) this.setAddress(node, entry);
+    if (!hasAddress(node, entry) && !this.isRefuted(node, entry)) this.setAddress(node, entry);
   }
 
   private addFromGossip(entry: GossipEntry): void {
@@ -175,10 +179,19 @@ export class Membership {
     if (link === this.parts.bus.linkTo(node)) return;
     const address = addressOf(link, header);
     if (address.host === '' || hasAddress(node, address)) return;
+    if (link.direction === 'from' && this.isRefuted(node, address)) return;
     this.setAddress(node, address);
     this.parts.context.log.notice(
       `Address updated for node ${describeNode(node)}, now ${address.host}:${address.port}`,
     );
+  }
+
+  /**
+   * Whether another node has just answered at this address. Each attempt makes that node try an address too, so nodes with
+   * outdated names would keep each other busy.
+   */
+  private isRefuted({ hasNoAddress, host, displacedAtMs }: KnownNode, address: NodeAddress): boolean {
+    return hasNoAddress && host === address.host && this.parts.context.nowMs < displacedAtMs + REFUTED_MS;
   }
 
   private setAddress(node: KnownNode, address: NodeAddress): void {
@@ -193,29 +206,54 @@ export class Membership {
     context.store.save();
   }
 
-  /** Another node has answered at this node's address. */
+  /** Another node has answered at this node's address. A node with a name keeps what is needed to look for it. */
   clearAddress(node: KnownNode): void {
-    const { store, log } = this.parts.context;
-    log.debug(`PONG contains mismatching sender ID. About node ${describeNode(node)}`);
+    const { store, log, nowMs } = this.parts.context;
+    log.notice(
+      `Another node answers at ${node.host}:${node.port}, the address of node ${describeNode(node)}`,
+    );
     this.parts.bus.drop(node);
     node.hasNoAddress = true;
+    node.displacedAtMs = nowMs;
+    store.save();
+    if (nameOf(node) !== '') return;
     node.host = '';
     node.port = 0;
     node.secondaryPort = 0;
     node.busPort = 0;
-    store.save();
   }
 
-  /** Learns this node's own address from a link that another node has opened, unless `cluster-announce-ip` sets it. */
-  learnOwnAddress(link: BusLink, isMeeting: boolean): void {
+  /** Another node has answered at this node's address or name. An outdated address may lead to a node of any cluster. */
+  noteStranger(node: KnownNode, header: MessageHeader, { hostname }: Extensions): void {
+    const isNew =
+      this.parts.context.view.find(header.sender) === undefined &&
+      header.masterId === null &&
+      new SlotSet(header.slots).size === 0;
+    const hasSameName =
+      hostname === node.hostname && (header.host === node.host || isNumericAddress(node.host));
+    if (isNew && hasSameName) node.isReplaced = true;
+  }
+
+  /**
+   * Learns this node's own address from a link that another node has opened, unless `cluster-announce-ip` sets it. A member's
+   * link changes a known address only if no member reaches this node there, because a machine may have several.
+   */
+  learnOwnAddress(link: BusLink, isMeeting: boolean, isFromMember: boolean): void {
     const { view, values, store, log } = this.parts.context;
     const { myself } = view;
-    if (values['cluster-announce-ip'] !== '' || (!isMeeting && myself.host !== '')) return;
+    if (values['cluster-announce-ip'] !== '' || link.localAddress === myself.host) return;
+    if (!isMeeting && myself.host !== '' && (!isFromMember || this.isReachedAt(myself.host))) return;
     const host = link.localAddress;
-    if (host === '' || host === myself.host) return;
+    if (host === '') return;
     myself.host = host;
     log.notice(`IP address for this node updated to ${host}`);
     store.save();
+  }
+
+  private isReachedAt(host: string): boolean {
+    for (const { direction, node, localAddress } of this.parts.bus.links())
+      if (direction === 'from' && node !== null && localAddress === host) return true;
+    return false;
   }
 
   /** The sender's names and shard, and the nodes that CLUSTER FORGET has removed there. */
@@ -276,6 +314,7 @@ function addressOf(link: BusLink, header: MessageHeader): NodeAddress {
 
 function hasAddress(node: KnownNode, address: NodeAddress): boolean {
   return (
+    !node.hasNoAddress &&
     node.host === address.host &&
     node.port === address.port &&
     node.secondaryPort === address.secondaryPort &&

@@ -22,6 +22,7 @@ import { Membership } from './membership.js';
 import { Messenger } from './messenger.js';
 import { MoveRecords } from './move-records.js';
 import type { NodeContext } from './node-context.js';
+import { NodeSearch } from './node-search.js';
 import { NodeSuspicions } from './node-suspicions.js';
 import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
@@ -68,6 +69,7 @@ export interface NodeParts {
   readonly recalledSlots: RecalledSlots;
   readonly receiver: Receiver;
   readonly role: OwnRole;
+  readonly search: NodeSearch;
   readonly slotMigrations: SlotMigrations;
   readonly standstill: Standstill;
   readonly state: StateMonitor;
@@ -138,6 +140,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     openSlots,
   });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
+  const search = new NodeSearch(context, bus, suspicions);
   const voter = new Voter(context, messenger, events);
   const fitness = new MasterFitness(context, group, replication.guard, persistence);
   group.hasLostMaster = () => fitness.hasLostMaster;
@@ -174,6 +177,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     membership,
     ownership,
     manualFailover,
+    search,
     state,
     voter,
     candidate,
@@ -241,6 +245,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     recalledSlots,
     receiver,
     role,
+    search,
     slotMigrations,
     standstill,
     state,

@@ -1,5 +1,7 @@
 /** This node's own role: becoming a replica of a master, taking over from it, and making replication follow. */
+import { toNodeId } from '../failover/identity.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
+import type { MasterIdentity } from '../replication/replica/handshake.js';
 import type { Replication } from '../replication/replication.js';
 import type { ElectionAttempt } from './election-attempt.js';
 import { describeNode, peerAndMaster, type FailoverEventPublisher } from './events.js';
@@ -90,6 +92,14 @@ export class OwnRole {
     this.followed = master;
     if (!lineage.isFollowingMaster) replication.follow({ host: master.host, port }, isSameMaster);
     else if (replication.role?.link.isUp === true) lineage.noteSynchronised();
+  }
+
+  /** Which node has answered at the address that replication has connected to. */
+  judgeMaster(id: string): MasterIdentity {
+    const { view } = this.parts.context;
+    const { master } = view.myself;
+    if (master === null || master.id === id) return 'master';
+    return view.find(toNodeId(id)) === undefined ? 'stranger' : 'other-member';
   }
 
   /** Takes over the role and the slots of this node's master. The caller has set the configuration epoch. */

@@ -20,6 +20,7 @@ import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
 import { MessageCounter, type Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
+import type { NodeSearch } from './node-search.js';
 import type { NodeSuspicions } from './node-suspicions.js';
 import type { SlotOwnership } from './ownership.js';
 import type { StateMonitor } from './state-monitor.js';
@@ -39,6 +40,7 @@ export interface ReceiverParts {
   readonly membership: Membership;
   readonly ownership: SlotOwnership;
   readonly manualFailover: ManualFailover;
+  readonly search: NodeSearch;
   readonly state: StateMonitor;
   readonly voter: Voter;
   readonly candidate: Candidate;
@@ -119,6 +121,7 @@ export class Receiver {
       else bus.bind(link, sender);
     }
     suspicions.messageReceived(sender);
+    sender.isReplaced = false;
     ownership.handleEpochs(sender, header);
     sender.replicationOffset = header.offset;
     sender.isInPreferredZone = header.isInPreferredZone;
@@ -139,7 +142,7 @@ export class Receiver {
   ): void {
     const { context, membership, messenger } = this.parts;
     if (body.type !== 'pong') {
-      membership.learnOwnAddress(link, body.type === 'meet');
+      membership.learnOwnAddress(link, body.type === 'meet', sender !== null);
       if (body.type === 'meet' && context.view.find(header.sender) === undefined) {
         membership.handleMeet(link, header);
         membership.handleGossip(null, body.gossip);
@@ -160,9 +163,16 @@ export class Receiver {
     header: MessageHeader,
     body: GossipMessage,
   ): KnownNode | null {
-    const { membership, detector, ownership } = this.parts;
+    const { membership, detector, ownership, search, bus } = this.parts;
     const { node } = link;
     if (link.direction !== 'to' || node === null) return sender;
+    const sought = search.soughtBy(link);
+    if (sought !== null) {
+      if (sender === sought) membership.updateAddress(sought, link, header);
+      else membership.noteStranger(sought, header, body.extensions);
+      bus.drop(node);
+      return null;
+    }
     let identified = sender;
     if (node.membership === 'handshake') {
       if (!membership.completeHandshake(link, node, header)) return null;
@@ -170,6 +180,7 @@ export class Receiver {
       ownership.handleEpochs(node, header);
       node.replicationOffset = header.offset;
     } else if (node.id !== header.sender) {
+      membership.noteStranger(node, header, body.extensions);
       membership.clearAddress(node);
       return null;
     }

@@ -39,7 +39,7 @@ import { replicationSection } from './info-section.js';
 import { MasterGuard } from './replica/master-guard.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { Replicas } from './master/replicas.js';
-import { ServerRole, type DatasetDefect, type DatasetEvent } from './server-role.js';
+import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { SyncService } from './master/sync-service.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
@@ -65,6 +65,8 @@ export class Replication {
   readonly groupHandOver: GroupHandOver;
   /** How this server hands over before a shutdown. A cluster node sets its own way. */
   handOverWay: HandOverWay;
+  /** Set by a cluster node. */
+  clusterNode: ClusterNode | null = null;
   readonly sync: SyncService;
   readonly turnEnd: TurnEndWork;
   readonly group: DurableGroup;
@@ -107,6 +109,7 @@ export class Replication {
       group: () => this.group,
       failover: () => this.failover,
       guard: this.guard,
+      clusterNode: () => this.clusterNode,
       onChange: parts.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronised') {

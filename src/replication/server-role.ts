@@ -15,6 +15,7 @@ import { groupIntroduction } from './group/introduction.js';
 import type { History } from './history.js';
 import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './identity.js';
 import type { Replicas } from './master/replicas.js';
+import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/load-method.js';
 import type { MasterGuard } from './replica/master-guard.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
@@ -40,6 +41,12 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial';
  */
 const RETURN_LIMIT_MS = 10_000;
 
+/** This server as a node of a cluster, where an address may lead to another node than the master. */
+export interface ClusterNode {
+  readonly id: () => string;
+  readonly judgeMaster: (id: string) => MasterIdentity;
+}
+
 export interface ServerRoleContext {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -49,6 +56,7 @@ export interface ServerRoleContext {
   readonly group: () => DurableGroup;
   readonly failover: () => CoordinatedFailover;
   readonly guard: MasterGuard;
+  readonly clusterNode: () => ClusterNode | null;
   /** Called after every change of role, and at start if the server is a replica. */
   readonly onChange: (role: 'master' | 'replica') => void;
   readonly onDatasetEvent: (event: DatasetEvent) => void;
@@ -288,6 +296,7 @@ export class ServerRole {
         group: (localHost) => groupIntroduction(group(), server, localHost),
         onAcknowledge: () => group().onAcknowledge(),
         check: () => guard.check,
+        judgeNode: this.context.clusterNode()?.judgeMaster,
       },
       target.host,
       target.port,

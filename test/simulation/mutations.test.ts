@@ -4,6 +4,7 @@
  */
 import { describe, expect, it, vi } from 'vitest';
 import { run } from '../../src/simulator/run/run.js';
+import { addressMutations } from './address-mutations.js';
 import { durableMutations } from './durable-mutations.js';
 import { electionMutations } from './election-mutations.js';
 import { fileMutations } from './file-mutations.js';
@@ -35,6 +36,7 @@ const chosen = [
   ...electionMutations,
   ...guardMutations,
   ...nameMutations,
+  ...addressMutations,
   ...refusalMutations,
   ...fileMutations,
   ...reshardingMutations,

@@ -207,6 +207,8 @@ export class Redirections implements Gate, SlotRules {
       return { kind: 'here', slot };
     }
     if (isMine) return { kind: 'here', slot };
+    // Redis redirects to `:0` here, which clients take for an address.
+    if (owner.hasNoAddress) return { kind: 'unserved', text: SLOT_NOT_SERVED };
     return { kind: 'elsewhere', text: this.movedText(slot, owner, client) };
   }
 

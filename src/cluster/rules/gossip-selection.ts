@@ -21,12 +21,12 @@ export function chooseGossip(view: ClusterView, draw: (bound: number) => number)
     else chosen.add(node);
   }
   for (const node of nodes) {
-    if (node.health === 'suspected' && node.membership === 'member' && !node.hasNoAddress) chosen.add(node);
+    if (node.health === 'suspected' && node.membership === 'member') chosen.add(node);
   }
   return [...chosen];
 }
 
 /** The receiver could not use an entry about this node. */
 function isLeftOut(node: KnownNode): boolean {
-  return node.membership === 'handshake' || node.hasNoAddress || (!node.isLinked && node.slots.size === 0);
+  return node.membership === 'handshake' || (!node.isLinked && node.slots.size === 0);
 }

@@ -12,8 +12,8 @@ import { SlotSet } from './slots.js';
 /** `suspected`: this node suspects it (PFAIL). `failed`: a majority of the masters does (FAIL). */
 export type HealthState = 'alive' | 'suspected' | 'failed';
 
-/** `handshake`: only the address is known. `member`: the id is known, too. */
-export type MembershipState = 'handshake' | 'member';
+/** `handshake`: only the address is known. `member`: the id is known, too. `probe`: see node-search.ts. */
+export type MembershipState = 'handshake' | 'member' | 'probe';
 
 /** The master and the offset in a node's last message as a replica. */
 export interface ReplicaReport {
@@ -42,6 +42,10 @@ export class KnownNode {
   health: HealthState = 'alive';
   /** The address is unknown, or another node answered there. */
   hasNoAddress = false;
+  /** When another node last answered there. */
+  displacedAtMs = 0;
+  /** A new node without slots has answered in its place, so its machine has lost its disk. */
+  isReplaced = false;
   /** A replica of another master may move to this master (flag MIGRATE_TO). */
   acceptsMigration = false;
   /** `cluster-replica-no-failover` of that node. */

@@ -7,8 +7,6 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const LAST_EPHEMERAL_PORT = 60_999;
 
 export class VirtualHost {
-  /** Numeric address, 10.0.x.y in the order of creation. */
-  readonly address: string;
   readonly disk: FileSystem;
   /** The processes that are alive. */
   readonly processes = new Set<VirtualProcess>();
@@ -18,11 +16,10 @@ export class VirtualHost {
   constructor(
     private readonly world: VirtualWorld,
     readonly name: string,
-    number: number,
+    readonly address: string,
     /** The disk of a former machine; absent: an empty one. */
     disk?: FileSystem,
   ) {
-    this.address = `10.0.${number >> 8}.${number & 255}`;
     this.disk = disk ?? new FileSystem(world.randomFor(`disk of ${name}`), world.options);
     this.disk.writers.onSecondWriter = (text) => world.onSecondWriter(text);
   }
@@ -39,6 +36,11 @@ export class VirtualHost {
     this.powered = false;
     for (const running of [...this.processes]) running.vanish();
     this.disk.crash(options);
+  }
+
+  /** Switches a machine without processes off in an orderly way, so its disk loses nothing. */
+  switchOff(): void {
+    this.powered = false;
   }
 
   powerOn(): void {

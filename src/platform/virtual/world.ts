@@ -108,16 +108,19 @@ export class VirtualWorld {
 
   /**
    * Moves the name and the disk of a host that has no power to a new host with a new address. Nothing answers at the
-   * former address any more.
+   * former address any more, unless another host takes it.
+   * @param address that of another host without power; absent: an unused one
    */
-  changeAddress(name: string): void {
+  changeAddress(name: string, address?: string): void {
     const { hasPower, disk } = this.host(name);
     if (hasPower) throw new Error(`host ${name} still has power`);
-    this.addHost(name, disk);
+    this.addHost(name, disk, address);
   }
 
-  private addHost(name: string, disk?: FileSystem): VirtualHost {
-    const host = new VirtualHost(this, name, ++this.hostCount, disk);
+  /** Unused addresses are 10.0.x.y in the order of creation. */
+  private addHost(name: string, disk?: FileSystem, address?: string): VirtualHost {
+    const number = ++this.hostCount;
+    const host = new VirtualHost(this, name, address ?? `10.0.${number >> 8}.${number & 255}`, disk);
     this.hosts.set(name, host);
     this.network.addHost(host);
     return host;

@@ -86,6 +86,10 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
       else reply.simple(`ORIGIN ${replication.origins.textFor(client, options, args[i + 1])}`);
       return;
     }
+    if (option === 'node-id') {
+      reply.simple(`NODE ${replication.clusterNode?.id() ?? 'none'}`);
+      return;
+    }
     if (option === 'replica-priority') {
       reply.integer(replication.priority);
       return;

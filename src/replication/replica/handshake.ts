@@ -22,9 +22,14 @@ export interface HandshakeOptions {
   readonly group: GroupIntroduction | null;
   /** Asks about the master's dataset; null without a reason to refuse it. */
   readonly check: MasterCheck | null;
+  /** In a cluster: judges the node id of the server that answers. */
+  readonly judgeNode?: (id: string) => MasterIdentity;
   /** FAILOVER: asks the new master to promote itself first. */
   readonly failover: boolean;
 }
+
+/** The server at the address of a cluster replica's master: that master, another node of the cluster, or an unknown one. */
+export type MasterIdentity = 'master' | 'other-member' | 'stranger';
 
 /** How a replica in durable mode and its master introduce themselves. */
 export interface GroupIntroduction {
@@ -75,16 +80,31 @@ const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY];
 const VALKEY_VERSION = '9.0.0';
 const NO_VERSION_OPTION = '-ERR Unrecognized REPLCONF option: version';
 
-type Expected = 'pong' | 'auth' | 'listening-port' | 'ip-address' | 'capa' | 'group' | 'origin' | 'psync';
+type Expected =
+  | 'pong'
+  | 'auth'
+  | 'listening-port'
+  | 'ip-address'
+  | 'capa'
+  | 'node'
+  | 'stock-node'
+  | 'group'
+  | 'origin'
+  | 'psync';
 
 /** The beginning of a master's reply to REPLCONF GROUP-MEMBER. */
 const GROUP_REPLY = '+GROUP ';
 /** The same for REPLCONF DATASET-ORIGIN. */
 const ORIGIN_REPLY = '+ORIGIN ';
+/** The same for REPLCONF NODE-ID. */
+const NODE_REPLY = '+NODE ';
+const OTHER_NODE = 'Not following this master: another node has its address now';
 
 export class Handshake {
   /** The replies that have not arrived yet, in order. */
   private expected: Expected[] = ['pong'];
+  /** `untold`: the master does not know REPLCONF NODE-ID. */
+  private identity: MasterIdentity | 'untold' = 'master';
 
   constructor(
     private readonly options: HandshakeOptions,
@@ -117,6 +137,10 @@ export class Handshake {
           this.notice(`(Non critical) Master does not understand REPLCONF ${step}: ${line}`);
         }
         return this.proceed();
+      case 'node':
+        return this.receiveNodeId(line.startsWith(NODE_REPLY) ? line.slice(NODE_REPLY.length) : null);
+      case 'stock-node':
+        return this.receiveMyId(line);
       case 'group':
         return this.judge(line, GROUP_REPLY, this.options.group);
       case 'origin':
@@ -155,9 +179,25 @@ export class Handshake {
     if (announcedAddress !== null) add('ip-address', ['REPLCONF', 'ip-address', announcedAddress]);
     // Redis takes the capabilities before it refuses the version.
     add('capa', ['REPLCONF', ...CAPABILITIES.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
+    if (this.options.judgeNode !== undefined) add('node', ['REPLCONF', 'node-id', '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
     return { kind: 'send', commands };
+  }
+
+  /** A stranger is refused only before PSYNC. The replies up to there may show that it is the master without its data. */
+  private receiveNodeId(id: string | null): HandshakeStep {
+    this.identity = id === null ? 'untold' : (this.options.judgeNode?.(id) ?? 'master');
+    return this.identity === 'other-member' ? this.giveUp(OTHER_NODE) : this.proceed();
+  }
+
+  /** The reply to CLUSTER MYID. A master that does not allow that command is trusted, as by Redis. */
+  private receiveMyId(line: string): HandshakeStep {
+    if (line.startsWith('$')) return WAIT;
+    if (line.startsWith('-LOADING')) return this.giveUp(`Master is not ready: ${line}`, 'notice');
+    if (!line.startsWith('-') || line.includes('cluster support disabled')) return this.receiveNodeId(line);
+    this.identity = 'master';
+    return this.proceed();
   }
 
   /** Asks a part of this server whether it may follow a master that describes itself in this way. */
@@ -171,6 +211,11 @@ export class Handshake {
   private proceed(): HandshakeStep {
     this.expected.shift();
     if (this.expected.length > 0) return WAIT;
+    if (this.identity === 'untold') {
+      this.expected = ['stock-node'];
+      return { kind: 'send', commands: [['CLUSTER', 'MYID']] };
+    }
+    if (this.identity !== 'master') return this.giveUp(OTHER_NODE);
     this.expected = ['psync'];
     return { kind: 'send', commands: [this.psync()] };
   }

@@ -69,6 +69,7 @@ export interface ReplicaRoleContext {
   readonly onAcknowledge: () => void;
   /** Asks whether the master has lost its data; null without a reason to ask. */
   readonly check: () => MasterCheck | null;
+  readonly judgeNode: HandshakeOptions['judgeNode'];
 }
 
 export class ReplicaRole implements LinkOwner {
@@ -170,6 +171,7 @@ export class ReplicaRole implements LinkOwner {
       // The new master leads only after this server has asked it to take over, so what it says before is no reason against it.
       group: group !== null && isHandingOver() ? { ...group, refusal: () => null } : group,
       check: isHandingOver() ? null : this.context.check(),
+      judgeNode: this.context.judgeNode,
       failover: isHandingOver(),
     };
   }

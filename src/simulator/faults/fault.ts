@@ -52,6 +52,17 @@ export type FaultDetail =
   | { readonly kind: 'replacement'; readonly target: string }
   /** The machine is lost, and one at a new address takes its place: an empty one, or one with the same disk. */
   | { readonly kind: 'relocation'; readonly target: string; readonly keepsDisk: boolean }
+  /**
+   * All machines lose power and come back at other addresses: unused ones, or those of each other. For a while their names
+   * still lead to the former addresses (`stale`), or do not resolve (`late`).
+   */
+  | {
+      readonly kind: 'renumbering';
+      readonly isSwapped: boolean;
+      readonly names: 'current' | 'stale' | 'late';
+    }
+  /** A cluster node loses its disk, and is back at its address after `returnMs`, with a new id. */
+  | { readonly kind: 'new-identity'; readonly target: string; readonly returnMs: number }
   /** The data servers see each other at one address. Their connections break at the begin and at the end. */
   | { readonly kind: 'shared-address'; readonly by: AddressSharer }
   /** An operator changes a setting of running servers, and of their files. */
@@ -141,6 +152,7 @@ export function losersOf(fault: FaultDetail): readonly string[] {
     case 'power-loss':
     case 'replacement':
     case 'relocation':
+    case 'new-identity':
     case 'failed-load':
     // Empty servers that only know each other would begin a group of their own.
     case 'guest':

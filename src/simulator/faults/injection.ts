@@ -9,7 +9,9 @@ import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
 import { describeFault, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
+import { NewIdentities } from './new-identities.js';
 import { Relocations } from './relocations.js';
+import { Renumbering } from './renumbering.js';
 import { Settings } from './settings.js';
 import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
@@ -41,6 +43,8 @@ export class Injection {
   private readonly targets: TargetNames;
   private readonly shutdowns: Shutdowns;
   private readonly relocations: Relocations;
+  private readonly renumbering: Renumbering;
+  private readonly newIdentities: NewIdentities;
   private readonly settings: Settings;
   private readonly outages: Outages;
 
@@ -53,6 +57,8 @@ export class Injection {
     this.targets = new TargetNames(scene, master);
     this.shutdowns = new Shutdowns(scene, start);
     this.relocations = new Relocations(scene, master, start);
+    this.renumbering = new Renumbering(scene, start);
+    this.newIdentities = new NewIdentities(scene, start);
     this.settings = new Settings(scene);
     this.outages = new Outages(scene, (member, how) => this.stop(member, how));
   }
@@ -82,6 +88,7 @@ export class Injection {
    */
   repair(hasWaited: boolean): void {
     this.startAll();
+    this.newIdentities.repair();
     if (!hasWaited) return;
     redirectStrayReplicas(this.scene, this.operators.master());
     releaseFormerMembers(this.scene);
@@ -177,6 +184,10 @@ export class Injection {
         );
       case 'relocation':
         return this.onMember(fault.target, (member) => this.relocations.begin(member, fault.keepsDisk));
+      case 'renumbering':
+        return this.renumbering.begin(fault);
+      case 'new-identity':
+        return this.onMember(fault.target, (member) => this.newIdentities.begin(member, fault.returnMs));
       case 'shared-address':
         return shareAddress(this.scene, fault.by);
       case 'setting':

@@ -90,6 +90,8 @@ interface Conditions {
   readonly isDownWhenRefused?: true;
   /** Whether the members know each other by host names; absent: by IP addresses. */
   readonly hasNames?: true;
+  /** Whether cluster nodes announce host names beside their addresses. */
+  readonly hasHostnames?: true;
   readonly workload: Workload;
   readonly latency: Duration;
   readonly syncLatency: Duration;

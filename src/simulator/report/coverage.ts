@@ -90,6 +90,8 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
   scene.on('fault', (fault) => {
     if (fault.kind === 'outage') count(`outages: ${fault.how}`);
     if (fault.kind === 'disk-hang') count('hanging disks');
+    if (fault.kind === 'renumbering') count('changes of all addresses');
+    if (fault.kind === 'new-identity') count('nodes with a new id');
     if (fault.kind === 'relocation') count('machines at new addresses');
     if (fault.kind === 'shared-address') count(`shared addresses: ${fault.by}`);
     if (fault.kind === 'disk') count(fault.path === GROUP_FILE ? 'faults of a group file' : 'disk faults');

@@ -58,6 +58,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       `cluster-replica-validity-factor ${topology.validityFactor ?? DEFAULT_VALIDITY_FACTOR}`,
       `cluster-election-delay ${topology.electionDelay ?? 'standard'}`,
       ...(this.plan.isDownWhenRefused === true ? ['cluster-down-when-refused yes'] : []),
+      ...(this.plan.hasHostnames === true ? [`cluster-announce-hostname ${name}`] : []),
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
       ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),

@@ -92,5 +92,7 @@ export class ClusterClient extends WorkloadClient {
 function redirectionOf({ code, message }: ReplyError): { address: string; isLasting: boolean } | null {
   if (code !== 'MOVED' && code !== 'ASK') return null;
   const address = message.split(' ')[2];
-  return address === undefined ? null : { address, isLasting: code === 'MOVED' };
+  return address === undefined || parseAddress(address) === null
+    ? null
+    : { address, isLasting: code === 'MOVED' };
 }

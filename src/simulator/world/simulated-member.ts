@@ -205,14 +205,14 @@ export class SimulatedMember {
   }
 
   /**
-   * The machine is lost. The next process starts on an empty disk, with the first configuration. A cluster node keeps its
-   * identity, which it could not get back otherwise.
+   * The machine is lost. The next process starts on an empty disk, with the first configuration.
+   * @param keepsIdentity a cluster node keeps its nodes.conf, so that it needs no operator to join again
    */
-  replaceMachine(): void {
+  replaceMachine(keepsIdentity = true): void {
     this.losePower(false);
     const { disk } = this.host;
     const nodesPath = `/${this.name}/nodes.conf`;
-    const identity = disk.durableText(nodesPath);
+    const identity = keepsIdentity ? disk.durableText(nodesPath) : null;
     for (const name of disk.list('/')) disk.removeTree(`/${name}`);
     if (identity !== null) disk.put(nodesPath, identity);
     this.hasFile = false;

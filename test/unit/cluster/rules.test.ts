@@ -431,6 +431,7 @@ describe('gossip', () => {
     const view = viewOf(node('me'), ...others);
     others[7].health = 'suspected';
     others[8].hasNoAddress = true;
+    others[8].isLinked = false;
     let seed = 1;
     const draw = (bound: number): number => (seed = (seed * 48_271) % 0x7fffffff) % bound;
     for (let round = 0; round < 50; round++) {

@@ -127,10 +127,10 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
     group.advance(ms);
     for (const name of group.runningNames) if (name !== 'server-1') group.processOf(name).signal('SIGTERM');
     expect(group.until(() => group.runningNames.length === 0)).toBeLessThan(1200);
-    for (const name of SERVERS) group.restart(name);
-    group.advance(100);
+    for (const name of [...SERVERS, ...SENTINELS]) group.restart(name);
+    group.advance(12_000);
     const acknowledged = replies.filter((reply) => typeof reply === 'number').length;
-    expect(group.service('server-1').server.keyspace.size).toBe(Math.min(acknowledged, 1));
+    expect(group.call(group.masterAt('sentinel-1'), 'INCR', 'counter')).toBeGreaterThan(acknowledged);
   });
 
   it('gives the client of SHUTDOWN FAILOVER no error', () => {

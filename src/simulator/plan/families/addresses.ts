@@ -1,4 +1,4 @@
-/** Machines that are replaced at new addresses, and servers that share an address. */
+/** Machines that are replaced at new addresses or with a new id, members that all change their addresses, and servers that share an address. */
 import { maxOf } from '../../../platform/arrays.js';
 import { ACTIVE_MASTER, type Fault } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
@@ -26,6 +26,45 @@ export const relocations: Family = {
       plan.chaosMs,
     );
     return withFaults({ ...plan, chaosMs }, faults);
+  },
+};
+
+/** All members come back at other addresses, and have only their host names to find each other. */
+export const renumberings: Family = {
+  name: 'renumberings',
+  share: 0.15,
+  add(plan, random) {
+    // These faults and the further masters of sentinels put addresses into the files.
+    const needsAddresses =
+      plan.faults.some(({ kind }) => kind === 'relocation' || kind === 'shared-address') ||
+      (plan.kind === 'sentinel' && plan.topology.otherMasters !== undefined);
+    if (plan.kind === 'replication' || needsAddresses) return plan;
+    const fault: Fault = {
+      kind: 'renumbering',
+      isSwapped: random.chance(0.5),
+      names: oneOf(random, ['current', 'stale', 'late'] as const),
+      ...drawTimes(random, plan),
+    };
+    const usesHostnames = plan.kind === 'cluster' && random.chance(0.7);
+    return withFaults({ ...plan, ...(usesHostnames ? { hasHostnames: true } : { hasNames: true }) }, [fault]);
+  },
+};
+
+/** In a cluster that is in order, the active master comes back empty and with a new id. */
+export const newIdentities: Family = {
+  name: 'new-identities',
+  share: 0.15,
+  add(plan, random) {
+    if (plan.kind !== 'cluster') return plan;
+    const returnMs = between(random, 10, oneOf(random, [200, 2 * plan.topology.nodeTimeoutMs]));
+    const trial: Fault = {
+      kind: 'new-identity',
+      target: ACTIVE_MASTER,
+      returnMs,
+      atMs: 0,
+      forMs: returnMs + 100,
+    };
+    return { ...plan, trials: [...(plan.trials ?? []), trial] };
   },
 };
 

@@ -1,7 +1,7 @@
 /** Adds an operator's work to a drawn plan: a random subset of the families of faults. */
 import { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Plan } from '../plan.js';
-import { relocations, sharedAddresses } from './addresses.js';
+import { newIdentities, relocations, renumberings, sharedAddresses } from './addresses.js';
 import { downWhenRefused } from './down-when-refused.js';
 import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
@@ -13,13 +13,14 @@ import { partialCuts, trials } from './partial-cuts.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { modeChanges, settings } from './settings.js';
-import { shutdowns, snapshotRaces } from './shutdowns.js';
+import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
 
 const FAMILIES: readonly Family[] = [
   resharding,
   shutdowns,
   snapshotRaces,
+  handOvers,
   failedLoads,
   settings,
   modeChanges,
@@ -31,6 +32,8 @@ const FAMILIES: readonly Family[] = [
   emptyStarts,
   manyMasters,
   nameOutages,
+  renumberings,
+  newIdentities,
   downWhenRefused,
   proxy,
   outages,

@@ -39,6 +39,22 @@ export const shutdowns: Family = {
   },
 };
 
+/** Masters are told to hand over before they stop. Without sentinels the operator would have to redirect the other replicas. */
+export const handOvers: Family = {
+  name: 'hand-overs',
+  share: 0.2,
+  add(plan, random) {
+    if (plan.kind === 'replication') return plan;
+    const faults = Array.from({ length: between(random, 1, 3) }, (): Fault => ({
+      kind: 'shutdown',
+      target: MASTER,
+      how: 'SHUTDOWN FAILOVER',
+      ...drawTimes(random, plan),
+    }));
+    return withFaults(plan, faults);
+  },
+};
+
 /** Something makes a server begin a snapshot, and something else interrupts it. */
 export const snapshotRaces: Family = {
   name: 'snapshot-races',

@@ -1,0 +1,122 @@
+/**
+ * Finds a node that does not answer by its host name, because it may have come back at another address. A node that has moved
+ * tells the others itself, but cannot when they have all moved too.
+ *
+ * A name may be outdated, or lead to a load balancer. So it is only tried, on a link of its own, and the view changes when
+ * the node answers there with its id.
+ */
+import { isNumericAddress } from '../platform/numeric-address.js';
+import type { Bus } from './bus/bus.js';
+import type { BusLink } from './bus/link.js';
+import type { NodeContext } from './node-context.js';
+import type { NodeSuspicions } from './node-suspicions.js';
+import { KnownNode } from './view/node.js';
+
+/** The search begins when a node has owed an answer for this time. Each pause is twice as long as the one before. */
+const FIRST_PAUSE_MS = 250;
+const LONGEST_PAUSE_MS = 2000;
+/** The time for the look-up and the connection. An outdated address often does not answer at all. */
+const CONNECT_MS = 2000;
+
+interface Search {
+  /** Stands for the node on the link to its name, and is not in the view. Null between two attempts. */
+  probe: KnownNode | null;
+  pauseMs: number;
+  nextMs: number;
+}
+
+/** The name by which a node can be found; empty if it has none. `cluster-announce-ip` may be a name too. */
+export function nameOf({ host, hostname }: KnownNode): string {
+  return host === '' || isNumericAddress(host) ? hostname : host;
+}
+
+export class NodeSearch {
+  private readonly searches = new Map<KnownNode, Search>();
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly bus: Bus,
+    private readonly suspicions: NodeSuspicions,
+  ) {}
+
+  /** The node that a link is to find; null for any other link. */
+  soughtBy({ node }: BusLink): KnownNode | null {
+    if (node?.membership !== 'probe') return null;
+    for (const [sought, { probe }] of this.searches) if (probe === node) return sought;
+    return null;
+  }
+
+  /** A second link would replace the first one at the other end. So an address that has a link is not asked. */
+  isNeedless({ node: probe, remoteAddress }: BusLink): boolean {
+    if (probe?.membership !== 'probe') return false;
+    for (const node of this.context.view.nodes) {
+      const link = this.bus.linkTo(node);
+      if (
+        link?.isConnected === true &&
+        link.remoteAddress === remoteAddress &&
+        node.busPort === probe.busPort
+      )
+        return true;
+    }
+    return false;
+  }
+
+  /** Returns the next deadline. */
+  runDue(nowMs: number): number {
+    const { view } = this.context;
+    for (const [node, search] of this.searches) {
+      if (this.isMissing(node) && view.find(node.id) === node) continue;
+      this.endAttempt(search, nowMs);
+      this.searches.delete(node);
+    }
+    let nextMs = Infinity;
+    for (const node of view.nodes)
+      if (this.isMissing(node)) nextMs = Math.min(nextMs, this.search(node, nowMs));
+    return nextMs;
+  }
+
+  private isMissing(node: KnownNode): boolean {
+    const isMember = node.membership === 'member' && node !== this.context.view.myself;
+    return isMember && (node.pingSentMs !== 0 || node.hasNoAddress) && nameOf(node) !== '';
+  }
+
+  private search(node: KnownNode, nowMs: number): number {
+    // The link to an announced name looks it up by itself.
+    if (node.host === nameOf(node) && !node.hasNoAddress) return Infinity;
+    const search = this.searches.get(node) ?? {
+      probe: null,
+      pauseMs: FIRST_PAUSE_MS,
+      nextMs: nowMs + FIRST_PAUSE_MS,
+    };
+    this.searches.set(node, search);
+    if (search.probe === null && nowMs >= search.nextMs) search.probe = this.connect(node, nowMs);
+    const { probe } = search;
+    if (probe === null) return search.nextMs;
+    const answerMs = this.bus.isConnectedTo(probe) ? this.context.nodeTimeoutMs : 0;
+    const endMs = probe.createdAtMs + CONNECT_MS + answerMs;
+    if (probe.isLinked && nowMs < endMs) return endMs;
+    this.endAttempt(search, nowMs);
+    return search.nextMs;
+  }
+
+  private connect(node: KnownNode, nowMs: number): KnownNode {
+    const { id, shardId, port } = node;
+    // Redis and earlier releases save no ports for a node without an address.
+    const busPort = node.busPort || this.context.view.myself.busPort;
+    const probe = new KnownNode({ id, shardId, host: nameOf(node), port, busPort }, nowMs);
+    probe.membership = 'probe';
+    this.bus.connect(probe);
+    return probe;
+  }
+
+  private endAttempt(search: Search, nowMs: number): void {
+    const { probe } = search;
+    if (probe === null) return;
+    this.bus.drop(probe);
+    probe.pingSentMs = 0;
+    this.suspicions.forget(probe);
+    search.probe = null;
+    search.nextMs = nowMs + search.pauseMs;
+    search.pauseMs = Math.min(2 * search.pauseMs, LONGEST_PAUSE_MS);
+  }
+}

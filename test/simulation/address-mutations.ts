@@ -1,0 +1,88 @@
+/** Deliberate faults in the way that members come back at other addresses or with a new id, and in the way that they leave. */
+import { FailureDetector } from '../../src/cluster/failure-detector.js';
+import { NodeSearch } from '../../src/cluster/node-search.js';
+import { OwnRole } from '../../src/cluster/own-role.js';
+import type { KnownNode } from '../../src/cluster/view/node.js';
+import { StockSentinel } from '../../src/replication/hand-over/stock-sentinel.js';
+import { Successors } from '../../src/replication/hand-over/successors.js';
+import { ReplicaSession } from '../../src/replication/master/replica-session.js';
+import { ACTIVE_MASTER } from '../../src/simulator/faults/fault.js';
+import type { Plan } from '../../src/simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
+import { all, patch, type Mutation } from './mutation.js';
+
+function renumbered(isSwapped: boolean): (seed: string) => Plan {
+  const fault = at(1000, 300, { kind: 'renumbering', isSwapped, names: 'stale' });
+  return (seed) => ({ ...clusterScenario(seed, [fault], { persistence: 'aof-always' }), hasHostnames: true });
+}
+
+function masterWithNewId(seed: string): Plan {
+  const trial = at(0, 500, { kind: 'new-identity', target: ACTIVE_MASTER, returnMs: 100 });
+  return { ...clusterScenario(seed, []), chaosMs: 1000, trials: [trial] };
+}
+
+/** No client sends WAIT, because the mutation breaks that promise too. */
+function laggingHandOver(seed: string): Plan {
+  const plan = sentinelScenario(seed, [
+    at(1000, 1000, {
+      kind: 'slow-link',
+      left: ['server-1'],
+      right: ['server-2', 'server-3'],
+      minMs: 200,
+      maxMs: 200,
+    }),
+    at(1500, 3000, { kind: 'shutdown', target: 'server-1', how: 'SHUTDOWN FAILOVER' }),
+  ]);
+  return { ...plan, workload: { ...plan.workload, waitShare: 0 } };
+}
+
+const trustAddresses = (): (() => void) => patch(OwnRole, 'judgeMaster', () => () => 'master');
+
+function ignoreWithoutAddress(original: (node: KnownNode, nowMs: number) => number) {
+  return function (this: FailureDetector, node: KnownNode, nowMs: number): number {
+    return node.hasNoAddress ? Infinity : original.call(this, node, nowMs);
+  };
+}
+
+export const addressMutations: readonly Mutation[] = [
+  {
+    name: 'a cluster node does not look for the others by their names',
+    apply: () => patch(NodeSearch, 'runDue', () => () => Infinity),
+    plan: renumbered(false),
+    seeds: 1,
+    rules: ['availability', 'liveness'],
+  },
+  {
+    name: 'a cluster replica follows the master of another shard at the address of its own',
+    apply: trustAddresses,
+    plan: renumbered(true),
+    seeds: 6,
+    rules: ['own-master'],
+  },
+  {
+    name: 'a cluster replica follows an empty node at the address of its master',
+    apply: trustAddresses,
+    plan: masterWithNewId,
+    seeds: 1,
+    rules: ['own-master'],
+  },
+  {
+    name: 'a master without an address is never suspected',
+    apply: () => patch(FailureDetector, 'check' as never, ignoreWithoutAddress as never),
+    plan: masterWithNewId,
+    seeds: 1,
+    rules: ['availability'],
+  },
+  {
+    name: 'a master that shuts down hands over to a replica that lags',
+    apply: () =>
+      all(
+        patch(ReplicaSession, 'hasApplied', () => () => true),
+        patch(Successors, 'accepts', () => () => true),
+        patch(StockSentinel, 'isSettled', () => () => true),
+      ),
+    plan: laggingHandOver,
+    seeds: 3,
+    rules: ['hand-over'],
+  },
+];
