@@ -30,6 +30,9 @@ const PROOFS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'new-address': { 'machines at new addresses': 1, 'trials passed: kill': 1 },
   'cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },
   'shard-cut-from-replicas': { 'trials passed: partition': 1, promotions: 1 },
+  'replicas-ahead': { 'outages: power-loss': 1, 'power losses': 6 },
+  'disk-hangs': { 'trials passed: disk-hang': 1, promotions: 1 },
+  'shard-disk-hangs': { 'trials passed: disk-hang': 1, promotions: 1 },
 };
 /** A master needs two seconds to notice that it is cut off, and the deciders wait half a second. The rest is for the election. */
 const LONGEST_FAILOVER_MS = 5000;

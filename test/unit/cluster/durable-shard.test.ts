@@ -341,3 +341,35 @@ describe('a master that hands over before it shuts down', () => {
     expect(masterOfFirstSlot()).toEqual(['m1']);
   });
 });
+
+describe('a shard with appendfsync always', () => {
+  const SHARD = ['m1', 'r1-1', 'r1-2'];
+
+  beforeEach(() => {
+    for (const name of SHARD) {
+      cluster.call(name, 'CONFIG', 'SET', 'appendonly', 'yes', 'appendfsync', 'always');
+      cluster.member(name).appendConfiguration(['appendonly yes', 'appendfsync always']);
+    }
+    cluster.advance(500);
+    expect(cluster.call('m1', 'SET', KEY, 'value')).toBe('OK');
+  });
+
+  it('replaces a master whose disk hangs', () => {
+    cluster.virtualWorld.host('m1').disk.faults.hang();
+    cluster.send('m1', ['SET', `${KEY}2`, 'value'], () => undefined);
+    expect(cluster.call(untilReplaced(10_000), 'GET', KEY)).toBe('value');
+  });
+
+  it('is led by the replica with the longest history after all nodes have lost power', () => {
+    const ends = ['m1', 'r1-1'].map((name) => cluster.virtualWorld.host(name).disk.faults.hang());
+    cluster.send('m1', ['SET', `${KEY}2`, 'value'], () => undefined);
+    cluster.advance(100);
+    const names = cluster.runningNames;
+    for (const name of names) cluster.losePower(name, false);
+    for (const end of ends) end();
+    for (const name of names) cluster.restart(name);
+    cluster.advance(500);
+    expect(untilReplaced(15_000)).toBe('r1-2');
+    cluster.untilHolds(() => cluster.call('r1-2', 'GET', KEY) === 'value', 10_000);
+  });
+});

@@ -301,6 +301,17 @@ describe('a master of a durable group with appendfsync always', () => {
     expect(group.call(master, 'GET', 'key')).toBe('value');
   });
 
+  it('is replaced although the disk of one sentinel hangs', () => {
+    const group = loggingGroup();
+    const ids = group.sentinelNames().map((name) => [group.sentinel(name).myId, name]);
+    // The sentinel with the least id asks for votes first.
+    const [[, first], [, other]] = ids.sort();
+    group.virtualWorld.host(first).disk.faults.hang();
+    group.kill('server-1');
+    group.untilHolds(() => group.masterAt(other) !== 'server-1', DOWN_AFTER_MS + 2000);
+    group.untilHolds(() => group.call(group.masterAt(other), 'SET', 'key', 'value') === 'OK', 1000);
+  });
+
   it('stays while each fsync takes less than two seconds', () => {
     const group = loggingGroup();
     for (let count = 0; count < 20; count++) {
