@@ -9,8 +9,9 @@ const REPEATABLE: ReadonlySet<string> = new Set([
   'commandlog|get',
   ...['cat', 'dryrun', 'genpass', 'getuser', 'list', 'users', 'whoami'].map((name) => `acl|${name}`),
 ]);
-const HARMLESS_REPLY = /^(?:\+OK|\+QUEUED|:-?\d+)\r\n$/;
-export const LONGEST_HARMLESS_BYTES = 24;
+/** A status or a number. */
+const HARMLESS_REPLY = /^(?:\+[A-Za-z ]+|:-?\d+)\r\n$/;
+export const LONGEST_HARMLESS_BYTES = 64;
 
 /** @param command undefined if the server does not know it. The error for such a command repeats its arguments. */
 export function mayTellSecret(command: Command | undefined): boolean {

@@ -1,5 +1,5 @@
 /** Collects the facts about the commands in flight from a link and from a session, and puts their fates (fates.ts) into the queue. */
-import { Effect, effectOf, Kind } from '../commands/kinds.js';
+import { Effect, effectOf, endsTransaction, Kind } from '../commands/kinds.js';
 import { asSimpleError, isScriptCall, refusalOf, type RefusalJudge } from '../commands/refusals.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 import { NOT_KEPT, OK, OUTCOME_UNKNOWN } from '../own-replies.js';
@@ -40,18 +40,35 @@ export interface Evidence {
   readonly nextTerm: Term | null;
 }
 
-/** Returns false if a command has failed without which later ones would run as another user or in another database. */
+/** Returns false if the client cannot go on, because later commands might run as another user or in another database. */
 export function settleInFlight(conversation: Conversation, evidence: Evidence): boolean {
   const { queue, state, context } = conversation;
   const commands = commandsInFlight(conversation, evidence);
   const { transaction } = state;
+  let queuesState = transaction?.commands.some(({ kind }) => outlastsTransaction(kind)) === true;
+  let isQueuing = transaction !== null;
+  let isStateKnown = true;
   for (const [index, fate] of decideFates(commands, transaction?.effect ?? null).entries()) {
+    const { kind } = commands[index];
     if (fate === OUTCOME_UNKNOWN) context.counters.unknownOutcomes++;
+    if (fate === OUTCOME_UNKNOWN && kind === Kind.Exec && queuesState) isStateKnown = false;
+    if (kind === Kind.Multi || endsTransaction(kind)) isQueuing = kind === Kind.Multi;
+    queuesState = isQueuing && (queuesState || outlastsTransaction(kind));
     if (typeof fate !== 'string') queue.settled.set(queue.head + index, fate);
   }
   let keptFrom = queue.head;
   while (keptFrom <= queue.tail && !queue.isKept(keptFrom)) keptFrom++;
-  return failUpTo(conversation, keptFrom, NOT_KEPT).keepsIdentity;
+  return failUpTo(conversation, keptFrom, NOT_KEPT).keepsIdentity && isStateKnown;
+}
+
+function outlastsTransaction(kind: Kind): boolean {
+  return (
+    kind === Kind.Login ||
+    kind === Kind.Select ||
+    kind === Kind.Setting ||
+    kind === Kind.Tracking ||
+    kind === Kind.ReplyMode
+  );
 }
 
 /** Settles the commands before `end` that are not settled yet with an error which says that they were not executed. */
@@ -97,7 +114,7 @@ function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Ev
     else if (link?.discarded.has(number) === true) fact = { is: 'repeatable' };
     else fact = factOf(sent, evidence, refusals);
     if (kind === Kind.Exec && hasFailedTransaction && fact.is === 'unknown') fact = { is: 'repeatable' };
-    if (kind === Kind.Exec || kind === Kind.Discard || kind === Kind.Reset) hasFailedTransaction = false;
+    if (endsTransaction(kind)) hasFailedTransaction = false;
     isDemoted ||= session === null && fact.is === 'refused' && refusalOf(fact.reply) === 'demoted';
     commands.push({ kind, effect, fact });
   }

@@ -31,7 +31,7 @@ type LinkState =
 const UNLINKED: LinkState = { phase: 'unlinked', leg: null };
 /** The master need not keep more replies than this until the client's next command or the next tick. */
 const UNCONFIRMED_BYTES = 32 * 1024;
-const NO_IDENTITY = 'no master has taken its login or its choice of a database';
+const NO_IDENTITY = 'its login, database or another part of its state is in doubt';
 
 export interface UpstreamOwner {
   /** Whether the client does not take its replies. */

@@ -78,6 +78,26 @@ class Group {
     return this.call();
   }
 
+  /** Whether the proxy closes the client within two seconds. */
+  isClosedSoon(): boolean {
+    this.world.advance(2000);
+    return this.replies.includes('closed');
+  }
+
+  /** The bytes by which an action makes the master's stream grow. */
+  growthOf(act: () => void): number {
+    const { history } = this.world.service(MASTER).replication;
+    const { offset } = history;
+    act();
+    return history.offset - offset;
+  }
+
+  memoryAt(name: string): number {
+    return Number(
+      /sessions_memory:(\d+)/.exec(this.world.service(name).server.info.render(['sessions']))![1],
+    );
+  }
+
   close(): void {
     this.client.close();
   }
@@ -206,4 +226,102 @@ it('no session is left when a client has gone, also after a failover', () => {
   group.close();
   group.world.advance(20);
   expect(group.sessionsAt(REPLICA)).toBe(0);
+});
+
+it('FLUSHALL gets its reply although it saves a snapshot', () => {
+  const group = new Group('save 3600 1');
+  group.sendWithoutReplies('FLUSHALL', 'INCR n');
+  expect(group.failOver()).toEqual(['OK', 1]);
+});
+
+it('values are not copied into the stream, and their replies stay true when the keys change later', () => {
+  const group = new Group();
+  const value = 'v'.repeat(20_000);
+  const fields = Array.from({ length: 200 }, (_, index) => `field${index} ${index}`).join(' ');
+  const script = "redis.call('EXPIRE',KEYS[1],99);return(redis.call('GET',KEYS[1]))";
+  group.call(`SET k ${value}`, `HSET h ${fields}`);
+  const commands = [
+    'GET k',
+    'EXPIRE k 99',
+    'GETEX k EX 99',
+    'MULTI',
+    'HGETALL h',
+    'EXPIRE h 99',
+    'EXEC',
+    `EVAL ${script} 1 k`,
+  ];
+  expect(group.growthOf(() => group.sendWithoutReplies(...commands))).toBeLessThan(2000);
+  group.world.call(MASTER, 'DEL', 'k', 'h');
+  group.world.advance(20);
+  const hash = expect.arrayContaining(fields.split(' ')) as unknown;
+  expect(group.failOver()).toEqual([value, 1, value, 'OK', 'QUEUED', 'QUEUED', [hash, 1], value]);
+});
+
+it('a value that the same pipeline replaces is copied', () => {
+  const group = new Group();
+  const value = 'v'.repeat(1000);
+  group.call(`SET k ${value}`);
+  group.sendWithoutReplies('GET k', 'SETRANGE k 0 w');
+  expect(group.failOver()).toEqual([value, 1000]);
+});
+
+it('no secret reaches a replica, and the state after a command that is sent again is right', () => {
+  const group = new Group();
+  const { world } = group;
+  for (const name of [MASTER, REPLICA]) world.call(name, 'CONFIG', 'SET', 'masterauth', 'hidden-word');
+  const { snapshots } = world.service(REPLICA).persistence;
+  group.sendWithoutReplies('CONFIG GET masterauth', 'AUHT hidden-word', 'SELECT 1', 'INCR n');
+  const recorded = [...snapshots.ownFields.values()].map((field) => field()).join();
+  expect(recorded).toContain('+OK');
+  expect(recorded).not.toContain('hidden-word');
+  expect(group.failOver()).toEqual([['masterauth', 'hidden-word'], 'ERR', 'OK', 1]);
+  expect(group.call('INCR n', 'SELECT 0', 'GET n')).toEqual([2, 'OK', '1']);
+});
+
+it('master and replicas drop the replies of an idle client', () => {
+  const group = new Group();
+  group.call(`RPUSH list ${'v'.repeat(100_000)}`, 'LPOP list');
+  group.world.advance(300);
+  expect([group.memoryAt(MASTER), group.memoryAt(REPLICA)]).toEqual([400, 400]);
+});
+
+it('a refused script waits only if it has had no effect', () => {
+  const group = new Group();
+  const { world } = group;
+  const write = "return(redis.call('INCR','n'))";
+  world.call(MASTER, 'CONFIG', 'SET', 'min-replicas-to-write', 2);
+  expect(group.call(`EVAL redis.call('PUBLISH','c',1);${write} 0`)).toEqual(['NOREPLICAS']);
+  group.send(`EVAL ${write}--publish 0`);
+  world.advance(500);
+  world.call(MASTER, 'CONFIG', 'SET', 'min-replicas-to-write', 0);
+  expect(group.call()).toEqual([2]);
+});
+
+it('a transaction that the server has failed fails at the next master too', () => {
+  const group = new Group();
+  expect(group.call('MULTI', 'INCR n', 'WATCH')).toEqual(['OK', 'QUEUED', 'ERR']);
+  group.failOver();
+  expect(group.call('EXEC', 'GET n')).toEqual(['EXECABORT', '1']);
+});
+
+it.each([
+  ['CLIENT KILL USER app', true],
+  ['ACL DELUSER app', true],
+  ['CONFIG SET timeout 1', true],
+  ['CLIENT KILL TYPE normal', false],
+])('%s ends the client too: %s', (command, isClosed) => {
+  const group = new Group('user app on >pw ~* +@all');
+  group.call('AUTH app pw', 'GET n');
+  group.world.call(MASTER, ...command.split(' '));
+  group.world.advance(1500);
+  expect(group.isClosedSoon()).toBe(isClosed);
+});
+
+it('a long block and a pause are no dead link', () => {
+  const group = new Group();
+  group.world.call(MASTER, 'CLIENT', 'PAUSE', 6000, 'WRITE');
+  group.send('INCR n', 'BLPOP list 8');
+  group.world.advance(16_000);
+  expect(group.call()).toEqual([2, null]);
+  expect(group.logLines.filter((line) => line.includes('dead'))).toEqual([]);
 });
