@@ -78,8 +78,12 @@ export class RunningServer {
     const command = [program, ...argumentsOf(String(address.port), directory)] as const;
     const identity = { name: 'server', role: 'server', engine: 'vedette', configuration: [] } as const;
     const member = new Member(createNodePlatform(), { ...identity, address, directory, command });
-    await member.start(START_LIMIT_MS);
-    return new RunningServer(member, given === null);
+    const server = new RunningServer(member, given === null);
+    await member.start(START_LIMIT_MS).catch(async (error: unknown) => {
+      await server.stop();
+      throw error;
+    });
+    return server;
   }
 
   get port(): number {
