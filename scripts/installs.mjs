@@ -20,6 +20,9 @@ const SOURCES = {
   git: `git+file://${join(work, 'vedette.git')}#${commit}`,
 };
 
+/** Yarn 4 takes no `git+file:`. Git is told to read this address from the temporary folder. */
+const WEB = 'https://localhost/';
+
 const npm = { project: 'npm install', global: 'npm install --global --prefix "$PWD"', run: 'npx --no --' };
 const pnpm = { project: 'pnpm add', global: 'pnpm add --global', run: 'pnpm exec' };
 
@@ -35,7 +38,12 @@ const MANAGERS = {
     global: 'yarn global add --prefix "$PWD" --global-folder global',
     run: 'yarn -s',
   },
-  '@yarnpkg/cli-dist@4': { project: 'yarn add', name: 'vedette@', run: 'yarn' },
+  '@yarnpkg/cli-dist@4': {
+    project: 'yarn add',
+    run: 'yarn',
+    tarball: `vedette@${SOURCES.tarball}`,
+    git: `vedette@${WEB}vedette.git#${commit}`,
+  },
   'bun@1': { project: 'bun add', global: 'bun add --global', run: 'bun run --silent', forGit: '--trust' },
 };
 
@@ -76,30 +84,34 @@ function check(title, action) {
 }
 
 function install(directory, manager, source, place) {
-  const { [place]: command, name = '', forGit = '', run } = MANAGERS[manager];
+  const { [place]: command, [source]: address = SOURCES[source], forGit = '', run } = MANAGERS[manager];
   const bin = join(directory, 'bin');
   const variables = {
     PATH: [bin, fetchTool(manager), nodeReleaseDirectory(NODE_RELEASES.at(-1)), process.env.PATH].join(':'),
     // The global folders and caches are in the temporary folder.
     PNPM_HOME: manager === 'pnpm@10' ? bin : directory,
     BUN_INSTALL: directory,
+    GIT_CONFIG_COUNT: '1',
+    GIT_CONFIG_KEY_0: `url.file://${work}/.insteadOf`,
+    GIT_CONFIG_VALUE_0: WEB,
     YARN_CACHE_FOLDER: join(work, 'yarn'),
     ...(manager === 'yarn@1'
       ? { YARN_REGISTRY: registry }
       : {
           YARN_NPM_REGISTRY_SERVER: registry,
+          YARN_APPROVED_GIT_REPOSITORIES: `${WEB}*`,
           YARN_GLOBAL_FOLDER: join(work, 'yarn'),
           YARN_UNSAFE_HTTP_WHITELIST: new URL(registry).hostname,
         }),
   };
-  shell(`${command} ${source === 'git' ? forGit : ''} '${name}${SOURCES[source]}'`, directory, variables);
+  shell(`${command} ${source === 'git' ? forGit : ''} '${address}'`, directory, variables);
   const start = place === 'project' ? `${run} ` : `${bin}/`;
   for (const program of ['vedette', 'vedette-server', 'vedette-sentinel', 'vedette-cli', 'vedette server'])
     shell(`${start}${program} --version | grep -E '[0-9]+\\.[0-9]+\\.[0-9]+'`, directory, variables);
 }
 
 function runJest(directory) {
-  shell(`npm install jest@30 jest-environment-jsdom@30 ${SOURCES.tarball}`, directory);
+  shell(`npm install jest@30 jest-environment-jsdom@30 ioredis@5 redis@5 ${SOURCES.tarball}`, directory);
   cpSync(join(ROOT, 'test', 'integration', 'package'), directory, { recursive: true });
   for (const [name, text] of Object.entries(JEST_FILES)) writeFileSync(join(directory, 'jest', name), text);
   for (const globalsCleanup of ['soft', 'on']) {
