@@ -43,11 +43,12 @@ export class ProcessMemory {
   /** The room up to the final shares at the last reading: that of the process, and that of the heap. */
   private residentRoomBytes = Infinity;
   private heapRoomBytes = Infinity;
-  /** The bytes that commands have noted since the start, and {@link takenBytes} at the last reading and collection. */
+  /** The bytes that commands have noted since the start, and {@link takenBytes} at the last collection. */
   private notedBytes = 0;
-  private takenAtReading = 0;
   private takenAtCollection = 0;
+  /** The values of {@link takenBytes} at which the next reading is due, and up to which there is room without one. */
   private nextReadingAt = 0;
+  private safeUpTo = 0;
   private checksSinceReading = 0;
   private checksSinceCollection = CHECKS_PER_SECOND;
 
@@ -100,10 +101,13 @@ export class ProcessMemory {
 
   /** Whether the process stays within the final shares of its limits with so many more bytes outside of the heap. */
   hasRoom(bytes: number): boolean {
-    if (this.takenBytes <= this.nextReadingAt && this.seemsToFit(bytes)) return true;
+    return this.takenBytes + bytes <= this.safeUpTo || this.findRoom(bytes);
+  }
+
+  private findRoom(bytes: number): boolean {
     this.read(this.countedBytes);
-    if (!this.seemsToFit(bytes) && this.mayCollect) this.collect();
-    return this.seemsToFit(bytes);
+    if (!this.fits(bytes) && this.mayCollect) this.collect();
+    return this.fits(bytes);
   }
 
   /** Warns if the process could reach its limit before keys are evicted. */
@@ -129,8 +133,8 @@ export class ProcessMemory {
     );
   }
 
-  private seemsToFit(bytes: number): boolean {
-    return this.heapRoomBytes > 0 && bytes + this.takenBytes - this.takenAtReading <= this.residentRoomBytes;
+  private fits(bytes: number): boolean {
+    return this.heapRoomBytes > 0 && bytes <= this.residentRoomBytes;
   }
 
   private read(countedBytes: number): void {
@@ -168,8 +172,11 @@ export class ProcessMemory {
     );
     this.residentRoomBytes = systemBytes * FINAL_RESIDENT_SHARE - residentBytes;
     this.heapRoomBytes = heapBytes * FINAL_HEAP_SHARE - heapUsedBytes;
-    this.takenAtReading = this.takenBytes;
     this.nextReadingAt = this.takenBytes + Math.max(LEAST_READING_BYTES, this.freeBytes * READING_SHARE);
+    this.safeUpTo = Math.min(
+      this.nextReadingAt,
+      this.takenBytes + Math.min(this.residentRoomBytes, this.heapRoomBytes),
+    );
   }
 }
 
