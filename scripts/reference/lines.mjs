@@ -53,7 +53,7 @@ export const LINES = {
     ],
     TRYAGAIN: [
       'no effect',
-      'proxy: the link broke, and the command was too large to keep; a transaction gets `EXECABORT`',
+      'proxy: the link broke, and the command, or the reply to a read, was too large to keep; a transaction gets `EXECABORT`',
     ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],

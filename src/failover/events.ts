@@ -2,7 +2,7 @@
  * The events of a failover, as one union.
  *
  * Log lines, pub/sub messages, counters, the comparator's phases and the simulator's checks are made from these events;
- * no part of the project parses its own logs. An event about a vote, an epoch or a configuration is emitted when that
+ * only the logs of stock nodes are parsed. An event about a vote, an epoch or a configuration is emitted when that
  * is on disk.
  */
 import type { Epoch } from './epoch.js';
