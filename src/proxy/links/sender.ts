@@ -174,7 +174,8 @@ export class Sender {
     const { queue } = this.conversation;
     const number = queue.sent;
     const kind = queue.kindOf(number);
-    if (kind === Kind.Monitor && queue.head < number) return false;
+    // Redis 8 does not answer a failed login while earlier replies are unwritten.
+    if ((kind === Kind.Monitor || kind === Kind.Login) && queue.head < number) return false;
     const reply = queue.settled.get(number) ?? this.ownReplyTo(kind);
     if (reply === null) return this.sendUnsettled(kind);
     queue.settled.set(number, reply);
