@@ -141,7 +141,9 @@ export function* contradictions(
     return;
   }
   // With these risks the verdict says itself that the failover may not come to its end.
-  const mayStall = verdict.risks.some((text) => /min-replicas-to-acknowledge|from winning/.test(text));
+  const mayStall = verdict.risks.some((text) =>
+    /min-replicas-to-acknowledge|from winning|one more failure/.test(text),
+  );
   if (winner === null && !mayStall) yield 'a successor, but no failover happened';
   if (winner !== null && !named.includes(winner)) yield 'another replica took over';
   const risks = verdict.risks.filter((text) => victim === 'host' || !text.startsWith('if the host'));

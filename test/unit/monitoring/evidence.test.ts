@@ -1,0 +1,81 @@
+/** Single states of a group in virtual time: the findings name the true cause, and the checks of members do no harm. */
+import { expect, test } from 'vitest';
+import { ReplyError } from '../../../src/client/reply.js';
+import { Shell } from '../../../src/monitoring/model/findings/shell.js';
+import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
+
+function started(layout: Partial<Layout> = {}): Bench {
+  const usual = { mode: 'sentinel', isDurable: false, isFast: false, replicas: 2, voters: 3 } as const;
+  const bench = new Bench({ ...usual, login: 'users', hosts: null, ...layout }, 1);
+  bench.start(() => []);
+  return bench;
+}
+
+async function codesOf(bench: Bench): Promise<string[]> {
+  return (await bench.status()).findings.map(({ severity, code }) => `${severity} ${code}`);
+}
+
+test.each([
+  ['sentinel', null],
+  ['sentinel', 1],
+  ['sentinel', 3],
+  ['cluster', null],
+  ['cluster', 1],
+] as const)(
+  'a correct %s topology on %s hosts is healthy, and the trials leave nothing behind',
+  async (mode, hosts) => {
+    const bench = started({ mode, hosts });
+    expect((await bench.status()).groups[0].verdict).toMatchObject({ health: 'healthy', unchecked: [] });
+    for (const name of bench.servers) {
+      expect(bench.call(name, 'DBSIZE')).toBe(0);
+      expect(bench.call(name, 'ACL', 'LOG')).toEqual([]);
+    }
+    const files = bench.names.flatMap((name) => bench.hostOf(name).disk.list(`/${name}`));
+    expect(files.filter((file) => file.includes('.tmp'))).toEqual([]);
+  },
+);
+
+test('a majority of the sentinels on the host of the master is a risk', async () => {
+  expect(await codesOf(started({ hosts: 2 }))).toContain('at-risk shared-host');
+});
+
+test('a wrong auth-pass is named as the cause, and the sentinels do not flood the servers', async () => {
+  const bench = started();
+  for (const name of bench.voters) bench.call(name, 'SENTINEL', 'SET', NAME, 'auth-pass', 'wrong');
+  bench.world.advance(15_000);
+  const codes = await codesOf(bench);
+  expect(codes).toContain('advice passwords-differ');
+  expect(codes).not.toContain('advice unreachable-address');
+  const [, refused] = /errorstat_NOAUTH:count=(\d+)/.exec(
+    String(bench.call('server-1', 'INFO', 'errorstats')),
+  )!;
+  expect(Number(refused)).toBeLessThan(2000);
+});
+
+test('SENTINEL CKFAILOVER tells refusals by code, and changes no role at a replica that refuses MULTI', () => {
+  const bench = started();
+  bench.call('server-2', 'ACL', 'SETUSER', 'sentinel', '-multi');
+  bench.call('server-3', 'ACL', 'SETUSER', 'sentinel', '-slaveof');
+  const rows = bench.call('sentinel-1', 'SENTINEL', 'CKFAILOVER', NAME) as string[][];
+  expect(Object.fromEntries(rows.map((row) => [row[3], row[5]]))).toEqual({
+    '/sentinel-1/sentinel.conf': 'ok',
+    [bench.addressOf('server-2')]: 'ok',
+    [bench.addressOf('server-3')]: 'denied',
+  });
+  expect(bench.call('server-2', 'INFO', 'replication')).toContain(`master_port:${bench.portOf('server-1')}`);
+  expect(bench.call('sentinel-1', 'SENTINEL', 'CKFAILOVER', NAME, 'soon')).toBeInstanceOf(ReplyError);
+});
+
+test('the documented health check passes at a durable master that waits for its replicas', () => {
+  const bench = started({ isDurable: true });
+  for (const name of bench.names) bench.world.kill(name);
+  bench.world.restart('server-1');
+  bench.world.advance(1000);
+  expect(bench.call('server-1', 'PING')).toBeInstanceOf(ReplyError);
+  expect(bench.call('server-1', 'CLIENT', 'ID')).toBeTypeOf('number');
+});
+
+test('a host name with blanks stays one word of a command', () => {
+  const shell = new Shell(['vedette-cli'], 'sentinel');
+  expect(shell.at({ address: 'a -p b ; c:1' }, 'PING')).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
+});
