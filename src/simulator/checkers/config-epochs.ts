@@ -21,6 +21,7 @@ function checkMaster(scene: Scene, masterName: string): void {
   const latest = new Map<string, bigint>();
   const masters = new Map<bigint, string>();
   scene.on('composed', (member) => latest.delete(member.name));
+  scene.on('epochs-restarted', () => masters.clear());
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'switched' || event.master.name !== masterName) return;
     const { configEpoch, to } = event;

@@ -9,6 +9,7 @@ import type { Scene } from '../run/scene.js';
 export function checkOneLeaderPerEpoch(scene: Scene): void {
   const leaders = new Map<string, string>();
   const isCluster = scene.plan.kind === 'cluster';
+  scene.on('epochs-restarted', () => leaders.clear());
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'elected' || !scene.isBuilt || (event.forced && !isCluster)) return;
     const subject = isCluster ? 'cluster' : event.master.name;

@@ -83,6 +83,12 @@ export type FaultDetail =
       readonly right: readonly string[] | null;
       readonly isOneSided?: true;
     }
+  /** A firewall silently drops the packets of all present connections between the two sides. */
+  | { readonly kind: 'drop'; readonly left: readonly string[]; readonly right: readonly string[] }
+  /** All sentinels are replaced by new ones, which begin at epoch 0. */
+  | { readonly kind: 'new-sentinels' }
+  /** The proxy's password changes. The servers refuse the old one from the end on. */
+  | { readonly kind: 'password-rotation'; readonly isProxyFirst: boolean }
   /** A firewall resets the connections of some members to the target and refuses new ones, as if its process had died. */
   | { readonly kind: 'firewall'; readonly target: string; readonly rejected: readonly string[] }
   | {

@@ -10,6 +10,7 @@ import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
 import { describeFault, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
 import { NewIdentities } from './new-identities.js';
+import { setUpSentinelsAnew } from './new-sentinels.js';
 import { Relocations } from './relocations.js';
 import { Renumbering } from './renumbering.js';
 import { Settings } from './settings.js';
@@ -34,6 +35,9 @@ export interface Operators {
   addReplica(name: string): void;
   /** Only sentinels monitor further masters. */
   killOtherMasters?(): Undo;
+  /** Whether an operator could tell new sentinels the right master. */
+  mayReplaceSentinels?(): boolean;
+  rotateProxyPassword?(isProxyFirst: boolean): Undo | null;
 }
 
 const POSTPONE_MS = 20;
@@ -220,6 +224,15 @@ export class Injection {
           fault.isOneSided,
         );
         return nothing;
+      case 'drop':
+        network.drop(this.targets.namesOf(fault.left), this.targets.namesOf(fault.right));
+        return nothing;
+      case 'new-sentinels':
+        if (this.operators.mayReplaceSentinels?.() !== true) return null;
+        setUpSentinelsAnew(this.scene);
+        return () => world.members.filter(({ kind }) => kind === 'sentinel').forEach((each) => this.start(each));
+      case 'password-rotation':
+        return this.operators.rotateProxyPassword?.(fault.isProxyFirst) ?? null;
       case 'firewall':
         return network.reject(this.targets.namesOf(fault.rejected), this.targets.nameOf(fault.target));
       case 'slow-link': {

@@ -93,6 +93,9 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
     if (fault.kind === 'renumbering') count('changes of all addresses');
     if (fault.kind === 'new-identity') count('nodes with a new id');
     if (fault.kind === 'relocation') count('machines at new addresses');
+    if (fault.kind === 'drop') count('silent drops');
+    if (fault.kind === 'new-sentinels') count('sentinels set up anew');
+    if (fault.kind === 'password-rotation') count('passwords rotated');
     if (fault.kind === 'shared-address') count(`shared addresses: ${fault.by}`);
     if (fault.kind === 'disk') count(fault.path === GROUP_FILE ? 'faults of a group file' : 'disk faults');
   });

@@ -67,6 +67,8 @@ export interface SceneEvents {
   'slot-move': (stage: SlotMoveStage) => void;
   /** A node has taken whole slots from another one. */
   'slots-taken': () => void;
+  /** All sentinels have been replaced, so their epochs begin at 0. */
+  'epochs-restarted': () => void;
   /** A fault has begun. */
   fault: (fault: Fault) => void;
   /** A server has confirmed a CONFIG SET of the operator's tool. */

@@ -4,9 +4,10 @@ import type { LogLevel } from '../../log/logger.js';
 import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
+import { IdleSubscriber } from '../workload/idle-subscriber.js';
 import { PipeliningClient } from '../workload/pipelining-client.js';
 import { OtherMasters } from '../world/other-masters.js';
-import { startSimulatedProxy } from '../world/simulated-proxy.js';
+import { SimulatedProxy } from '../world/simulated-proxy.js';
 import { MASTER_NAME, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
@@ -24,6 +25,8 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   readonly recoveryLimitMs: number;
   private readonly lossAcceptance: LossAcceptance;
   private readonly otherMasters: OtherMasters;
+  private proxy: SimulatedProxy | null = null;
+  private subscriber: IdleSubscriber | null = null;
   private proxyClients: readonly PipeliningClient[] = [];
 
   constructor(
@@ -101,7 +104,9 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     });
     const { proxyClients } = this.plan;
     if (proxyClients === undefined) return direct;
-    const proxy = startSimulatedProxy(this.world, this.sentinelNames, this.logLevel);
+    this.proxy = new SimulatedProxy(this.world, this.sentinelNames, this.logLevel);
+    const proxy = this.proxy.address;
+    this.subscriber = new IdleSubscriber(scene, this.world.virtualWorld.createProcess('subscriber'), proxy);
     this.proxyClients = Array.from({ length: proxyClients }, (_, index) => {
       const process = this.world.virtualWorld.createProcess(`proxy-client-${index + 1}`);
       return new PipeliningClient(scene, process, proxy);
@@ -125,6 +130,16 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
 
   killOtherMasters(): () => void {
     return this.otherMasters.killAll();
+  }
+
+  mayReplaceSentinels(): boolean {
+    return (
+      this.plan.topology.copies === undefined && (this.sentinelsProblem() ?? this.serversProblem()) === null
+    );
+  }
+
+  rotateProxyPassword(isProxyFirst: boolean): (() => void) | null {
+    return this.proxy?.rotatePassword(isProxyFirst) ?? null;
   }
 
   promote(): void {
@@ -164,6 +179,16 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   }
 
   findProblem(): string | null {
+    return this.sentinelsProblem() ?? this.serversProblem() ?? this.proxyProblem();
+  }
+
+  private proxyProblem(): string | null {
+    const waiting = this.proxyClients.find(({ awaitsLastReplies }) => awaitsLastReplies);
+    if (waiting !== undefined) return `${waiting.name} has not got all replies`;
+    return this.subscriber?.hasMessage === false ? 'the idle subscriber gets no messages' : null;
+  }
+
+  private sentinelsProblem(): string | null {
     const master = this.master();
     if (master === null) return 'no running sentinel knows a master';
     let configEpoch: Epoch | null = null;
@@ -179,8 +204,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       // Sentinels may know more peers than exist, because of forged hellos.
       if (group.peers.size < this.knownPeers) return `${name} knows ${group.peers.size} sentinels`;
     }
-    const waiting = this.proxyClients.find(({ awaitsLastReplies }) => awaitsLastReplies);
-    return waiting === undefined ? this.serversProblem() : `${waiting.name} has not got all replies`;
+    return null;
   }
 
   /** The reason why the servers do not all follow the present master; null: they do. */

@@ -46,6 +46,8 @@ export class ConnectionEnd implements Connection {
   handler: ConnectionHandler;
   readonly descriptor: number;
   readonly isTls = false;
+  /** A firewall has forgotten the connection, so nothing arrives any more. */
+  isDropped = false;
 
   private state: State;
   /** The other end, once the connection exists. */
@@ -235,6 +237,7 @@ export class ConnectionEnd implements Connection {
   }
 
   private receive(segment: Segment): void {
+    if (this.isDropped) return;
     if (this.state === State.Closed) {
       // The process has closed this end, and the sender does not know it yet.
       if (segment.kind === 'data') this.outgoing?.send({ kind: 'reset' });

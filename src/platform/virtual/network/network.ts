@@ -106,6 +106,17 @@ export class VirtualNetwork {
     }
   }
 
+  /** A firewall forgets the present connections between two sides, and drops their packets for ever. New connections work. */
+  drop(left: Names, right: Names): void {
+    const [onLeft, onRight] = [toSet(left), toSet(right)];
+    for (const connection of this.connections) {
+      const { party, peerParty } = connection;
+      if (peerParty === null) continue;
+      const isForward = isNamed(party, onLeft) && isNamed(peerParty, onRight);
+      if (isForward || (isNamed(party, onRight) && isNamed(peerParty, onLeft))) connection.isDropped = true;
+    }
+  }
+
   /** Sets the one-way latency between two sides, in both directions. Null restores the default. */
   setLatency(left: Names, right: Names, latency: Duration | null): void {
     this.links.setLatency(left, right, latency);

@@ -1,0 +1,50 @@
+/**
+ * A client of the proxy that subscribes once and never sends again. So only the proxy can notice that its link is dead.
+ * When the faults have ended, a second connection publishes until a message arrives.
+ */
+import type { HostAndPort } from '../../client/address.js';
+import { CommandLink } from '../../client/command-link.js';
+import type { Timer } from '../../platform/platform.js';
+import type { VirtualProcess } from '../../platform/virtual/index.js';
+import type { Scene } from '../run/scene.js';
+
+const CHANNEL = 'idle';
+const PUBLISH_INTERVAL_MS = 500;
+
+export class IdleSubscriber {
+  hasMessage = false;
+  private readonly timer: Timer;
+  private publisher: CommandLink | null = null;
+
+  constructor(
+    private readonly scene: Scene,
+    private readonly process: VirtualProcess,
+    private readonly proxy: HostAndPort,
+  ) {
+    this.timer = process.timers.every(PUBLISH_INTERVAL_MS, () => this.publish());
+    this.connect().subscribe([CHANNEL]);
+  }
+
+  private publish(): void {
+    if (!this.scene.isHealed) return;
+    this.publisher ??= this.connect();
+    if (this.publisher.pendingCount === 0) this.publisher.send(['PUBLISH', CHANNEL, 'message'], null);
+  }
+
+  private connect(): CommandLink {
+    return new CommandLink(
+      this.process.network,
+      this.proxy,
+      {},
+      {
+        onConnect: () => undefined,
+        onClose: () => this.scene.violate('proxy-errors', 'the proxy has disconnected the idle subscriber'),
+        onMessage: (reply) => {
+          if (!Array.isArray(reply) || reply[0] !== 'message') return;
+          this.hasMessage = true;
+          this.timer.cancel();
+        },
+      },
+    );
+  }
+}
