@@ -24,7 +24,7 @@ export const LAYERS = [
   ['sentinel', 'cluster'],
   ['launch'],
   ['cli', 'check', 'monitoring'],
-  ['topologies', 'page'],
+  ['topologies', 'page', 'serve'],
   ['tool', 'simulator'],
   ['embedding'],
   ['index.ts'],

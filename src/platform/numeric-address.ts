@@ -46,3 +46,7 @@ function countGroups(text: string, mayEndInIpv4: boolean): number {
   }
   return groups;
 }
+
+export function isLoopbackHost(host: string): boolean {
+  return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
+}

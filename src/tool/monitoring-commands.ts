@@ -28,16 +28,18 @@ export function addMonitoringCommands(
     .option('--all', 'leave out no member and no command')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
-    .action(async (flags: PrintFlags, command: Command) => {
+    .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
       const { status } = await import('./status/status.js');
-      onStatus(await status(accessFrom(platform, flags, command), screenFor(flags), flags.all ?? false));
+      onStatus(
+        await status(await accessFrom(platform, flags, command), screenFor(flags), flags.all ?? false),
+      );
     });
 
   addTargetOptions(program.command('history').description('print the last failovers as one timeline'))
     .option('--json', 'print one JSON object')
-    .action(async (flags: PrintFlags, command: Command) => {
+    .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
       const { history } = await import('./status/history.js');
-      onStatus(await history(accessFrom(platform, flags, command), screenFor(flags)));
+      onStatus(await history(await accessFrom(platform, flags, command), screenFor(flags)));
     });
 
   const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
@@ -49,8 +51,8 @@ export function addMonitoringCommands(
       portNumber,
       DEFAULT_PAGE_PORT,
     ),
-  ).action(async (flags: TargetFlags & SiteFlags & { port: number }, command: Command) => {
+  ).action(async (_member: unknown, flags: TargetFlags & SiteFlags & { port: number }, command: Command) => {
     const { watch } = await import('./status/watch.js');
-    onStatus(await watch(accessFrom(platform, flags, command), screenFor(flags), flags, flags.port));
+    onStatus(await watch(await accessFrom(platform, flags, command), screenFor(flags), flags, flags.port));
   });
 }

@@ -8,6 +8,7 @@ import { SLOT_COUNT } from '../resp/key-slot.js';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
+import { ServeError } from '../serve/errors.js';
 import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { findEngines } from './compare/engines.js';
@@ -19,6 +20,8 @@ import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './opti
 import { OTHER_EXECUTABLES, runOtherExecutable } from './other-executables.js';
 import { addProxyCommand } from './proxy-command.js';
 import { Screen } from './screen.js';
+import { addGroupCommands } from './serve/group-commands.js';
+import { addServeCommand } from './serve/serve-command.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { addUpCommands } from './up/up-command.js';
 
@@ -53,6 +56,9 @@ export async function runVedette(
       writeOut: (text) => terminal.write(bytesFromText(text)),
       writeErr: (text) => terminal.writeError(bytesFromText(text)),
     });
+
+  addServeCommand(program, platform, (exitStatus) => (status = exitStatus));
+  addGroupCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const upCommand = program.command('up').description('start a topology of local processes');
   addUpCommands(upCommand, platform, terminal, (upStatus) => (status = upStatus));
@@ -127,6 +133,7 @@ export async function runVedette(
     if (error instanceof CommanderError) return error.exitCode;
     const isExplained =
       error instanceof LabError ||
+      error instanceof ServeError ||
       error instanceof RangeError ||
       error instanceof TlsFileError ||
       error instanceof PasswordFileError;

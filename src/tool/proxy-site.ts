@@ -12,14 +12,14 @@ export function routesOf(proxy: Proxy): Route {
       case '/ready':
         return proxy.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
       case '/metrics':
-        return metricsOf(proxy);
+        return proxyMetrics(proxy);
       default:
         return respond(404, 'The proxy serves /live, /ready and /metrics.\n');
     }
   };
 }
 
-function metricsOf({ counters, master }: Proxy): HttpResponse | Promise<HttpResponse> {
+export function proxyMetrics({ counters, master }: Proxy): HttpResponse | Promise<HttpResponse> {
   const scrape = new Scrape();
   const add = (name: string, value: number, help: string): void =>
     scrape.add(`vedette_proxy_${name}`, help, value);

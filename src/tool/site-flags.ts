@@ -1,11 +1,14 @@
 /** The options of the commands that listen for HTTP. */
 import { Option, type Command } from 'commander';
-import { readSecret } from '../cli/logins.js';
+import { PasswordFileError, readSecret } from '../cli/logins.js';
+import { watchFiles } from '../client/watched-files.js';
 import { createLogger } from '../log/logger.js';
 import type { Route } from '../monitoring/web/site.js';
 import type { HttpListener } from '../platform/http.js';
+import { isLoopbackHost } from '../platform/numeric-address.js';
 import type { Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
+import { bytesFromText } from '../resp/ascii.js';
 import { LabError } from '../topologies/errors.js';
 import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
 
@@ -30,23 +33,35 @@ export function addSiteOptions(command: Command): Command {
     .option('--http-host <name...>', 'further host names that requests may have');
 }
 
-/** @throws RangeError for a missing password; PasswordFileError; TlsFileError; LabError PORT_IN_USE */
+/** @throws PasswordFileError; TlsFileError; LabError PORT_IN_USE */
 export async function listenAs(
   platform: Platform,
   flags: SiteFlags,
   port: number,
   route: Route,
 ): Promise<HttpListener & { url: string }> {
-  const { isLoopback, openSite } = await import('../monitoring/web/site.js');
+  const { openSite } = await import('../monitoring/web/site.js');
   const { httpBind: host = '127.0.0.1', httpPassword, httpPasswordFile, httpHost: hostNames = [] } = flags;
-  const password = readSecret(platform, httpPasswordFile, httpPassword) || null;
-  if (password === null && !isLoopback(host))
-    throw new RangeError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
   const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
-  const tls = listenTlsFor(platform, flags, log) ?? null;
-  return openSite(platform.hash, { host, port, password, hostNames, tls }, route).catch((error: unknown) => {
-    throw isSystemError(error)
-      ? new LabError('PORT_IN_USE', `${host}, port ${port}: ${systemErrorText(error)}`)
-      : error;
+  const read = (): string[] => {
+    const password = readSecret(platform, httpPasswordFile, httpPassword) ?? '';
+    if (password !== '') return [platform.hash.sha256Hex(bytesFromText(password))];
+    if (isLoopbackHost(host)) return [];
+    throw new PasswordFileError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
+  };
+  const paths = httpPasswordFile === undefined ? [] : [httpPasswordFile];
+  const passwordHashes = watchFiles(platform.disk, log, {
+    paths,
+    name: 'password',
+    read,
+    unusable: PasswordFileError,
   });
+  const tls = listenTlsFor(platform, flags, log) ?? null;
+  return openSite(platform.hash, { host, port, passwordHashes, hostNames, tls }, route).catch(
+    (error: unknown) => {
+      throw isSystemError(error)
+        ? new LabError('PORT_IN_USE', `${host}, port ${port}: ${systemErrorText(error)}`)
+        : error;
+    },
+  );
 }

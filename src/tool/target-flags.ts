@@ -5,9 +5,12 @@ import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
+import { parseMemberName } from '../serve/member-list.js';
+import type { Report } from '../serve/report.js';
 import { changeLog } from './change-log.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
 
@@ -25,10 +28,13 @@ export interface Access {
   readonly target: Target;
   /** The words that begin a command of vedette-cli for these members. */
   readonly cli: readonly string[];
+  /** The reports of the members of `vedette serve`, if the command names one. */
+  readonly reports?: readonly Report[];
 }
 
 export function addTargetOptions(command: Command): Command {
   command
+    .argument('[member]', 'a member of `vedette serve`, as HOST or HOST:PORT')
     .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
     .addOption(
       new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')
@@ -40,10 +46,20 @@ export function addTargetOptions(command: Command): Command {
   return addTlsOptions(addLoginOptions(command));
 }
 
-/** @throws TlsFileError, PasswordFileError */
-export function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Access {
-  const seeds =
-    flags.cluster ?? flags.sentinel ?? command.error('error: --sentinel or --cluster must be given');
+/** @throws TlsFileError, PasswordFileError, ServeError */
+export async function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Promise<Access> {
+  const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
+  const seeds = flags.cluster ?? flags.sentinel;
+  const member = command.args.at(0);
+  if (member !== undefined && seeds === undefined) {
+    const { MemberAccess } = await import('./serve/member-access.js');
+    const access = new MemberAccess(platform, flags);
+    const reports = await access.askAll(parseMemberName(member));
+    const target = { ...targetOfMembers(reports[0].list, access.credentials), timeoutMs: flags.timeout };
+    return { machine: access.machine, target, cli, reports };
+  }
+  if (seeds === undefined || member !== undefined)
+    command.error('error: one of a member, --sentinel or --cluster must be given');
   const log = changeLog(platform);
   const { server, sentinel } = new LoginSource(platform, flags).watch(log);
   const target: Target = {
@@ -54,7 +70,6 @@ export function accessFrom(platform: Platform, flags: TargetFlags, command: Comm
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
   };
-  const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
   return { machine: platformFor(platform, flags, log), target, cli };
 }
 

@@ -1,14 +1,14 @@
-/** The recommended set-up of docs/production.md, as written except for addresses and directories. */
+/** The single programs of docs/production.md with conf/recommended/, as written except for addresses and directories. */
+import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startCluster } from '../../src/index.js';
 import { MemberPool } from '../../src/topologies/member-pool.js';
 import { startCommand } from '../support/commands.js';
-import { codeBlocks, GuideProject } from '../support/documentation.js';
+import { exampleOf, GuideProject, ROOT } from '../support/documentation.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const LIMIT = { timeout: 180_000 };
-const BLOCKS = codeBlocks('docs/production.md#the-recommended-set-up');
 /** The tests have their own addresses and directories. */
 const PLACE = /^(bind|dir) /;
 const project = new GuideProject();
@@ -16,9 +16,7 @@ const project = new GuideProject();
 afterAll(() => project.remove());
 
 function linesOf(name: string): string[] {
-  const lines = BLOCKS.find((block) => block.name === name)!
-    .text.trim()
-    .split('\n');
+  const lines = readFileSync(`${ROOT}/conf/recommended/${name}.conf`, 'utf8').split('\n');
   return lines.filter((line) => !PLACE.test(line));
 }
 
@@ -26,9 +24,9 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
   const pool = new MemberPool(createNodePlatform(), PATIENTLY.timeout);
   onTestFinished(() => pool.close());
   const password = 'secret';
-  const master = await pool.start('vedette', linesOf('server'), { password });
+  const master = await pool.start('vedette', linesOf('redis'), { password });
   const place = `127.0.0.1 ${master.address.port}`;
-  const replica = [...linesOf('server'), `replicaof ${place}`];
+  const replica = [...linesOf('redis'), `replicaof ${place}`];
   for (let count = 0; count < 2; count++) await pool.start('vedette', replica, { password });
   await expect
     .poll(() => master.call('INFO', 'replication'), PATIENTLY)
@@ -45,12 +43,15 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
     });
   }
   const [proxyPort, pagePort] = [await pool.freePort(), await pool.freePort()];
-  const [proxy, watch] = linesOf('proxy and monitor').map((line) =>
-    line
-      .replace('--port 6378', `--port ${proxyPort}`)
-      .replace('--port 8379', `--port ${pagePort}`)
-      .replaceAll(/10\.0\.0\.(\d):26379/g, (_, n) => `127.0.0.1:${sentinelPorts[Number(n) - 1]}`),
-  );
+  const [proxy, watch] = exampleOf('docs/production.md', 'proxy and monitor')
+    .trim()
+    .split('\n')
+    .map((line) =>
+      line
+        .replace('--port 6378', `--port ${proxyPort}`)
+        .replace('--port 8379', `--port ${pagePort}`)
+        .replaceAll(/10\.0\.0\.(\d):26379/g, (_, n) => `127.0.0.1:${sentinelPorts[Number(n) - 1]}`),
+    );
   const env = project.environment({ VEDETTE_PASSWORD: 'secret' });
   await startCommand(proxy, env, /Ready to accept connections/);
   await startCommand(watch, env, /page +http/);
@@ -65,7 +66,7 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
 });
 
 test('a cluster keeps an acknowledged write over the death of its master', LIMIT, async () => {
-  const directives = [...linesOf('server'), ...linesOf('node')];
+  const directives = [...linesOf('redis'), ...linesOf('cluster')];
   await using cluster = await startCluster({ password: 'secret', replicas: 2, directives });
   const master = await cluster.master('key');
   await expect

@@ -2,13 +2,14 @@
 import { formatAddress } from '../../client/address.js';
 import type { HttpListener, HttpOptions, HttpRequest, HttpResponse } from '../../platform/http.js';
 import { listenForHttp } from '../../platform/node/http-server.js';
+import { isLoopbackHost } from '../../platform/numeric-address.js';
 import type { Hashing } from '../../platform/platform.js';
-import { bytesFromText } from '../../resp/ascii.js';
 
 export interface SiteOptions extends HttpOptions {
-  readonly password: string | null;
-  /** Names by which clients may ask for this site, besides localhost and its own addresses. */
-  readonly hostNames: readonly string[];
+  /** The SHA-256 of each password that requests may have now. Empty: they need none. */
+  readonly passwordHashes: () => readonly string[];
+  /** Names by which clients may ask for this site, besides localhost and its own addresses. Null: any. */
+  readonly hostNames: readonly string[] | null;
 }
 
 export type Route = (url: URL, method: string) => HttpResponse | Promise<HttpResponse>;
@@ -31,10 +32,6 @@ export function respond(
   return { status, headers: { ...HEADERS, 'content-type': type }, body };
 }
 
-export function isLoopback(host: string): boolean {
-  return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
-}
-
 export async function openSite(
   hash: Hashing,
   options: SiteOptions,
@@ -52,14 +49,15 @@ export async function openSite(
 
 function refusalOf(
   request: HttpRequest,
-  { password, hostNames, host }: SiteOptions,
+  { passwordHashes, hostNames, host }: SiteOptions,
   hash: Hashing,
 ): HttpResponse | null {
   // Another site can point its own name at this address. Browsers always send the name; some health checks do not.
   const authority = request.header('host')?.toLowerCase();
   const name = authority?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1') ?? 'localhost';
   if (
-    !isLoopback(name) &&
+    hostNames !== null &&
+    !isLoopbackHost(name) &&
     ![request.localAddress, host, ...hostNames].some((known) => known.toLowerCase() === name)
   ) {
     return respond(403, 'This host name is not allowed. See --http-host.\n');
@@ -69,7 +67,8 @@ function refusalOf(
   if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
     return respond(403, 'Requests from other sites are refused. Enter the address in the browser.\n');
   }
-  if (password === null) return null;
+  const accepted = passwordHashes();
+  if (accepted.length === 0) return null;
   const [, scheme = '', token = ''] = /^(\w+) (.*)$/.exec(request.header('authorization') ?? '') ?? [];
   const given = /^basic$/i.test(scheme)
     ? Buffer.from(token, 'base64')
@@ -77,7 +76,7 @@ function refusalOf(
         .replace(/^[^:]*:/, '')
     : token;
   // The time to compare two digests tells nothing about the password.
-  if (hash.sha256Hex(given) === hash.sha256Hex(bytesFromText(password))) return null;
+  if (accepted.includes(hash.sha256Hex(given))) return null;
   const refusal = respond(401, 'The password is missing or wrong.\n');
   return {
     ...refusal,

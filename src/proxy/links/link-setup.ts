@@ -126,7 +126,8 @@ export class LinkSetup {
 
   private logIn(): void {
     const { login } = this.conversation.state;
-    if (login !== null) this.demand(['AUTH', ...login]);
+    if (login !== null)
+      this.demand(['AUTH', ...(this.conversation.context.settings.renewLogin?.(login) ?? login)]);
   }
 
   private restoreIdentity(): void {

@@ -11,8 +11,17 @@ const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1
 /** @param showsAll leave nothing out to fit the screen */
 export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
   const model = await readStatus(access);
-  if (screen.isJson) screen.json(model);
-  else printStatus(screen, model, showsAll);
+  const notes = [...new Set(access.reports?.flatMap((report) => report.notes))];
+  if (screen.isJson) {
+    screen.json(access.reports === undefined ? model : { ...model, notes });
+  } else {
+    // Members without a group have neither servers nor sentinels.
+    if (access.reports?.every(({ group }) => group === null) === true)
+      screen.line('DOWN  The group is not formed yet.');
+    else printStatus(screen, model, showsAll);
+    if (notes.length > 0) screen.line('\nThe members say:');
+    for (const note of notes) screen.line(`  ${note}`);
+  }
   return EXIT_STATUS[model.health];
 }
 

@@ -1,0 +1,24 @@
+/** The notes of a formed group's member about the other members. Pure. */
+import { describeList } from '../member-list.js';
+import { differentLists } from './formation.js';
+import type { Outlook } from './outlook.js';
+
+export function disagreements({ own, contacts, others }: Outlook): string[] {
+  const absent = own.list.names.flatMap((name) => {
+    const contact = contacts.get(name);
+    return contact !== undefined && 'reason' in contact ? [`${name} is missing: ${contact.reason}.`] : [];
+  });
+  const otherList = others.find(({ list }) => describeList(list) !== describeList(own.list));
+  const otherPassword = others.find(
+    ({ passwordHashes }) => passwordHashes.join() !== own.passwordHashes.join(),
+  );
+  return [
+    ...absent,
+    ...(otherList === undefined ? [] : [differentLists(own, otherList)]),
+    ...(otherPassword === undefined
+      ? []
+      : [
+          `${otherPassword.name} has another password than ${own.name}. Clients may use either until all members have the same.`,
+        ]),
+  ];
+}

@@ -1,0 +1,91 @@
+/**
+ * How a member without a group gets one. Pure.
+ *
+ * A group is founded only when every listed member says that it has none, and all have heard the same runs of each other: they
+ * report the same roster. A member that has heard a run never gets an older report of that member. So an answer from before a
+ * restart or the loss of a disk cannot help to found a second group.
+ */
+import { dataMembers, describeList, majorityOf, type MemberName } from '../member-list.js';
+import type { Contacts } from '../peers/peers.js';
+import type { Group, Report } from '../report.js';
+
+export type Formation =
+  | { readonly kind: 'wait'; readonly notes: readonly string[] }
+  /** All members agree, and each is to report this roster. The founder has to wait until they do. */
+  | { readonly kind: 'agree'; readonly roster: string }
+  | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
+  /** This member is to follow the server of `--replicate-from`, or another one does. */
+  | { readonly kind: 'move-in'; readonly follower: MemberName }
+  | { readonly kind: 'join'; readonly group: Group; readonly secret: string }
+  | { readonly kind: 'conflict'; readonly reason: string };
+
+export function decideFormation(
+  own: Report,
+  contacts: Contacts,
+  digest: (text: string) => string,
+): Formation {
+  const { list } = own;
+  const joining = findGroup(own, contacts);
+  if (joining !== null) return joining;
+  const notes = list.names.flatMap((name) => (name === own.name ? [] : obstacleAt(name, own, contacts)));
+  if (notes.length > 0) return { kind: 'wait', notes };
+
+  const reports = list.names.map((name) => reportOf(contacts, name) ?? own);
+  const sorted = dataMembers(list)
+    .sort()
+    .map((name) => reportOf(contacts, name) ?? own);
+  const withData = sorted.filter(({ hasData }) => hasData);
+  if (withData.length > 1) {
+    const names = withData.map(({ name }) => name).join(' and ');
+    const reason = `${names} have data in their folders. Keep the data at one member, and empty the other folders.`;
+    return own.hasData ? { kind: 'conflict', reason } : { kind: 'wait', notes: [reason] };
+  }
+  const founder = withData.at(0) ?? sorted.find(({ hasSource }) => hasSource) ?? sorted[0];
+  if (founder.hasSource) return { kind: 'move-in', follower: founder.name };
+  const runs = reports.map(({ name, runId }) => `${name} ${runId}`).sort();
+  const roster = digest([founder.name, ...runs].join());
+  const isAgreed = reports.every((report) => report === own || report.roster === roster);
+  return founder === own && isAgreed ? { kind: 'found', roster, reports } : { kind: 'agree', roster };
+}
+
+/** Null if no other member has a group. */
+function findGroup(own: Report, contacts: Contacts): Formation | null {
+  const offers = [...contacts.values()].flatMap((contact) => {
+    if (contact.kind !== 'answered' || contact.report.group === null || contact.secret === null) return [];
+    return [{ group: contact.report.group, secret: contact.secret, report: contact.report }];
+  });
+  if (offers.length === 0) return null;
+  // One of the silent members may show that the first offer comes from the folder of another group.
+  if ([...contacts.values()].some(({ kind }) => kind === 'untried')) return { kind: 'wait', notes: [] };
+  const countOf = ({ id }: Group): number => offers.filter(({ group }) => group.id === id).length;
+  const best = offers.reduce((a, b) => (countOf(b.group) > countOf(a.group) ? b : a));
+  if (countOf(best.group) < majorityOf(offers.length)) {
+    const names = offers.map(({ report }) => report.name).join(' and ');
+    return { kind: 'wait', notes: [`${names} belong to different groups.`] };
+  }
+  const { name, list } = best.report;
+  if (list.isCluster !== own.list.isCluster)
+    return { kind: 'wait', notes: [differentLists(own, best.report)] };
+  if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret };
+  const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder.`;
+  return { kind: 'conflict', reason };
+}
+
+function obstacleAt(name: MemberName, own: Report, contacts: Contacts): string[] {
+  const contact = contacts.get(name);
+  if (contact === undefined || contact.kind === 'untried') return [`Waiting for ${name}.`];
+  if (contact.kind !== 'answered') return [`Waiting for ${name}: ${contact.reason}.`];
+  const { report } = contact;
+  if (describeList(report.list) !== describeList(own.list)) return [differentLists(own, report)];
+  if (report.group !== null) return [`Waiting for ${name} to admit this member.`];
+  return report.phase === 'running' ? [] : [`Waiting for ${name}: it is stopping.`];
+}
+
+export function differentLists(own: Report, other: Report): string {
+  return `The lists of members differ: ${other.name} has ${describeList(other.list)}, and ${own.name} has ${describeList(own.list)}.`;
+}
+
+function reportOf(contacts: Contacts, name: MemberName): Report | null {
+  const contact = contacts.get(name);
+  return contact?.kind === 'answered' ? contact.report : null;
+}

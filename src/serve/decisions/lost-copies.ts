@@ -1,0 +1,29 @@
+/** Recognises a group or a shard that has lost more copies than it can spare, and names the way on. Pure. */
+import type { MemberName } from '../member-list.js';
+import type { Outlook } from './outlook.js';
+import { longestHistory } from './server-start.js';
+
+/** The note of a group without a master; null if the group can still elect one by itself. */
+export function lostCopiesNote(
+  outlook: Outlook,
+  copies: readonly MemberName[],
+  spareCount: number,
+): string | null {
+  const reports = copies.flatMap((name) => outlook.reportOf(name) ?? []);
+  const holders = reports.filter(({ hasData }) => hasData);
+  const empty = reports.filter(({ hasData }) => !hasData).map(({ name }) => name);
+  const silent = copies.filter((name) => outlook.reportOf(name) === undefined);
+  // A server that is still starting may turn out to be the master.
+  const isStarting = holders.some(({ server }) => server === null);
+  if (empty.length + silent.length <= spareCount || isStarting) return null;
+  const facts = [
+    ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
+    ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
+  ].join(' ');
+  const best = longestHistory(holders) ?? undefined;
+  if (best === undefined && silent.length > 0) return `${facts} The group waits for a member with its data.`;
+  const command = `vedette group accept-loss ${best?.name ?? copies.toSorted()[0]}`;
+  if (best === undefined) return `${facts} To go on without data: ${command}`;
+  const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
+  return `${facts} The group waits, because ${best.name} may lack the last writes. ${condition} go on with its data: ${command}`;
+}

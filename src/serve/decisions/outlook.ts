@@ -1,0 +1,63 @@
+/** A member's picture of its group at one moment: its own report, and those of the group's other members. Pure. */
+import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
+import type { Contacts } from '../peers/peers.js';
+import type { Group, Report } from '../report.js';
+
+export class Outlook {
+  /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
+  readonly others: readonly Report[];
+  readonly list: MemberList;
+  /** Whether each listed member has been asked at least once. */
+  readonly hasAskedAll: boolean;
+
+  constructor(
+    readonly own: Report,
+    readonly group: Group,
+    readonly contacts: Contacts,
+  ) {
+    this.list = own.list;
+    this.others = [...contacts.values()].flatMap((contact) => {
+      const isFellow = contact.kind === 'answered' && contact.report.group?.id === group.id;
+      return isFellow && contact.report.phase !== 'retired' ? [contact.report] : [];
+    });
+    this.hasAskedAll = own.list.names.every(
+      (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
+    );
+  }
+
+  get all(): readonly Report[] {
+    return [this.own, ...this.others];
+  }
+
+  reportOf(name: MemberName): Report | undefined {
+    return name === this.own.name ? this.own : this.others.find((report) => report.name === name);
+  }
+
+  /** The reports of a list's members, if they all run with that list; null otherwise. */
+  agreementOn(list: MemberList): Report[] | null {
+    const text = describeList(list);
+    const reports = list.names.flatMap((name) => this.reportOf(name) ?? []);
+    const isAgreed = reports.every(
+      (report) => report.phase === 'running' && describeList(report.list) === text,
+    );
+    return isAgreed && reports.length === list.names.length ? reports : null;
+  }
+
+  /** The reports of the members of a list without this one, if they all agree on it. */
+  get successors(): Report[] | null {
+    const other = this.others.find(({ list }) => !list.names.includes(this.own.name));
+    return other === undefined ? null : this.agreementOn(other.list);
+  }
+
+  get hasMajority(): boolean {
+    const { names } = this.list;
+    return names.filter((name) => this.reportOf(name) !== undefined).length >= majorityOf(names.length);
+  }
+
+  /** Whether most of the other listed members belong to another group. */
+  get isStranger(): boolean {
+    const { names } = this.list;
+    const count = names.filter((name) => this.contacts.get(name)?.kind === 'other-group').length;
+    return count >= majorityOf(names.length);
+  }
+}

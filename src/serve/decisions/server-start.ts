@@ -1,0 +1,108 @@
+/**
+ * Decides whether and in which role the server of a Sentinel group starts. Pure.
+ *
+ * The elections of the servers and sentinels decide who leads. These rules only keep a server without the group's data from
+ * ever being a master, and keep too many such servers from standing in for the members that they replace.
+ */
+import { dataMembers, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
+import type { Outlook } from './outlook.js';
+
+/** A former master waits this long for its successor. If it came back during the election, it would only delay that. */
+const SUCCESSOR_MS = 1500;
+/** An empty server waits this long for a master. Then it starts, because the election may need an answer from its address. */
+const MASTER_MS = 3000;
+
+export type ServerStart =
+  | { readonly kind: 'start'; readonly master: MemberName | null }
+  | { readonly kind: 'wait'; readonly note: string | null };
+
+export interface StartFacts {
+  readonly isFounding: boolean;
+  /** The role in the server's file: null for a master, and undefined if no server has run with this folder's log. */
+  readonly savedMaster: MemberName | null | undefined;
+  /** The server has ended by itself, while this member ran. */
+  readonly hasCrashed: boolean;
+  readonly waitedMs: number;
+}
+
+export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerStart {
+  const { own, group, list } = outlook;
+  const leader = leaderOf(outlook);
+  if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
+  if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
+    return { kind: 'start', master: null };
+  const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null && facts.waitedMs < SUCCESSOR_MS;
+  if (!outlook.hasAskedAll || isSuccessorLikely) return { kind: 'wait', note: null };
+  return group.size.acknowledgements > 0 ? durableStart(outlook, facts) : plainStart(outlook);
+}
+
+function durableStart(outlook: Outlook, { savedMaster, waitedMs }: StartFacts): ServerStart {
+  const { own, group, list } = outlook;
+  const holders = outlook.others.filter(({ hasData }) => hasData);
+  if (savedMaster === null && own.hasData) return { kind: 'start', master: null };
+  if (savedMaster !== null && savedMaster !== undefined) {
+    if (list.names.includes(savedMaster) || outlook.reportOf(savedMaster) !== undefined)
+      return { kind: 'start', master: savedMaster };
+    // All members may have new names. The servers find each other if they ask the same one.
+    const master = holders.find(({ server }) => server?.master === null);
+    if (master === undefined && waitedMs < SUCCESSOR_MS) return { kind: 'wait', note: null };
+    return {
+      kind: 'start',
+      master:
+        master?.name ??
+        holders
+          .map(({ name }) => name)
+          .sort()
+          .at(0) ??
+        savedMaster,
+    };
+  }
+  const unknownCount = dataMembers(list).length - holders.length;
+  if (holders.length === 0 || unknownCount > group.size.acknowledgements)
+    return {
+      kind: 'wait',
+      note: waitedMs < MASTER_MS ? null : 'This member has no data, and waits for a master.',
+    };
+  const named = namedMaster(outlook);
+  const master = holders.find(({ name }) => name === named) ?? holders[0];
+  return waitedMs < MASTER_MS ? { kind: 'wait', note: null } : { kind: 'start', master: master.name };
+}
+
+/** A server without durable mode takes writes at once, so only the sentinels' newest configuration may make it a master. */
+function plainStart(outlook: Outlook): ServerStart {
+  const { own } = outlook;
+  const named = namedMaster(outlook);
+  if (named === null || own.sentinel === null) return { kind: 'wait', note: null };
+  if (named !== own.name && own.hasData) return { kind: 'start', master: named };
+  if (!own.hasData) return { kind: 'wait', note: 'This member has no data, and waits for a master.' };
+  const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
+  if (isConfirmed) return { kind: 'start', master: null };
+  return { kind: 'wait', note: 'This member was the master, and waits for most members to confirm that.' };
+}
+
+/** The member whose server is the group's master, as far as the reports show. */
+export function leaderOf(outlook: Outlook): Report | null {
+  const leading = outlook.all.filter(({ server }) => server?.isLeading === true);
+  const durable = leading.filter(({ server }) => server?.acknowledgements !== 0);
+  if (durable.length > 0) return longestHistory(durable);
+  const named = namedMaster(outlook) ?? outlook.group.founder;
+  return leading.find(({ name }) => name === named) ?? null;
+}
+
+/** The master in the sentinels' newest configuration. */
+export function namedMaster(outlook: Outlook): MemberName | null {
+  return newestConfiguration(outlook)?.master ?? null;
+}
+
+export function newestConfiguration({ all }: Outlook): Report['sentinel'] {
+  const views = all.flatMap(({ sentinel }) => sentinel ?? []);
+  return views.length === 0 ? null : views.reduce((a, b) => (b.epoch > a.epoch ? b : a));
+}
+
+/** Null if none of these members has a running server. */
+export function longestHistory(reports: readonly Report[]): Report | null {
+  const servers = reports.flatMap((report) => (report.server === null ? [] : [{ report, ...report.server }]));
+  servers.sort((a, b) => b.term - a.term || b.offset - a.offset || (a.report.name < b.report.name ? -1 : 1));
+  return servers.at(0)?.report ?? null;
+}

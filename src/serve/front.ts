@@ -1,0 +1,92 @@
+/** `--proxy-only`: a proxy for a group whose member it is not. It gets its login from a member, and keeps nothing on disk. */
+import type { Timer } from '../platform/platform.js';
+import type { Proxy } from '../proxy/proxy.js';
+import type { ServeError } from './errors.js';
+import type { MemberName } from './member-list.js';
+import { Notes } from './notes.js';
+import { startGroupProxy } from './parts/proxy.js';
+import { Passwords } from './passwords.js';
+import { Peers } from './peers/peers.js';
+import type { AccessSettings, Machine } from './settings.js';
+import { Users } from './users.js';
+
+const LOOK_MS = 200;
+
+export class Front {
+  /** A proxy stays ready through an outage, because its clients are better off waiting than being refused. */
+  isReady = false;
+  private readonly passwords: Passwords;
+  private readonly notes: Notes;
+  private readonly peers: Peers;
+  private timer: Timer | null = null;
+  private running: { readonly proxy: Proxy; readonly secret: string } | null = null;
+  private isStopping = false;
+
+  /** @param self gives the port for clients */
+  constructor(
+    private readonly machine: Machine,
+    private readonly settings: AccessSettings,
+    private readonly self: MemberName,
+    private readonly onEnd: (error: ServeError | null) => void,
+  ) {
+    const { platform, network } = machine;
+    this.passwords = new Passwords(platform, settings);
+    this.notes = new Notes(platform.clock, machine.logOf('member'));
+    const request = { groupToken: null, wantsSecret: true, sender: null, order: null };
+    this.peers = new Peers(
+      { timers: platform.timers, network },
+      {
+        request: () => ({ ...request, passwordTokens: this.passwords.ownTokens }),
+        onChange: () => this.look(),
+      },
+    );
+  }
+
+  get proxy(): Proxy | null {
+    return this.running?.proxy ?? null;
+  }
+
+  get acceptedPasswordHashes(): readonly string[] {
+    return this.passwords.ownHashes;
+  }
+
+  start(): void {
+    this.peers.watch(this.settings.list.names);
+    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.look());
+  }
+
+  stop(error: ServeError | null = null): void {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    this.isReady = false;
+    this.timer?.cancel();
+    this.peers.watch([]);
+    if (this.running === null) this.onEnd(error);
+    else this.running.proxy.stop(() => this.onEnd(error));
+  }
+
+  private look(): void {
+    const { machine, running } = this;
+    const contacts = [...this.peers.contacts];
+    const secrets = contacts.flatMap(([, contact]) =>
+      contact.kind === 'answered' ? (contact.secret ?? []) : [],
+    );
+    this.isReady ||= running?.proxy.isReady === true;
+    const waiting = contacts.map(
+      ([name, contact]) =>
+        `Waiting for ${name}: ${'reason' in contact ? contact.reason : 'it has no group yet'}.`,
+    );
+    this.notes.replace(running === null ? waiting : []);
+    // All members may have been set up anew. Then they have another secret.
+    const [secret] = secrets;
+    const isNew =
+      secret !== undefined && secret !== running?.secret && secrets.every((other) => other === secret);
+    if (!isNew || running?.proxy.isReady === true) return;
+    running?.proxy.stop(() => undefined);
+    const users = new Users(machine.platform.hash, secret);
+    this.running = {
+      secret,
+      proxy: startGroupProxy(machine, this.settings, this.self, users, (error) => this.stop(error)),
+    };
+  }
+}

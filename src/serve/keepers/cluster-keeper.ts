@@ -1,0 +1,218 @@
+/** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
+import type { NodeView } from '../../client/cluster-nodes.js';
+import { firstSlots, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
+import { lostCopiesNote } from '../decisions/lost-copies.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { longestHistory } from '../decisions/server-start.js';
+import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
+import { addressOf, type MemberName } from '../member-list.js';
+import { serverLines } from '../parts/configuration.js';
+import type { Part } from '../parts/part.js';
+import { serverPart, type OwnServer } from '../parts/views.js';
+import type { Layout, Report, Shard } from '../report.js';
+import type { Condition, Keeper, KeeperContext } from './keeper.js';
+import { Lasting } from './lasting.js';
+
+/** An order that has had no effect is repeated after this time. */
+const REPEAT_MS = 1000;
+const PATIENCE_MS = 2000;
+/** The cluster must be whole for this time before a master moves back to its zone. */
+const SETTLED_MS = 10_000;
+
+export class ClusterKeeper implements Keeper {
+  readonly proxy = null;
+  private readonly server: Part<OwnServer>;
+  private readonly lasting: Lasting<'headless' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly orderedAtMs = new Map<string, number>();
+  private hasData = false;
+
+  constructor(private readonly context: KeeperContext) {
+    this.server = serverPart(context, context.settings, context.users);
+    this.lasting = new Lasting(context.machine.platform.clock);
+    this.readFolder();
+  }
+
+  get hasAllParts(): boolean {
+    return this.server.view !== null;
+  }
+
+  describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
+    const server = this.server.view?.shared ?? null;
+    this.hasData ||= server?.counts === true;
+    return { hasData: this.hasData, server, sentinel: null };
+  }
+
+  look(outlook: Outlook): Condition {
+    const { server, context, lasting } = this;
+    const { own, list } = outlook;
+    const layout = this.keepLayout(outlook);
+    const shard = shardOf(layout, own.name);
+    const mates = shard?.members.flatMap((name) => outlook.reportOf(name) ?? []) ?? [];
+    const { view } = server;
+    const hasHolder = mates.some(({ hasData }) => hasData);
+    const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
+    const isStuck = lasting.hasHeld('headless', isHeadless, context.settings.downAfterMs + PATIENCE_MS);
+    const loss = shard !== undefined && isHeadless ? lostCopiesNote(outlook, shard.members, 1) : null;
+    // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
+    const mayStart =
+      context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && loss === null)));
+    if (server.rest !== null && mayStart) {
+      this.readFolder();
+      server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
+    }
+    if (view !== null) {
+      const { passwordHashes } = context.configurationFacts();
+      server.ensure('passwords', [
+        'ACL',
+        'SETUSER',
+        'default',
+        ...context.users.passwordRules(passwordHashes),
+      ]);
+      this.meet(outlook, view.nodes);
+      this.forgetGhosts(outlook, view.nodes);
+      if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view.nodes);
+    }
+
+    const isSpare = shard === undefined;
+    const works = view?.info.get('cluster_state') === 'ok' && (isSpare || view.shared.counts);
+    const isAcknowledged = outlook.others.every(
+      ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
+    );
+    server.isUrgent = !(works && isAcknowledged);
+    const isSuperseded = isSpare && outlook.successors?.every(({ isReady }) => isReady) === true;
+    const notes = [
+      ...(isStuck && loss !== null ? [loss] : []),
+      ...this.rebalancingNotes(outlook, layout, shard),
+      ...(isSpare && outlook.agreementOn(list) !== null
+        ? ['This member is a spare, because a new shard needs three.']
+        : []),
+    ];
+    return { works, isAcknowledged, notes, mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS) };
+  }
+
+  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
+    const { own, group } = outlook;
+    const mates =
+      shardOf(group.layout, own.name)?.members.flatMap((name) => outlook.reportOf(name) ?? []) ?? [];
+    const master = mates.find(({ server }) => server?.isLeading === true && server.counts);
+    const holder = longestHistory(mates.filter(({ hasData }) => hasData));
+    if (master !== undefined) callback(`the shard works, and ${master.name} is its master`);
+    else if (holder === null) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
+    else if (holder !== own) callback(`${holder.name} has more of the data; name that member`);
+    else this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], callback);
+  }
+
+  stop(callback: () => void): void {
+    this.server.stop(callback);
+  }
+
+  private readFolder(): void {
+    const { folder } = this.context;
+    this.hasData = folder.state.wasPlaced && folder.hasNodesFile && folder.hasLog;
+  }
+
+  /** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
+  private keepLayout(outlook: Outlook): Layout | null {
+    const { own, group, list } = outlook;
+    const { folder, log } = this.context;
+    const layouts = outlook.all.flatMap((report) => report.group?.layout ?? []);
+    let next = layouts.reduce((a, b) => (b.version > a.version ? b : a));
+    const agreed = outlook.agreementOn(list);
+    const nodes = this.server.view?.nodes;
+    if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
+      next = nextLayout(next, list.names, zonesIn(outlook.all), (shard) => isDrained(outlook, shard, nodes));
+    }
+    if (next.version > (group.layout?.version ?? 0)) {
+      const shards = next.shards.map(({ members }) => members.join(' '));
+      folder.save({ group: { ...group, layout: next } }, () =>
+        log.notice(`The shards are: ${shards.join('; ')}.`),
+      );
+    }
+    return group.layout;
+  }
+
+  private meet(outlook: Outlook, nodes: readonly NodeView[]): void {
+    for (const { name, server } of outlook.others) {
+      if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
+      const { host, port } = addressOf(name, 'clients');
+      this.context.machine.network.resolve(host, (error, address) => {
+        if (error === null) this.server.order(['CLUSTER', 'MEET', address, String(port)]);
+      });
+    }
+  }
+
+  /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
+  private forgetGhosts(outlook: Outlook, nodes: readonly NodeView[]): void {
+    const isWhole = outlook.agreementOn(outlook.list)?.every(({ server }) => server !== null) === true;
+    const ids = outlook.all.map(({ server }) => server?.node?.id);
+    const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
+    const ghosts = nodes.filter(
+      ({ id, slots, flags, isConnected }) =>
+        !ids.includes(id) &&
+        id !== ownMaster &&
+        slots.length === 0 &&
+        !isConnected &&
+        !flags.has('handshake'),
+    );
+    if (!this.lasting.isDue('ghosts', isWhole && ghosts.length > 0, PATIENCE_MS)) return;
+    for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
+  }
+
+  private takePlace(outlook: Outlook, layout: Layout, shard: Shard, nodes: readonly NodeView[]): void {
+    const { server, context } = this;
+    const { folder } = context;
+    const { own } = outlook;
+    const index = layout.firstOwners.indexOf(own.id);
+    if (!folder.state.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
+      folder.save({ wasPlaced: true, isFounding: false }, () => undefined);
+    } else if (!folder.state.wasPlaced && index >= 0) {
+      const range = firstSlots(index, layout.firstOwners.length).map(String);
+      if (this.isDue('slots')) server.order(['CLUSTER', 'ADDSLOTSRANGE', ...range]);
+      return;
+    }
+    const head = headOf(outlook, shard, nodes);
+    const headId = head?.server?.node?.id;
+    const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
+    if (head === own && ownMaster !== null && this.isDue('detach')) {
+      // No failover replaces a master without slots, and a replica of another shard has to leave it.
+      server.order(['CLUSTER', 'RESET', 'SOFT']);
+    } else if (head !== own && headId !== undefined && headId !== ownMaster && !isOwner(own)) {
+      const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
+      if (isKnown && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
+    }
+    if (this.lasting.isDue('uneven', shouldTakeBack(outlook, layout, shard), SETTLED_MS)) {
+      context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
+      server.order(['CLUSTER', 'FAILOVER']);
+    }
+  }
+
+  private rebalancingNotes(outlook: Outlook, layout: Layout | null, shard: Shard | undefined): string[] {
+    const { own } = outlook;
+    if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
+      return [];
+    const { list, name } = outlook.successors?.[0] ?? own;
+    const command = `vedette group rebalance ${name}`;
+    if (leavingShards(layout, list.names).includes(shard))
+      return isOwner(own) ? [`This shard leaves the cluster. To move its slots away: ${command}`] : [];
+    return isOwner(own) ? [] : [`This shard has no slots. To move some to it: ${command}`];
+  }
+
+  private isDue(subject: string): boolean {
+    const nowMs = this.context.machine.platform.clock.monotonicMs();
+    for (const [key, atMs] of this.orderedAtMs) if (nowMs - atMs >= REPEAT_MS) this.orderedAtMs.delete(key);
+    if (this.orderedAtMs.has(subject)) return false;
+    this.orderedAtMs.set(subject, nowMs);
+    return true;
+  }
+}
+
+function knows(nodes: readonly NodeView[], id: string | undefined): boolean {
+  return nodes.some((node) => node.id === id && node.isConnected);
+}
+
+/** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
+function isDrained(outlook: Outlook, shard: Shard, nodes: readonly NodeView[]): boolean {
+  const isInShard = (name: MemberName): boolean => shard.members.includes(name);
+  const otherIds = outlook.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
+  return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
+}

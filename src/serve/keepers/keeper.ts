@@ -1,0 +1,39 @@
+/** The work of a member that has a group. It differs between a Sentinel group and a cluster. */
+import type { Proxy } from '../../proxy/proxy.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { ConfigurationFacts } from '../parts/configuration.js';
+import type { PartContext } from '../parts/part.js';
+import type { Report } from '../report.js';
+import type { MemberSettings } from '../settings.js';
+import type { Users } from '../users.js';
+
+export interface KeeperContext extends PartContext {
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  configurationFacts(): ConfigurationFacts;
+}
+
+/** The result of one look at the group. */
+export interface Condition {
+  /** The parts run, and the member does its share. */
+  readonly works: boolean;
+  /** The other members know that, too. So the next one may be stopped. */
+  readonly isAcknowledged: boolean;
+  /** The member is not needed any more. */
+  readonly mayRetire: boolean;
+  readonly notes: readonly string[];
+}
+
+export interface Keeper {
+  /** Null for a witness and in a cluster. */
+  readonly proxy: Proxy | null;
+  describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;
+  /** Whether all processes run and answer. */
+  readonly hasAllParts: boolean;
+  /** Starts the parts that do not run, and corrects their settings. */
+  look(outlook: Outlook): Condition;
+  /** Makes this member's data the group's. The callback gets the reason against it, or null. */
+  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void;
+  /** Ends the parts in their order. The master hands over first. */
+  stop(callback: () => void): void;
+}

@@ -1,0 +1,95 @@
+/** The list of members that the operator gives, and the ports that follow from a member's name. Pure. */
+import { formatAddress, parseAddress, type HostAndPort } from '../client/address.js';
+import { ServeError } from './errors.js';
+
+/** `host:port`, with the port for clients. */
+export type MemberName = string & { readonly brand: 'MemberName' };
+
+export const CLIENT_PORT = 6379;
+export const SHARD_SIZE = 3;
+const LEAST_CLUSTER_SIZE = 3 * SHARD_SIZE;
+
+/** The distances are large, so that members on one machine can have neighbouring ports. */
+const PORT_OFFSETS = { clients: 0, http: 2000, peers: 3000, server: 10_000, sentinel: 20_000 } as const;
+
+/** In a cluster the server has the port for clients, and its bus has the port `server`. */
+export type PortKind = keyof typeof PORT_OFFSETS;
+
+export interface MemberList {
+  /** All members in the operator's order, the witnesses included. */
+  readonly names: readonly MemberName[];
+  readonly witnesses: readonly MemberName[];
+  readonly isCluster: boolean;
+}
+
+export function addressOf(name: MemberName, kind: PortKind): HostAndPort {
+  const { host, port } = parseAddress(name) ?? { host: name, port: CLIENT_PORT };
+  return { host, port: port + PORT_OFFSETS[kind] };
+}
+
+/** The member that has this address. */
+export function nameAt({ host, port }: HostAndPort, kind: PortKind): MemberName {
+  return formatAddress({ host, port: port - PORT_OFFSETS[kind] }) as MemberName;
+}
+
+export function isMemberName(value: unknown): value is MemberName {
+  const port = typeof value === 'string' ? (parseAddress(value)?.port ?? 0) : 0;
+  return port > 0 && port + PORT_OFFSETS.sentinel <= 65_535 && /^[\w.:%[\]-]+$/.test(String(value));
+}
+
+/** @throws ServeError */
+export function parseMemberName(text: string, defaultPort = CLIENT_PORT): MemberName {
+  const address = parseAddress(text.trim().toLowerCase(), defaultPort);
+  const name = address === null ? null : formatAddress(address);
+  if (isMemberName(name)) return name;
+  const highest = 65_535 - PORT_OFFSETS.sentinel;
+  throw new ServeError('BAD_LIST', `"${text}" is not HOST or HOST:PORT with a port from 1 to ${highest}`);
+}
+
+/** @throws ServeError */
+export function checkedList(
+  members: readonly MemberName[],
+  witnesses: readonly MemberName[],
+  isCluster: boolean,
+): MemberList {
+  const names = [...members, ...witnesses.filter((name) => !members.includes(name))];
+  const list = { names, witnesses, isCluster };
+  const problem = problemOf(list);
+  if (problem !== null) throw new ServeError('BAD_LIST', problem);
+  return list;
+}
+
+function problemOf(list: MemberList): string | null {
+  const { names, witnesses, isCluster } = list;
+  const twice = names.find((name, index) => names.indexOf(name) !== index);
+  if (twice !== undefined) return `the list of members has ${twice} twice`;
+  if (dataMembers(list).length === 0) return 'the list has no member but witnesses';
+  if (isCluster && witnesses.length > 0) return 'a cluster has no witnesses';
+  if (isCluster && names.length < LEAST_CLUSTER_SIZE)
+    return `a cluster needs ${LEAST_CLUSTER_SIZE} members or more, for three shards of three; the list has ${names.length}`;
+  const owners = new Map<string, MemberName>();
+  for (const name of names) {
+    for (const kind of Object.keys(PORT_OFFSETS) as PortKind[]) {
+      const address = formatAddress(addressOf(name, kind));
+      const other = owners.get(address);
+      if (other !== undefined)
+        return `${other} and ${name} would both use ${address}; choose neighbouring ports`;
+      owners.set(address, name);
+    }
+  }
+  return null;
+}
+
+export function dataMembers({ names, witnesses }: MemberList): MemberName[] {
+  return names.filter((name) => !witnesses.includes(name));
+}
+
+/** The same text for lists that differ only in their order. */
+export function describeList(list: MemberList): string {
+  const witnesses = list.witnesses.toSorted().map((name) => ` --witness ${name}`);
+  return `--members ${dataMembers(list).sort().join(',')}${witnesses.join('')}${list.isCluster ? ' --cluster' : ''}`;
+}
+
+export function majorityOf(count: number): number {
+  return Math.floor(count / 2) + 1;
+}

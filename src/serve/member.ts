@@ -1,0 +1,413 @@
+/**
+ * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a keeper run its parts.
+ *
+ * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
+ * conditions have lasted, so a member can be killed at any moment.
+ */
+import { formatAddress } from '../client/address.js';
+import { ReplyError } from '../client/reply.js';
+import type { Logger } from '../log/logger.js';
+import type { Listener, Timer } from '../platform/platform.js';
+import { systemErrorText } from '../platform/system-errors.js';
+import type { Proxy } from '../proxy/proxy.js';
+import { disagreements } from './decisions/disagreements.js';
+import { decideFormation, type Formation } from './decisions/formation.js';
+import { promiseOf, sizeOf } from './decisions/group-size.js';
+import { firstLayout } from './decisions/layout.js';
+import { Outlook } from './decisions/outlook.js';
+import { ServeError } from './errors.js';
+import { Folder } from './folder.js';
+import { ClusterKeeper } from './keepers/cluster-keeper.js';
+import { GroupKeeper } from './keepers/group-keeper.js';
+import type { Condition, Keeper, KeeperContext } from './keepers/keeper.js';
+import { Lasting } from './keepers/lasting.js';
+import { addressOf, type MemberName } from './member-list.js';
+import { MoveIn } from './move-in.js';
+import { Notes } from './notes.js';
+import { Passwords } from './passwords.js';
+import { PeerPort } from './peers/peer-port.js';
+import { Peers } from './peers/peers.js';
+import type { Order, PeerAnswer, PeerRequest } from './peers/protocol.js';
+import type { Group, Report } from './report.js';
+import type { Machine, MemberSettings } from './settings.js';
+import { Users } from './users.js';
+
+const LOOK_MS = 200;
+/** A member with a conflict answers for this time before it ends, so that the others see the conflict too. */
+const CONFLICT_MS = 1500;
+/** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
+const READY_GRACE_MS = 5000;
+
+export class Member {
+  isReady = false;
+  private readonly log: Logger;
+  private readonly folder: Folder;
+  private readonly runId: string;
+  private readonly passwords: Passwords;
+  private readonly notes: Notes;
+  private readonly peers: Peers;
+  private readonly port: PeerPort;
+  private readonly lasting: Lasting<'unready'>;
+  private listener: Listener | null = null;
+  private timer: Timer | null = null;
+  private ending: Timer | null = null;
+  private phase: Report['phase'] = 'running';
+  private roster: string | null = null;
+  private keeper: Keeper | null = null;
+  private moveIn: MoveIn | null = null;
+  private isLookScheduled = false;
+  private revision = 0;
+  private announced = '';
+
+  /**
+   * @param onEnd called once, when all parts have ended
+   * @throws ServeError
+   */
+  constructor(
+    private readonly machine: Machine,
+    private readonly settings: MemberSettings,
+    private readonly onEnd: (error: ServeError | null) => void,
+  ) {
+    const { platform, network } = machine;
+    this.log = machine.logOf('member');
+    this.folder = new Folder(platform, settings, this.log);
+    this.runId = platform.random.hex(40);
+    this.passwords = new Passwords(platform, settings);
+    this.notes = new Notes(platform.clock, this.log);
+    this.lasting = new Lasting(platform.clock);
+    this.port = new PeerPort(platform.timers, (request, reply) => this.answer(request, reply));
+    const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
+    this.peers = new Peers({ timers: platform.timers, network }, owner);
+    this.checkFolder();
+  }
+
+  get report(): Report {
+    const { settings, folder } = this;
+    const { state } = folder;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    const parts = this.keeper?.describe() ?? {
+      hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
+      server: null,
+      sentinel: null,
+    };
+    return {
+      name: settings.self,
+      id: state.id,
+      runId: this.runId,
+      list: settings.list,
+      zone: settings.zone,
+      group: state.group,
+      roster: folder.pending === null ? this.roster : null,
+      hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
+      passwordHashes: this.passwords.ownHashes,
+      phase: this.phase,
+      isReady: this.isReady,
+      notes: this.notes.texts,
+      ...parts,
+    };
+  }
+
+  get proxy(): Proxy | null {
+    return this.keeper?.proxy ?? null;
+  }
+
+  /** The SHA-256 of each password that clients may use. */
+  get acceptedPasswordHashes(): readonly string[] {
+    return this.passwords.acceptedHashes;
+  }
+
+  start(): void {
+    const { platform } = this.machine;
+    const { self, bindHost, listenTls, list } = this.settings;
+    const address = { host: bindHost, port: addressOf(self, 'peers').port };
+    const onFailure = (error: Error): void =>
+      this.log.verbose(`No TLS connection with a peer: ${error.message}`);
+    const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
+    this.log.notice(`This member is ${self}. ${promiseOf(list)}`);
+    platform.network.listen(
+      address,
+      options,
+      (connection) => this.port.accept(connection),
+      (error, listener) => {
+        if (listener === null)
+          return this.stop(
+            new ServeError(
+              'PORT_IN_USE',
+              `cannot listen on ${formatAddress(address)}: ${systemErrorText(error)}`,
+            ),
+          );
+        if (this.phase === 'stopping') return listener.close();
+        this.listener = listener;
+        this.timer = platform.timers.every(LOOK_MS, () => this.look());
+        this.look();
+      },
+    );
+  }
+
+  stop(error: ServeError | null = null): void {
+    if (this.phase === 'stopping') return;
+    this.phase = 'stopping';
+    this.isReady = false;
+    this.timer?.cancel();
+    this.ending?.cancel();
+    this.announce();
+    const finish = (): void => {
+      this.listener?.close();
+      this.port.close();
+      this.peers.watch([]);
+      this.onEnd(error);
+    };
+    const parts = this.keeper ?? this.moveIn;
+    if (parts === null) finish();
+    else parts.stop(finish);
+  }
+
+  private checkFolder(): void {
+    const { folder } = this;
+    const { list, directory } = this.settings;
+    const { group } = folder.state;
+    const refuse = (problem: string): never => {
+      throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
+    };
+    if (group !== null && (group.layout !== null) !== list.isCluster)
+      refuse(
+        list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster',
+      );
+    if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
+      refuse('has data. A cluster is formed from empty folders, and no group from the folder of a node.');
+  }
+
+  private lookSoon(): void {
+    if (this.isLookScheduled) return;
+    this.isLookScheduled = true;
+    this.machine.platform.timers.endOfTurn(() => {
+      this.isLookScheduled = false;
+      this.look();
+    });
+  }
+
+  private look(): void {
+    if (this.phase === 'stopping') return;
+    const { group } = this.folder.state;
+    if (group === null) this.form();
+    else this.keep(group);
+    this.announce();
+  }
+
+  private form(): void {
+    const { self, list } = this.settings;
+    this.peers.watch(list.names.filter((name) => name !== self));
+    if (this.folder.pending !== null || this.ending !== null) return;
+    const { hash } = this.machine.platform;
+    const formation = decideFormation(this.report, this.peers.contacts, (text) => hash.sha256Hex(text));
+    this.roster = 'roster' in formation ? formation.roster : null;
+    this.notes.replace(this.follow(formation));
+  }
+
+  /** Takes the step of a formation, and returns its notes. */
+  private follow(formation: Formation): readonly string[] {
+    const { folder, log } = this;
+    const { self, list, source } = this.settings;
+    const announce = (text: string) => (): void => {
+      log.notice(text);
+      this.lookSoon();
+    };
+    switch (formation.kind) {
+      case 'wait':
+        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
+      case 'move-in':
+        if (formation.follower !== self || source === null)
+          return [`Waiting for ${formation.follower}, which copies the data.`];
+        this.moveIn ??= new MoveIn(this.keeperContext(), source);
+        return [this.moveIn.look()];
+      case 'found': {
+        const layout = list.isCluster ? firstLayout(formation.reports) : null;
+        const group = { id: this.machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
+        folder.setGroupFileAside();
+        folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
+        return [];
+      }
+      case 'join': {
+        const { group, secret } = formation;
+        folder.save({ group, secret, name: self }, announce(`Joined the group ${group.id}.`));
+        return [];
+      }
+      case 'conflict':
+        this.ending ??= this.machine.platform.timers.after(CONFLICT_MS, () =>
+          this.stop(new ServeError('FOREIGN_DATA', formation.reason)),
+        );
+        return [];
+      case 'agree':
+        return [];
+    }
+  }
+
+  private keep(group: Group): void {
+    const { folder, settings } = this;
+    const outlook = new Outlook(this.report, group, this.peers.contacts);
+    this.peers.watch(namesToAsk(outlook));
+    if (this.phase === 'retired') return;
+    this.passwords.learn(outlook.others);
+    if (this.keeper === null) return this.begin(outlook);
+    if (outlook.isStranger) return this.stop(this.strangerError());
+    const condition = this.keeper.look(outlook);
+    this.notes.replace([...condition.notes, ...disagreements(outlook)]);
+    this.judgeReadiness(condition, this.keeper.hasAllParts);
+    if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
+      folder.save({ wasListed: true }, () => undefined);
+    if (condition.mayRetire && folder.state.wasListed && folder.pending === null) this.retire(this.keeper);
+  }
+
+  /** Makes the keeper. A folder that had another name may be a copy or belong to other machines, so the group must confirm it. */
+  private begin(outlook: Outlook): void {
+    const { folder, settings } = this;
+    const { name, id } = folder.state;
+    const twin = outlook.others.find((other) => other.id === id);
+    if (outlook.isStranger) return this.stop(this.strangerError());
+    if (twin !== undefined)
+      return this.stop(
+        new ServeError(
+          'BAD_FOLDER',
+          `the folder ${settings.directory} is a copy of that of ${twin.name}. Empty it.`,
+        ),
+      );
+    if (name === settings.self) {
+      this.moveIn = null;
+      this.keeper = settings.list.isCluster
+        ? new ClusterKeeper(this.keeperContext())
+        : new GroupKeeper(this.keeperContext());
+      return this.lookSoon();
+    }
+    const isConfirmed =
+      settings.list.names.length === 1 || (outlook.hasAskedAll && outlook.others.length > 0);
+    this.notes.replace([
+      `The folder was that of ${name}. Waiting for another member of its group.`,
+      ...disagreements(outlook),
+    ]);
+    if (isConfirmed) folder.save({ name: settings.self }, () => this.lookSoon());
+  }
+
+  private strangerError(): ServeError {
+    const text = `the folder ${this.settings.directory} belongs to another group than the other members. With an empty folder this member joins theirs.`;
+    return new ServeError('BAD_FOLDER', text);
+  }
+
+  private judgeReadiness({ works, isAcknowledged }: Condition, hasAllParts: boolean): void {
+    const isLate = this.lasting.hasHeld('unready', !works, this.settings.downAfterMs + READY_GRACE_MS);
+    const isReady = this.isReady ? hasAllParts && !isLate : works && isAcknowledged;
+    if (isReady !== this.isReady)
+      this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
+    this.isReady = isReady;
+  }
+
+  private retire(keeper: Keeper): void {
+    this.phase = 'retired';
+    this.isReady = false;
+    this.notes.replace([]);
+    this.folder.save({ wasListed: false }, () => undefined);
+    keeper.stop(() =>
+      this.log.notice(
+        'This member has left the group, because the others do not list it. It can be stopped.',
+      ),
+    );
+  }
+
+  private keeperContext(): KeeperContext {
+    const { machine, settings, folder, log, passwords, users } = this;
+    return {
+      machine,
+      settings,
+      folder,
+      log,
+      users,
+      configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
+      onChange: () => this.lookSoon(),
+      onFailure: (error) => this.stop(error),
+    };
+  }
+
+  private get users(): Users {
+    return new Users(this.machine.platform.hash, this.folder.state.secret);
+  }
+
+  // The other members
+
+  /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
+  private announce(): void {
+    const text = JSON.stringify(this.report, (key, value: unknown) =>
+      key === 'offset' || key === 'notes' ? undefined : value,
+    );
+    if (text === this.announced) return;
+    this.announced = text;
+    this.revision++;
+    this.peers.askAll();
+  }
+
+  private get stamp(): string {
+    return `${this.runId} ${this.revision}`;
+  }
+
+  private request(): PeerRequest {
+    const hasGroup = this.folder.state.group !== null;
+    return {
+      groupToken: hasGroup ? this.users.peerToken : null,
+      passwordTokens: this.passwords.ownTokens,
+      wantsSecret: !hasGroup,
+      sender: { name: this.settings.self, stamp: this.stamp },
+      order: null,
+    };
+  }
+
+  private answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
+    const { group, secret } = this.folder.state;
+    const { hash } = this.machine.platform;
+    if (group !== null && request.groupToken !== null) {
+      if (hash.sha256Hex(request.groupToken) !== hash.sha256Hex(this.users.peerToken))
+        return reply(new ReplyError('OTHERGROUP This member belongs to another group.'));
+    } else if (!this.passwords.accepts(request.passwordTokens)) {
+      return reply(new ReplyError('WRONGPASS The password is missing or wrong.'));
+    }
+    const answer = (outcome: string | null): void =>
+      reply({
+        report: this.report,
+        stamp: this.stamp,
+        secret: request.wantsSecret && group !== null ? secret : null,
+        outcome,
+      });
+    if (request.sender !== null) this.peers.onVisit(request.sender);
+    if (request.order === null) return answer(null);
+    this.log.notice(`The operator orders ${request.order}.`);
+    this.carryOut(request.order, (refusal) =>
+      refusal === null ? answer('OK') : reply(new ReplyError(`REFUSED ${refusal}`)),
+    );
+  }
+
+  private carryOut(order: Order, done: (refusal: string | null) => void): void {
+    const { keeper, moveIn, folder } = this;
+    const { group } = folder.state;
+    if (this.phase !== 'running' || folder.pending !== null)
+      return done('this member is busy or has ended; try again');
+    if (order === 'accept-loss') {
+      if (keeper === null || group === null) return done('this member has no group yet');
+      return keeper.acceptLoss(new Outlook(this.report, group, this.peers.contacts), done);
+    }
+    if (moveIn === null || folder.state.hasMovedIn)
+      return done('this member follows no server of --replicate-from');
+    const formation = decideFormation(this.report, this.peers.contacts, () => '');
+    if (formation.kind === 'wait') return done(`the group could not be formed. ${formation.notes.join(' ')}`);
+    moveIn.takeOver(order === 'take-over', done);
+  }
+}
+
+/** While the list changes, a member must also hear those that only others list. */
+function namesToAsk({ own, group, others }: Outlook): MemberName[] {
+  const listed = others.filter(({ name }) => own.list.names.includes(name));
+  const names = [
+    ...[own, ...listed].flatMap(({ list }) => list.names),
+    ...(group.layout?.shards.flatMap(({ members }) => members) ?? []),
+    ...(own.sentinel === null ? [] : [own.sentinel.master]),
+    // A member that leaves stays known until it has retired.
+    ...others.map(({ name }) => name),
+  ];
+  return names.filter((name) => name !== own.name);
+}

@@ -1,0 +1,139 @@
+/**
+ * `--replicate-from`: before the formation, one member's server follows a running Redis or Valkey.
+ *
+ * At the operator's order the source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
+ * become the data of the group.
+ */
+import { formatAddress } from '../client/address.js';
+import { ClientConnection } from '../client/connection.js';
+import { reasonOf } from '../client/errors.js';
+import { infoFields } from '../client/info.js';
+import { ReplyError, type Reply } from '../client/reply.js';
+import type { KeeperContext } from './keepers/keeper.js';
+import { serverLines } from './parts/configuration.js';
+import type { Part } from './parts/part.js';
+import { serverPart, type OwnServer } from './parts/views.js';
+import type { Source } from './settings.js';
+
+const TIMEOUT_MS = 5000;
+const CATCH_UP_MS = 15_000;
+const CHECK_MS = 20;
+/** No master has so many replicas, so the source refuses all writes with NOREPLICAS. */
+const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10'];
+
+type Done = (refusal: string | null) => void;
+
+export class MoveIn {
+  private readonly server: Part<OwnServer>;
+  private isTakingOver = false;
+
+  constructor(
+    private readonly context: KeeperContext,
+    private readonly source: Source,
+  ) {
+    this.server = serverPart(context, context.settings, context.users);
+  }
+
+  /** Starts the server if it does not run, and returns the note for the operator. */
+  look(): string {
+    const { server, context, source } = this;
+    if (server.rest !== null && !this.isTakingOver)
+      server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
+    server.isUrgent = this.isTakingOver || !this.isCurrent;
+    const name = formatAddress(source.address);
+    if (!this.isCurrent) return `Copying the data of ${name}.`;
+    return `Following ${name}. To end that and form the group: vedette group take-over ${context.settings.self}`;
+  }
+
+  /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */
+  takeOver(fences: boolean, done: Done): void {
+    if (this.isTakingOver) return done('another take-over is under way');
+    if (!this.isCurrent) return done('the copy of the data is not complete yet');
+    this.isTakingOver = true;
+    const { address, credentials, network } = this.source;
+    const { timers } = this.context.machine.platform;
+    const connection = new ClientConnection(
+      { timers, network },
+      { address, ...credentials, callTimeoutMs: TIMEOUT_MS },
+    );
+    const finish: Done = (refusal) => {
+      connection.close();
+      this.isTakingOver = false;
+      done(refusal);
+    };
+    if (fences) this.fence(connection, finish);
+    else this.catchUp(connection, finish);
+  }
+
+  stop(callback: () => void): void {
+    this.server.stop(callback);
+  }
+
+  /** The server has all data, also in its log. */
+  private get isCurrent(): boolean {
+    const info = this.server.view?.info;
+    const isRewriting =
+      info?.get('aof_rewrite_in_progress') !== '0' || info.get('aof_rewrite_scheduled') !== '0';
+    return info?.get('master_link_status') === 'up' && !isRewriting;
+  }
+
+  private fence(connection: ClientConnection, done: Done): void {
+    const advice = 'Stop its writers yourself, and give --writers-stopped.';
+    ask(
+      connection,
+      ['CONFIG', 'GET', FENCE[0], FENCE[2]],
+      (problem) => done(`${problem}. ${advice}`),
+      (former) => {
+        const restore: Done = (refusal) => {
+          if (refusal === null) return done(null);
+          const settings = Array.isArray(former) ? former.map(String) : [];
+          const onFailure = (problem: string): void =>
+            done(`${refusal}, and the source still refuses writes: ${problem}`);
+          ask(connection, ['CONFIG', 'SET', ...settings], onFailure, () => done(refusal));
+        };
+        ask(
+          connection,
+          ['CONFIG', 'SET', ...FENCE],
+          (problem) => done(`${problem}. ${advice}`),
+          () => this.catchUp(connection, restore),
+        );
+      },
+    );
+  }
+
+  private catchUp(connection: ClientConnection, done: Done): void {
+    const { server, context } = this;
+    const { clock, timers } = context.machine.platform;
+    ask(connection, ['INFO', 'replication'], done, (reply) => {
+      const info = infoFields(reply);
+      if (info.get('role') !== 'master')
+        return done('the source is not a master, so another server takes its writes');
+      const endMs = clock.monotonicMs() + CATCH_UP_MS;
+      const timer = timers.every(CHECK_MS, () => {
+        const own = server.view;
+        const isSameHistory = own?.info.get('master_replid') === info.get('master_replid');
+        const hasAll =
+          this.isCurrent &&
+          isSameHistory &&
+          (own?.shared.offset ?? 0) >= Number(info.get('master_repl_offset'));
+        if (!hasAll && clock.monotonicMs() < endMs) return;
+        timer.cancel();
+        if (!hasAll) return done(`this member has not got the last writes in ${CATCH_UP_MS} ms`);
+        server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
+      });
+    });
+  }
+}
+
+function ask(
+  connection: ClientConnection,
+  command: readonly string[],
+  onFailure: (problem: string) => void,
+  onReply: (reply: Reply) => void,
+): void {
+  connection.ask(command, (error, reply) => {
+    const failure = error ?? (reply instanceof ReplyError ? reply : null);
+    if (failure === null) onReply(reply);
+    else onFailure(`the source refuses ${command.slice(0, 2).join(' ')}: ${reasonOf(failure)}`);
+  });
+}

@@ -1,0 +1,237 @@
+/** The configuration files of a member's server and sentinel. Pure. */
+import { isNumericAddress } from '../../platform/numeric-address.js';
+import { asWord, bytesFromText } from '../../resp/ascii.js';
+import { addressOf, dataMembers, nameAt, type MemberName, type PortKind } from '../member-list.js';
+import type { GroupSize } from '../report.js';
+import type { MemberSettings, Source } from '../settings.js';
+import type { Users } from '../users.js';
+
+export const MASTER_NAME = 'mymaster';
+const MOST_BACKLOG_BYTES = 64 * 1024 * 1024;
+const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
+
+/** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
+export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
+  port: '--members',
+  'tls-port': '--cert',
+  'tls-cert-file': '--cert',
+  'tls-key-file': '--cert-key',
+  'tls-ca-cert-file': '--cacert',
+  'tls-replication': '--cert',
+  'tls-cluster': '--cert',
+  bind: '--bind',
+  dir: '--dir',
+  'durable-group-file': '--dir',
+  'cluster-config-file': '--dir',
+  requirepass: '--password-file',
+  aclfile: '`user` lines',
+  masterauth: '--password-file',
+  masteruser: '--password-file',
+  replicaof: '--replicate-from',
+  'replica-announce-ip': '--members',
+  'replica-announce-port': '--members',
+  'min-replicas-to-acknowledge': '--members',
+  'cluster-enabled': '--cluster',
+  'cluster-port': '--members',
+  'cluster-node-timeout': '--down-after',
+  'availability-zone': '--zone',
+  appendonly: 'appendfsync',
+  daemonize: 'conf/vedette.service',
+  supervised: 'conf/vedette.service',
+  logfile: '--log-format',
+  'log-format': '--log-format',
+  'shutdown-on-sigterm': 'shutdown-timeout',
+  'shutdown-on-sigint': 'shutdown-timeout',
+};
+
+export interface ConfigurationFacts {
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  readonly passwordHashes: readonly string[];
+}
+
+export type ServerRole =
+  | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
+  | { readonly kind: 'node' }
+  | { readonly kind: 'follower'; readonly source: Source };
+
+/** @param loadsSnapshot the data are in a snapshot, which a server with `appendonly yes` would ignore */
+export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSnapshot: boolean): string[] {
+  const { settings, users, passwordHashes } = facts;
+  const { config, maxMemoryBytes, zone } = settings;
+  return [
+    `maxmemory ${maxMemoryBytes}`,
+    `repl-backlog-size ${Math.min(MOST_BACKLOG_BYTES, Math.floor(maxMemoryBytes / 16))}`,
+    'repl-diskless-sync-delay 0',
+    'save ""',
+    ...commonLines(settings),
+    ...(config.path === null ? [] : [`include ${word(config.path)}`]),
+    ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
+    `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
+    ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
+    ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
+    ...(role.kind === 'follower'
+      ? followerLines(role.source)
+      : [...memberLines(facts), ...roleLines(settings, role)]),
+  ];
+}
+
+function followerLines({ address, credentials: { username, password }, usesTls }: Source): string[] {
+  return [
+    `replicaof ${word(address.host)} ${address.port}`,
+    // The sentinels of the source must not promote this server.
+    'replica-priority 0',
+    'replica-announced no',
+    `tls-replication ${usesTls ? 'yes' : 'no'}`,
+    ...(username === undefined ? [] : [`masteruser ${asWord(username)}`]),
+    ...(password === undefined ? [] : [`masterauth ${asWord(password)}`]),
+  ];
+}
+
+function memberLines({ settings, users }: ConfigurationFacts): string[] {
+  const { username, password } = users.loginOf('replica');
+  return [
+    `masteruser ${username}`,
+    `masterauth ${password}`,
+    `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
+    'replica-refuse-empty-master yes',
+    'shutdown-on-sigterm failover',
+    'shutdown-on-sigint failover',
+  ];
+}
+
+function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: 'follower' }>): string[] {
+  if (role.kind === 'member') {
+    const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
+    return [`min-replicas-to-acknowledge ${role.acknowledgements}`, ...master];
+  }
+  const { host } = addressOf(settings.self, 'clients');
+  const announcedIp = isNumericAddress(host)
+    ? host
+    : isWildcard(settings.bindHost)
+      ? null
+      : settings.bindHost;
+  return [
+    'cluster-enabled yes',
+    'min-replicas-to-acknowledge 1',
+    `cluster-node-timeout ${settings.downAfterMs}`,
+    'cluster-down-when-refused yes',
+    'cluster-election-delay fast',
+    'cluster-replace-unwritable-master yes',
+    'cluster-replica-validity-factor 0',
+    // A master that has given up its slots stays in its shard.
+    'cluster-allow-replica-migration no',
+    ...(announcedIp === null ? [] : [`cluster-announce-ip ${announcedIp}`]),
+    ...(isNumericAddress(host)
+      ? []
+      : [`cluster-announce-hostname ${host}`, 'cluster-preferred-endpoint-type hostname']),
+    ...(settings.tlsFiles === null ? [] : ['tls-cluster yes']),
+  ];
+}
+
+export interface SentinelStart {
+  readonly master: MemberName;
+  readonly epoch: number;
+  readonly size: GroupSize;
+  /** The lines of the sentinel's former file, whose id, votes and listed peers are kept. */
+  readonly saved: readonly (readonly string[])[];
+}
+
+export function sentinelLines(
+  facts: ConfigurationFacts,
+  { master, epoch, size, saved }: SentinelStart,
+): string[] {
+  const { settings, users, passwordHashes } = facts;
+  const { list, downAfterMs, self } = settings;
+  const { username, password } = users.loginOf('sentinel');
+  const isKept = ([first, option, , host, port]: readonly string[]): boolean =>
+    first === 'sentinel' &&
+    (['myid', 'current-epoch', 'leader-epoch'].includes(option) ||
+      (option === 'known-sentinel' && list.names.includes(nameAt({ host, port: Number(port) }, 'sentinel'))));
+  const ofMaster = [
+    `down-after-milliseconds ${downAfterMs}`,
+    `failover-timeout ${Math.max(LEAST_FAILOVER_TIMEOUT_MS, 3 * downAfterMs)}`,
+    `parallel-syncs ${list.names.length}`,
+    'down-when-refused yes',
+    `auth-user ${username}`,
+    `auth-pass ${password}`,
+    `config-epoch ${epoch}`,
+    ...dataMembers(list).flatMap((name) =>
+      name === master ? [] : [`known-replica ${hostAndPort(name, 'server')}`],
+    ),
+  ];
+  return [
+    ...commonLines(settings),
+    ...listeningLines(settings, 'sentinel'),
+    ...users.lines('sentinel', passwordHashes),
+    'sentinel resolve-hostnames yes',
+    'sentinel announce-hostnames yes',
+    `sentinel announce-ip ${addressOf(self, 'sentinel').host}`,
+    `sentinel sentinel-user ${username}`,
+    `sentinel sentinel-pass ${password}`,
+    `sentinel monitor ${MASTER_NAME} ${hostAndPort(master, 'server')} ${size.quorum}`,
+    ...ofMaster.map((line) => `sentinel ${line.replace(' ', ` ${MASTER_NAME} `)}`),
+    ...saved.filter(isKept).map((words) => words.map(asWord).join(' ')),
+  ];
+}
+
+/** The master in the file that a sentinel has left; null without a file. */
+export function savedConfiguration(
+  saved: readonly (readonly string[])[],
+): Pick<SentinelStart, 'master' | 'epoch'> | null {
+  const valuesOf = (name: string): readonly string[] | undefined =>
+    saved.find(([first, option]) => first === 'sentinel' && option === name)?.slice(3);
+  const [host, port] = valuesOf('monitor') ?? [];
+  if (host === undefined) return null;
+  return {
+    master: nameAt({ host, port: Number(port) }, 'server'),
+    epoch: Number(valuesOf('config-epoch')?.[0] ?? 0),
+  };
+}
+
+/** The master in the file that a server has left: null if it was the master itself, undefined if it was no member. */
+export function savedMaster(saved: readonly (readonly string[])[]): MemberName | null | undefined {
+  if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
+  const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
+  return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
+}
+
+/** The lines that `--config` may override. */
+function commonLines({ logLevel, tlsFiles }: MemberSettings): string[] {
+  return [`loglevel ${logLevel}`, ...(tlsFiles === null ? [] : ['tls-auth-clients no'])];
+}
+
+function listeningLines(
+  { self, bindHost, directory, logFormat, tlsFiles }: MemberSettings,
+  kind: PortKind,
+): string[] {
+  const { port } = addressOf(self, kind);
+  const lines = [
+    `bind ${bindHost}`,
+    `dir ${word(directory)}`,
+    ...(logFormat === 'json' ? ['log-format json'] : []),
+  ];
+  if (tlsFiles === null) return [...lines, `port ${port}`];
+  return [
+    ...lines,
+    'port 0',
+    `tls-port ${port}`,
+    `tls-cert-file ${word(tlsFiles.certificate)}`,
+    `tls-key-file ${word(tlsFiles.key)}`,
+    `tls-ca-cert-file ${word(tlsFiles.authority)}`,
+    'tls-replication yes',
+  ];
+}
+
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}
+
+function hostAndPort(name: MemberName, kind: PortKind): string {
+  const { host, port } = addressOf(name, kind);
+  return `${host} ${port}`;
+}
+
+function word(text: string): string {
+  return asWord(bytesFromText(text));
+}

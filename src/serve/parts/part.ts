@@ -1,0 +1,221 @@
+/** One process of a member, its server or its sentinel: starts it from a file, talks to it, and notices its end. */
+import type { HostAndPort } from '../../client/address.js';
+import type { Credentials } from '../../client/credentials.js';
+import { ClientError, reasonOf } from '../../client/errors.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Logger } from '../../log/logger.js';
+import type { Timer } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { ServeError } from '../errors.js';
+import type { Folder } from '../folder.js';
+import type { Machine, PartKind, RunningProcess } from '../settings.js';
+
+const TIMEOUT_MS = 3000;
+const QUICK_POLL_MS = 50;
+const POLL_MS = 500;
+/** A process that has not answered for so many timeouts in a row is killed. A load or a long script still answers. */
+const MOST_TIMEOUTS = 20;
+/** So many ends within the period end the member. */
+const MOST_EXITS = 5;
+const EXITS_PERIOD_MS = 60_000;
+const RESTART_STEP_MS = 200;
+/** A server needs this time at most to hand over and to wait for its replicas. */
+const STOP_LIMIT_MS = 25_000;
+/** The errors of a process that will accept the command later. */
+const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
+
+export interface PartContext {
+  readonly machine: Machine;
+  readonly folder: Folder;
+  readonly log: Logger;
+  onChange(): void;
+  readonly onFailure: (error: ServeError) => void;
+}
+
+export interface PartDefinition<View> {
+  readonly kind: PartKind;
+  readonly address: HostAndPort;
+  readonly credentials: Credentials;
+  readonly questions: readonly (readonly string[])[];
+  /** Null while the process cannot describe itself. */
+  read(replies: readonly Reply[]): View | null;
+}
+
+type State =
+  | {
+      readonly kind: 'stopped';
+      readonly sinceMs: number;
+      readonly notBeforeMs: number;
+      readonly hasCrashed: boolean;
+    }
+  | { readonly kind: 'writing'; readonly stopCallbacks: (() => void)[] }
+  | { readonly kind: 'running'; readonly process: RunningProcess }
+  | { readonly kind: 'ending'; readonly limit: Timer; readonly stopCallbacks: (() => void)[] };
+
+export class Part<View> {
+  /** The last description that the running process gave. */
+  view: View | null = null;
+  /** While the group changes, the process is asked more often. */
+  isUrgent = true;
+  private state: State;
+  private readonly connection: KeptConnection;
+  private poll: Timer | null = null;
+  private timeouts = 0;
+  private exitsAtMs: number[] = [];
+  /** By subject: the command that the process has accepted last, or is being sent. */
+  private readonly applied = new Map<string, string>();
+  private lastComplaint = '';
+
+  constructor(
+    private readonly context: PartContext,
+    private readonly definition: PartDefinition<View>,
+  ) {
+    const { platform, network } = context.machine;
+    const { address, credentials } = definition;
+    this.connection = new KeptConnection(
+      { timers: platform.timers, network },
+      address,
+      credentials,
+      TIMEOUT_MS,
+    );
+    this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
+  }
+
+  /** Null unless the process may be started now. */
+  get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
+    const { state, nowMs } = this;
+    if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
+    return { waitedMs: nowMs - state.sinceMs, hasCrashed: state.hasCrashed };
+  }
+
+  get isRunning(): boolean {
+    return this.state.kind === 'running';
+  }
+
+  start(lines: readonly string[]): void {
+    const { folder, machine } = this.context;
+    const { kind } = this.definition;
+    const stopCallbacks: (() => void)[] = [];
+    this.state = { kind: 'writing', stopCallbacks };
+    folder.writeConfig(kind, lines, (error) => {
+      if (stopCallbacks.length > 0) return this.onExit('');
+      if (error !== null)
+        return this.onExit(`cannot write ${folder.configPath(kind)}: ${systemErrorText(error)}`);
+      const process = machine.startProcess(kind, folder.configPath(kind), (how) => this.onExit(how));
+      this.state = { kind: 'running', process };
+      this.askLater();
+    });
+  }
+
+  /** Ends the process with SIGTERM, and calls back when it has ended. */
+  stop(callback: () => void): void {
+    const { state } = this;
+    if (state.kind === 'stopped') return callback();
+    if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
+    const limit = this.context.machine.platform.timers.after(STOP_LIMIT_MS, () => {
+      this.context.log.warning(
+        `The ${this.definition.kind} has not ended in ${STOP_LIMIT_MS} ms, and is killed.`,
+      );
+      state.process.kill('SIGKILL');
+    });
+    this.state = { kind: 'ending', limit, stopCallbacks: [callback] };
+    this.forget();
+    state.process.kill('SIGTERM');
+  }
+
+  /** Sends a command unless the running process has accepted the same one for this subject. */
+  ensure(subject: string, command: readonly string[]): void {
+    const text = command.join(' ');
+    if (this.view === null || this.applied.get(subject) === text) return;
+    this.applied.set(subject, text);
+    this.order(command, (problem) => {
+      if (problem !== null && this.applied.get(subject) === text) this.applied.delete(subject);
+    });
+  }
+
+  /** Sends a command. A refusal is logged once. */
+  order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
+    if (!this.isRunning) return callback(`the ${this.definition.kind} does not run`);
+    const answer = (error: Error | null, reply: Reply): void => {
+      if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
+        this.complain(
+          `The ${this.definition.kind} refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`,
+        );
+      callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
+    };
+    this.connection.open().ask(command, answer, TIMEOUT_MS);
+  }
+
+  private askLater(): void {
+    const delayMs = this.isUrgent || this.view === null ? QUICK_POLL_MS : POLL_MS;
+    this.poll = this.context.machine.platform.timers.after(delayMs, () => this.ask());
+  }
+
+  private ask(): void {
+    const { state } = this;
+    const { questions } = this.definition;
+    const connection = this.connection.open();
+    const replies: Reply[] = [];
+    for (const question of questions) {
+      const take = (error: Error | null, reply: Reply): void => {
+        if (replies.push(reply) < questions.length || this.state !== state) return;
+        this.view = error === null ? this.definition.read(replies) : null;
+        this.noteOutcome(error);
+        this.askLater();
+        this.context.onChange();
+      };
+      connection.ask(question, take, TIMEOUT_MS);
+    }
+  }
+
+  private noteOutcome(error: Error | null): void {
+    const { kind } = this.definition;
+    this.timeouts = error instanceof ClientError && error.code === 'TIMEOUT' ? this.timeouts + 1 : 0;
+    const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
+    if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
+    else if (!isStarting) this.complain(`The ${kind} does not answer: ${reasonOf(error)}`);
+    if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
+    this.context.log.warning(`The ${kind} hangs, and is killed.`);
+    this.state.process.kill('SIGKILL');
+  }
+
+  private complain(text: string): void {
+    if (text !== this.lastComplaint) this.context.log.warning(text);
+    this.lastComplaint = text;
+  }
+
+  private onExit(how: string): void {
+    const { state, nowMs } = this;
+    const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
+    const hasCrashed = stopCallbacks.length === 0;
+    if (state.kind === 'ending') state.limit.cancel();
+    this.exitsAtMs = [
+      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - EXITS_PERIOD_MS),
+      ...(hasCrashed ? [nowMs] : []),
+    ];
+    const notBeforeMs = hasCrashed ? nowMs + RESTART_STEP_MS * this.exitsAtMs.length : nowMs;
+    this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
+    this.forget();
+    const { kind } = this.definition;
+    if (hasCrashed) this.context.log.warning(`The ${kind} has ended: ${how}.`);
+    if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
+      const text = `the ${kind} has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;
+      this.context.onFailure(new ServeError('PART_FAILED', text));
+    }
+    for (const callback of stopCallbacks) callback();
+    this.context.onChange();
+  }
+
+  private forget(): void {
+    this.view = null;
+    this.timeouts = 0;
+    this.poll?.cancel();
+    this.connection.close();
+    this.applied.clear();
+  }
+
+  private get nowMs(): number {
+    return this.context.machine.platform.clock.monotonicMs();
+  }
+}

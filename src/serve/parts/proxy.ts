@@ -1,0 +1,44 @@
+/** The proxy of a member. It runs in the member's own process. */
+import { Proxy } from '../../proxy/proxy.js';
+import { ServeError } from '../errors.js';
+import { addressOf, type MemberName } from '../member-list.js';
+import type { AccessSettings, Machine } from '../settings.js';
+import type { Users } from '../users.js';
+import { MASTER_NAME } from './configuration.js';
+
+/** When all members stop together, the commands in flight get no master any more. */
+const SHUTDOWN_TIMEOUT_MS = 3000;
+
+/** @param self gives the port; its sentinel is asked first if it is a member */
+export function startGroupProxy(
+  machine: Machine,
+  { list, bindHost, listenTls }: AccessSettings,
+  self: MemberName,
+  users: Users,
+  onFailure: (error: ServeError) => void,
+): Proxy {
+  const { username, password } = users.loginOf('proxy');
+  const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
+  const proxy = new Proxy(
+    { ...machine.platform, network: machine.network },
+    {
+      sentinels: names.map((name) => addressOf(name, 'sentinel')),
+      name: MASTER_NAME,
+      host: bindHost,
+      port: addressOf(self, 'clients').port,
+      masterUsername: username,
+      masterPassword: password,
+      sentinelUsername: username,
+      sentinelPassword: password,
+      listenTls: listenTls ?? undefined,
+      shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
+      renewLogin: (login) =>
+        login.length === 1 || login[0] === 'default' ? ['default', users.renewalPassword] : login,
+    },
+    machine.logOf('proxy'),
+  );
+  proxy.start((error) => {
+    if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
+  });
+  return proxy;
+}

@@ -1,0 +1,130 @@
+/** The questions that a member asks its own server and sentinel, and the meaning of the replies. */
+import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { infoFields, type InfoFields } from '../../client/info.js';
+import { fieldsOf, type Reply } from '../../client/reply.js';
+import { parseTerm } from '../../failover/durable/term.js';
+import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../member-list.js';
+import type { SentinelView, ServerView } from '../report.js';
+import type { MemberSettings } from '../settings.js';
+import type { Users } from '../users.js';
+import { isWildcard, MASTER_NAME } from './configuration.js';
+import { Part, type PartContext } from './part.js';
+
+/** A server's part of the report, and the facts that only its own member needs. */
+export interface OwnServer {
+  readonly shared: ServerView;
+  readonly info: InfoFields;
+  /** Empty outside a cluster. */
+  readonly nodes: readonly NodeView[];
+}
+
+export interface OwnSentinel {
+  readonly shared: SentinelView;
+  /** The members whose server or sentinel the sentinel knows and holds to be down. */
+  readonly down: readonly MemberName[];
+}
+
+export function serverPart(context: PartContext, settings: MemberSettings, users: Users): Part<OwnServer> {
+  const { isCluster } = settings.list;
+  return new Part(context, {
+    kind: 'server',
+    address: ownAddress(settings, isCluster ? 'clients' : 'server'),
+    credentials: users.loginOf('member'),
+    questions: [
+      ['INFO', 'replication', 'persistence'],
+      ...(isCluster
+        ? [
+            ['CLUSTER', 'NODES'],
+            ['CLUSTER', 'INFO'],
+          ]
+        : []),
+    ],
+    read: readServer,
+  });
+}
+
+export function sentinelPart(
+  context: PartContext,
+  settings: MemberSettings,
+  users: Users,
+): Part<OwnSentinel> {
+  return new Part(context, {
+    kind: 'sentinel',
+    address: ownAddress(settings, 'sentinel'),
+    credentials: users.loginOf('member'),
+    questions: ['MASTER', 'REPLICAS', 'SENTINELS'].map((subcommand) => ['SENTINEL', subcommand, MASTER_NAME]),
+    read: readSentinel,
+  });
+}
+
+function ownAddress({ self, bindHost }: MemberSettings, kind: PortKind): { host: string; port: number } {
+  const host = isWildcard(bindHost) ? (bindHost === '::' ? '::1' : '127.0.0.1') : bindHost;
+  return { host, port: addressOf(self, kind).port };
+}
+
+function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+  const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
+  const nodes = typeof nodesReply === 'string' ? parseClusterNodes(nodesReply) : [];
+  const myself = nodes.find(({ flags }) => flags.has('myself'));
+  if (info.get('loading') !== '0' || (nodesReply !== undefined && myself === undefined)) return null;
+  const count = (name: string): number => Math.max(0, Number(info.get(name)) || 0);
+  const isMaster = info.get('role') === 'master';
+  const state = info.get('durable_state');
+  const acknowledgements = count('min_replicas_to_acknowledge');
+  const isLeading = isMaster && (state === undefined || state === 'leading');
+  const isMember =
+    state === undefined || (count('durable_is_member') === 1 && count('durable_members_changing') === 0);
+  const isLinked = isLeading
+    ? count('durable_members_connected') >= acknowledgements
+    : info.get('master_link_status') === 'up';
+  const master = nameAt(
+    { host: info.get('master_host') ?? '', port: count('master_port') },
+    myself === undefined ? 'server' : 'clients',
+  );
+  const shared: ServerView = {
+    master: !isMaster && isMemberName(master) ? master : null,
+    isLeading,
+    counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
+    acknowledgements,
+    term: parseTerm(info.get('durable_history_term'))?.number ?? 0,
+    offset: count('master_repl_offset'),
+    node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
+  };
+  return { shared, info, nodes };
+}
+
+export function slotCount(node: NodeView): number {
+  return rangesOf(node).reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}
+
+function hasFailed(node: NodeView | undefined): boolean {
+  return ['fail', 'fail?', 'noaddr'].some((flag) => node?.flags.has(flag));
+}
+
+function readSentinel([masterReply, replicas, sentinels]: readonly Reply[]): OwnSentinel | null {
+  const [master] = instancesOf([masterReply], 'server');
+  if (master === undefined) return null;
+  const servers = [master, ...instancesOf(replicas, 'server')];
+  const peers = instancesOf(sentinels, 'sentinel');
+  const namesOf = (instances: readonly Instance[], isUp: boolean): MemberName[] =>
+    instances.flatMap((instance) => (instance.isUp === isUp ? [instance.name] : [])).sort();
+  const epoch = Math.min(Number(fieldsOf(masterReply)?.get('config-epoch')) || 0, Number.MAX_SAFE_INTEGER);
+  return {
+    shared: { master: master.name, epoch, servers: namesOf(servers, true), sentinels: namesOf(peers, true) },
+    down: namesOf([...servers.slice(1), ...peers], false),
+  };
+}
+
+interface Instance {
+  readonly name: MemberName;
+  readonly isUp: boolean;
+}
+
+function instancesOf(reply: Reply, kind: PortKind): Instance[] {
+  return (Array.isArray(reply) ? reply : []).flatMap((each) => {
+    const fields = fieldsOf(each);
+    const name = nameAt({ host: fields?.get('ip') ?? '', port: Number(fields?.get('port')) }, kind);
+    const isUp = !/s_down|disconnected/.test(fields?.get('flags') ?? '') && fields?.get('runid') !== '';
+    return isMemberName(name) ? [{ name, isUp }] : [];
+  });
+}

@@ -1,0 +1,125 @@
+/** Asks the other members for their reports: each second, and at once when either side has changed. */
+import type { ClientPlatform } from '../../client/connection.js';
+import { reasonOf } from '../../client/errors.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import { ReplyError } from '../../client/reply.js';
+import { isError } from '../../platform/is-error.js';
+import type { Timer } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { addressOf, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
+import { askMember, type PeerAnswer, type PeerRequest } from './protocol.js';
+
+const INTERVAL_MS = 1000;
+const RETRY_MS = 250;
+const TIMEOUT_MS = 2000;
+
+/** The latest news of another member. */
+export type Contact =
+  | { readonly kind: 'untried' }
+  | { readonly kind: 'answered'; readonly report: Report; readonly secret: string | null }
+  | { readonly kind: 'absent' | 'wrong-password' | 'other-group'; readonly reason: string };
+
+export type Contacts = ReadonlyMap<MemberName, Contact>;
+
+export interface PeersOwner {
+  request(): PeerRequest;
+  onChange(): void;
+}
+
+export class Peers {
+  private readonly links = new Map<MemberName, PeerLink>();
+
+  constructor(
+    private readonly platform: ClientPlatform,
+    private readonly owner: PeersOwner,
+  ) {}
+
+  get contacts(): Contacts {
+    return new Map([...this.links].map(([name, { contact }]) => [name, contact]));
+  }
+
+  /** Asks exactly these members from now on. */
+  watch(names: Iterable<MemberName>): void {
+    const wanted = new Set(names);
+    for (const [name, link] of this.links) {
+      if (wanted.has(name)) continue;
+      link.close();
+      this.links.delete(name);
+    }
+    for (const name of wanted) {
+      if (!this.links.has(name)) this.links.set(name, new PeerLink(this.platform, name, this.owner));
+    }
+  }
+
+  /** Each request tells the others that this member's report has changed. */
+  askAll(): void {
+    for (const link of this.links.values()) link.ask();
+  }
+
+  onVisit({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
+    const link = this.links.get(name);
+    if (link !== undefined && link.seenStamp !== stamp) {
+      link.seenStamp = stamp;
+      link.ask();
+    }
+  }
+}
+
+/** Has one request at a time, so an older report never replaces a newer one. */
+class PeerLink {
+  contact: Contact = { kind: 'untried' };
+  seenStamp = '';
+  private readonly connection: KeptConnection;
+  private state: 'idle' | 'asking' | 'asking-again' | 'closed' = 'idle';
+  private timer: Timer;
+
+  constructor(
+    private readonly platform: ClientPlatform,
+    private readonly name: MemberName,
+    private readonly owner: PeersOwner,
+  ) {
+    this.connection = new KeptConnection(platform, addressOf(name, 'peers'), {}, TIMEOUT_MS);
+    this.timer = platform.timers.after(0, () => this.ask());
+  }
+
+  ask(): void {
+    if (this.state === 'asking') this.state = 'asking-again';
+    if (this.state !== 'idle') return;
+    this.state = 'asking';
+    this.timer.cancel();
+    askMember(this.connection.open(), this.owner.request(), TIMEOUT_MS, (answer) => this.take(answer));
+  }
+
+  close(): void {
+    this.state = 'closed';
+    this.timer.cancel();
+    this.connection.close();
+  }
+
+  private take(answer: PeerAnswer | Error): void {
+    if (this.state === 'closed') return;
+    if (isError(answer)) this.connection.close();
+    else this.seenStamp = answer.stamp;
+    this.contact = this.contactOf(answer);
+    const delayMs =
+      this.state === 'asking-again' ? 0 : this.contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
+    this.state = 'idle';
+    this.timer = this.platform.timers.after(delayMs, () => this.ask());
+    this.owner.onChange();
+  }
+
+  private contactOf(answer: PeerAnswer | Error): Contact {
+    if (!isError(answer)) {
+      const { report, secret } = answer;
+      // A name may be outdated, or a second name of a listed machine.
+      if (report.name !== this.name)
+        return { kind: 'absent', reason: `it leads to the member ${report.name}` };
+      return { kind: 'answered', report, secret };
+    }
+    const code = answer instanceof ReplyError ? answer.code : '';
+    if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'it has another password' };
+    if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
+    return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };
+  }
+}

@@ -1,0 +1,74 @@
+/** The operator's settings of a member. They may change between starts; the state is in the folder (folder.ts). */
+import type { HostAndPort } from '../client/address.js';
+import type { Credentials } from '../client/credentials.js';
+import type { LogFormat, Logger, LogLevel } from '../log/logger.js';
+import type { Network, Platform } from '../platform/platform.js';
+import type { TlsServerSettings } from '../platform/tls.js';
+import type { MemberList, MemberName } from './member-list.js';
+
+export const DEFAULT_DOWN_AFTER_MS = 3000;
+
+/** The settings that a proxy without a member needs too. */
+export interface AccessSettings {
+  readonly list: MemberList;
+  /** The numeric address to listen on. */
+  readonly bindHost: string;
+  /** The passwords of clients at this moment, the preferred one first. Empty: clients need none. */
+  passwords(): readonly string[];
+  /** Gives the present certificate for each connection; null without TLS. */
+  readonly listenTls: (() => TlsServerSettings) | null;
+}
+
+export interface MemberSettings extends AccessSettings {
+  readonly self: MemberName;
+  /** An absolute path. */
+  readonly directory: string;
+  readonly zone: string;
+  readonly downAfterMs: number;
+  readonly maxMemoryBytes: number;
+  /** Absolute paths, for the server and the sentinel. */
+  readonly tlsFiles: {
+    readonly certificate: string;
+    readonly key: string;
+    readonly authority: string;
+  } | null;
+  readonly config: OperatorConfig;
+  readonly source: Source | null;
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+}
+
+/** The operator's further directives. */
+export interface OperatorConfig {
+  /** An absolute path; null without a file. */
+  readonly path: string | null;
+  /** The names of the snapshot, of a log in one file, and of the log's manifest, relative to the folder. */
+  readonly snapshotFile: string;
+  readonly oldLogFile: string;
+  readonly manifestFile: string;
+  readonly minReplicasToWrite: number;
+}
+
+/** The server of `--replicate-from`. */
+export interface Source {
+  readonly address: HostAndPort;
+  readonly credentials: Credentials;
+  readonly usesTls: boolean;
+  readonly network: Network;
+}
+
+export type PartKind = 'server' | 'sentinel';
+
+export interface RunningProcess {
+  kill(signal: 'SIGTERM' | 'SIGKILL'): void;
+}
+
+/** The surroundings of a member: real processes, or those of the simulator. */
+export interface Machine {
+  readonly platform: Platform;
+  /** Connects to the members, with TLS if the settings have it. */
+  readonly network: Network;
+  logOf(part: 'member' | 'proxy'): Logger;
+  /** Starts a process that ends with this one. `onExit` is called once, later, with a phrase such as `status 1`. */
+  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess;
+}

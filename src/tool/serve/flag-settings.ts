@@ -1,0 +1,190 @@
+/** Makes the settings of a member from its flags, and names each mistake in them. */
+import { join } from 'node:path';
+import { readSecret, PasswordFileError } from '../../cli/logins.js';
+import { parseAddress } from '../../client/address.js';
+import { credentialsFromText } from '../../client/credentials.js';
+import { watchFiles } from '../../client/watched-files.js';
+import { loadConfig, type LoadedLines } from '../../config/config-file.js';
+import { ConfigFileError, ConfigFileUnreadable } from '../../config/errors.js';
+import { ServerConfig } from '../../config/server-config.js';
+import type { Logger } from '../../log/logger.js';
+import { isLoopbackHost } from '../../platform/numeric-address.js';
+import type { Platform } from '../../platform/platform.js';
+import { textFromBytes } from '../../resp/ascii.js';
+import { ServeError } from '../../serve/errors.js';
+import {
+  addressOf,
+  checkedList,
+  CLIENT_PORT,
+  dataMembers,
+  parseMemberName,
+  type MemberList,
+  type MemberName,
+} from '../../serve/member-list.js';
+import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
+import type {
+  AccessSettings,
+  Machine,
+  MemberSettings,
+  OperatorConfig,
+  Source,
+} from '../../serve/settings.js';
+import { listenTlsFor } from '../listen-tls.js';
+import type { ServeFlags } from './serve-command.js';
+
+const MIB = 1024 * 1024;
+/** The memory of a member without data. */
+const IDLE_BYTES = 220 * MIB;
+/** The rest leaves room for the allocator, for replies and for the writes during a snapshot. */
+const DATA_SHARE = 0.55;
+const LEAST_MAX_MEMORY_BYTES = 32 * MIB;
+
+function refuse(problem: string): never {
+  throw new ServeError('BAD_SETTING', problem);
+}
+
+/** @throws ServeError */
+export function listOf(flags: ServeFlags): MemberList {
+  const namesIn = (text = ''): MemberName[] =>
+    text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, flags.port)]));
+  if (flags.proxyOnly === true && (flags.members === undefined || flags.cluster === true))
+    refuse('--proxy-only needs --members, and does not work with --cluster');
+  return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
+}
+
+/** The lines of `--password-file`, or the one password of the environment. @throws PasswordFileError */
+export function passwordsIn(platform: Platform, file: string | undefined, given?: string): string[] {
+  const text = readSecret(platform, file, given, ['VEDETTE_PASSWORD']) ?? '';
+  const passwords = (file === undefined ? [text] : text.split(/\r?\n/)).filter((line) => line !== '');
+  if (file !== undefined && passwords.length === 0) throw new PasswordFileError(`${file} has no password`);
+  return passwords;
+}
+
+/** @throws ServeError, PasswordFileError, TlsFileError */
+export function accessSettings(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+  bindHost: string,
+  log: Logger,
+): AccessSettings {
+  const { passwordFile, cert, certKey } = flags;
+  const read = (): string[] => passwordsIn(platform, passwordFile);
+  const paths = passwordFile === undefined ? [] : [passwordFile];
+  const passwords = watchFiles(platform.disk, log, {
+    paths,
+    name: 'password',
+    read,
+    unusable: PasswordFileError,
+  });
+  if (passwords().length === 0 && !isLoopbackHost(bindHost))
+    refuse(
+      `a member that listens on ${bindHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
+    );
+  return {
+    list,
+    bindHost,
+    passwords,
+    listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
+  };
+}
+
+/** @throws ServeError, PasswordFileError */
+export function memberSettings(
+  machine: Machine,
+  flags: ServeFlags,
+  access: AccessSettings,
+  self: MemberName,
+): MemberSettings {
+  const { platform } = machine;
+  const { cert, certKey = cert, cacert } = flags;
+  const absolute = (path: string): string => platform.disk.absolutePath(path);
+  const { host } = addressOf(self, 'clients');
+  const isHere = (other: string): boolean =>
+    other === host || (isLoopbackHost(other) && isLoopbackHost(host));
+  const neighbours = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
+  const shareBytes = platform.memory.limitBytes() / Math.max(1, neighbours.length);
+  return {
+    ...access,
+    self,
+    directory: absolute(flags.dir),
+    zone: flags.zone ?? '',
+    downAfterMs: flags.downAfter,
+    maxMemoryBytes: Math.max(
+      LEAST_MAX_MEMORY_BYTES,
+      MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB),
+    ),
+    tlsFiles:
+      cert === undefined || certKey === undefined || cacert === undefined
+        ? null
+        : { certificate: absolute(cert), key: absolute(certKey), authority: absolute(cacert) },
+    config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config)),
+    source: access.list.witnesses.includes(self) ? null : sourceOf(machine, flags),
+    logLevel: flags.loglevel,
+    logFormat: flags.logFormat,
+  };
+}
+
+function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | null {
+  if (flags.replicateFrom === undefined) return null;
+  const usesTls = flags.sourceTls === true;
+  if (flags.cluster === true)
+    refuse('--replicate-from does not work with --cluster. Use vedette-cli --cluster import.');
+  if (usesTls && flags.cert === undefined)
+    refuse('--source-tls needs --cert, and the authority of the source in --cacert');
+  const password = readSecret(platform, flags.sourcePasswordFile, undefined, ['VEDETTE_SOURCE_PASSWORD']);
+  return {
+    address:
+      parseAddress(flags.replicateFrom, CLIENT_PORT) ??
+      refuse(`--replicate-from ${flags.replicateFrom} is not HOST:PORT`),
+    credentials: credentialsFromText(flags.sourceUser, password),
+    usesTls,
+    network: usesTls ? network : platform.network,
+  };
+}
+
+function operatorConfig(platform: Platform, path: string | null): OperatorConfig {
+  const config = new ServerConfig(platform.processes, 'server');
+  try {
+    checkLines(loadConfig(config, platform.disk, { path, standardInput: null, options: '' }), path);
+  } catch (error) {
+    if (error instanceof ConfigFileUnreadable) refuse(error.message);
+    if (!(error instanceof ConfigFileError)) throw error;
+    refuse(
+      `${path}${error.line === null ? '' : `, line ${error.line.lineNumber}`}: ${textFromBytes(error.reason)}`,
+    );
+  }
+  const { values } = config;
+  const logName = textFromBytes(values.appendfilename);
+  return {
+    path,
+    snapshotFile: textFromBytes(values.dbfilename),
+    oldLogFile: logName,
+    manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
+    minReplicasToWrite: values['min-replicas-to-write'],
+  };
+}
+
+function checkLines({ places, users, renamedCommands }: LoadedLines, path: string | null): void {
+  const problems = [
+    ...[...places].flatMap(([name, line]) =>
+      name in RESERVED_DIRECTIVES
+        ? [{ line, text: `the member sets ${name} itself; see ${RESERVED_DIRECTIVES[name]}` }]
+        : [],
+    ),
+    ...users.flatMap((line) =>
+      /^(default$|vedette-)/.test(line.words[1])
+        ? [{ line, text: `the member defines the user ${line.words[1]} itself` }]
+        : [],
+    ),
+    ...renamedCommands.flatMap((line) =>
+      /^(acl|auth|client|cluster|config|exec|failover|info|multi|ping|psync|publish|replconf|replicaof|role|slaveof|subscribe)$/i.test(
+        line.words[1],
+      )
+        ? [{ line, text: `the members need ${line.words[1]}. Deny it to clients with a \`user\` line` }]
+        : [],
+    ),
+  ];
+  if (problems.length > 0)
+    refuse(problems.map(({ line, text }) => `${path}, line ${line.lineNumber}: ${text}`).join('\n'));
+}

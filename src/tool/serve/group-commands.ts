@@ -1,0 +1,63 @@
+/** `vedette group`: the three decisions that a group of `vedette serve` leaves to its operator. */
+import type { Command } from 'commander';
+import type { LoginFlags } from '../../cli/logins.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Terminal } from '../../platform/terminal.js';
+import { parseMemberName, type MemberName } from '../../serve/member-list.js';
+import { addLoginOptions } from '../login-flags.js';
+import { Screen } from '../screen.js';
+import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
+import type { MemberAccess } from './member-access.js';
+
+interface GroupFlags extends LoginFlags, TlsFlags {
+  readonly writersStopped?: true;
+  readonly members?: string;
+}
+
+export function addGroupCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const group = program.command('group').description('give an order to a group of `vedette serve`');
+  const screen = new Screen(terminal, platform, false);
+  const add = (
+    name: string,
+    description: string,
+    run: (access: MemberAccess, member: MemberName, flags: GroupFlags) => Promise<void>,
+  ): Command =>
+    addTlsOptions(
+      addLoginOptions(group.command(name).description(description).argument('<member>', 'HOST or HOST:PORT')),
+    ).action(async (member: string, flags: GroupFlags) => {
+      const { MemberAccess } = await import('./member-access.js');
+      await run(new MemberAccess(platform, flags), parseMemberName(member), flags);
+    });
+
+  add(
+    'take-over',
+    'end --replicate-from: the source refuses writes, and the group forms from its data',
+    async (access, member, flags) => {
+      const { takeOver } = await import('./orders.js');
+      await takeOver(access, screen, member, flags.writersStopped === true);
+    },
+  ).option('--writers-stopped', 'leave the source as it is, because no client writes to it any more');
+
+  add(
+    'accept-loss',
+    "go on with this member's data, although the last writes may be missing",
+    async (access, member) => {
+      const { acceptLoss } = await import('./orders.js');
+      await acceptLoss(access, screen, member);
+    },
+  );
+
+  add(
+    'rebalance',
+    'move slots to the new shards of a cluster, and away from those that leave',
+    async (access, member, flags) => {
+      const { rebalance } = await import('./rebalance.js');
+      onStatus(await rebalance(access, terminal, member, flags.members));
+    },
+  ).option('--members <names>', 'the list that the members are going to get (default: that of this member)');
+}

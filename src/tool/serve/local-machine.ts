@@ -1,0 +1,77 @@
+/** The real surroundings of a member: child processes that end with it, and one log with the part in each line. */
+import { createLogger, type Logger } from '../../log/logger.js';
+import type { Network, Platform } from '../../platform/platform.js';
+import { bytesFromText } from '../../resp/ascii.js';
+import { ServeError } from '../../serve/errors.js';
+import type { Machine, PartKind, RunningProcess } from '../../serve/settings.js';
+import { ProcessGuard } from '../../topologies/process-guard.js';
+import { executablePath } from '../../topologies/programs.js';
+import { platformFor } from '../tls-flags.js';
+import type { ServeFlags } from './serve-command.js';
+
+type PartName = PartKind | 'member' | 'proxy';
+
+const NAME_WIDTH = 'sentinel'.length;
+/** The parts get their passwords as hashes, and must not answer a service manager for the member. */
+const HIDDEN_VARIABLES = { VEDETTE_PASSWORD: '', VEDETTE_SOURCE_PASSWORD: '', NOTIFY_SOCKET: '' };
+
+export class LocalMachine implements Machine {
+  readonly network: Network;
+  private readonly guard: ProcessGuard;
+
+  /** @throws ServeError, TlsFileError */
+  constructor(
+    readonly platform: Platform,
+    private readonly flags: ServeFlags,
+  ) {
+    const { cert, certKey, cacert } = flags;
+    const usesTls = [cert, certKey, cacert].some((path) => path !== undefined);
+    if (usesTls && (cert === undefined || cacert === undefined))
+      throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
+    const tls = { tls: true, cert, certKey, cacert } as const;
+    this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;
+    this.guard = new ProcessGuard(platform.processes);
+  }
+
+  logOf(part: 'member' | 'proxy'): Logger {
+    const sink = { write: (line: string) => this.write(part, line) };
+    const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
+    const { loglevel: level, logFormat: format } = this.flags;
+    return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
+  }
+
+  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess {
+    const unfinished = { stdout: '', stderr: '' };
+    const onOutput = (source: 'stdout' | 'stderr', text: string): void => {
+      const lines = `${unfinished[source]}${bytesFromText(text)}`.split('\n');
+      unfinished[source] = lines.pop() ?? '';
+      for (const line of lines) if (line !== '') this.write(kind, `${line}\n`);
+    };
+    const options = { ...this.guard.options, environment: HIDDEN_VARIABLES, onOutput };
+    const child = this.platform.processes.spawn(
+      executablePath(`vedette-${kind}`),
+      [configPath],
+      options,
+      (error, exit) => {
+        if (child !== null) this.guard.ended(child.pid);
+        for (const source of ['stdout', 'stderr'] as const) onOutput(source, '\n');
+        onExit(error?.message ?? (exit.signal === null ? `status ${exit.code}` : exit.signal));
+      },
+    );
+    return { kill: (signal) => child?.kill(signal) };
+  }
+
+  close(): void {
+    this.guard.close();
+  }
+
+  private write(part: PartName, line: string): void {
+    const output = this.platform.logs.standardOutput();
+    if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);
+    else if (line.startsWith('{"')) output.write(`{"part":"${part}",${line.slice(1)}`);
+    else
+      output.write(
+        `${JSON.stringify({ part, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
+      );
+  }
+}

@@ -1,0 +1,80 @@
+/** The way of the operator's commands to a member of `vedette serve`. */
+import { LoginSource, type LoginFlags } from '../../cli/logins.js';
+import { ClientConnection } from '../../client/connection.js';
+import { credentialsFromText, type Credentials } from '../../client/credentials.js';
+import { reasonOf } from '../../client/errors.js';
+import { ReplyError } from '../../client/reply.js';
+import { isError } from '../../platform/is-error.js';
+import type { Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { textFromBytes } from '../../resp/ascii.js';
+import { ServeError } from '../../serve/errors.js';
+import { addressOf, type MemberName } from '../../serve/member-list.js';
+import { askMember, type Order } from '../../serve/peers/protocol.js';
+import type { Report } from '../../serve/report.js';
+import { passwordHash, passwordToken } from '../../serve/users.js';
+import { changeLog } from '../change-log.js';
+import { platformFor, type TlsFlags } from '../tls-flags.js';
+
+const TIMEOUT_MS = 2000;
+const ORDER_TIMEOUT_MS = 55_000;
+
+export class MemberAccess {
+  readonly machine: Platform;
+  /** The login of clients, which servers and sentinels accept. */
+  readonly credentials: Credentials;
+  private readonly password: () => string | undefined;
+
+  /** @throws TlsFileError, PasswordFileError */
+  constructor(platform: Platform, flags: LoginFlags & TlsFlags) {
+    const log = changeLog(platform);
+    const { username, password } = new LoginSource(platform, flags, 'VEDETTE_PASSWORD').watch(log).server;
+    // The file of a member may have further passwords in further lines.
+    this.password = () => (typeof password === 'function' ? password()?.split(/\r?\n/)[0] : password);
+    this.credentials = credentialsFromText(
+      username,
+      this.password() === undefined ? undefined : this.password,
+    );
+    this.machine = platformFor(platform, flags, log);
+  }
+
+  /** @throws ServeError */
+  async ask(name: MemberName, order: Order | null = null): Promise<Report> {
+    const { hash } = this.machine;
+    const password = this.password();
+    const passwordTokens = [passwordToken(hash, password === undefined ? '' : passwordHash(hash, password))];
+    const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order };
+    const connection = new ClientConnection(this.machine, {
+      address: addressOf(name, 'peers'),
+      connectTimeoutMs: TIMEOUT_MS,
+    });
+    const answer = await new Promise<Parameters<Parameters<typeof askMember>[3]>[0]>((resolve) =>
+      askMember(connection, request, order === null ? TIMEOUT_MS : ORDER_TIMEOUT_MS, resolve),
+    );
+    connection.close();
+    if (!isError(answer)) return answer.report;
+    if (answer instanceof ReplyError)
+      throw new ServeError(
+        'REFUSED',
+        `${name} refuses: ${textFromBytes(answer.message).replace(/^\w+ /, '')}`,
+      );
+    const reason = isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer);
+    throw new ServeError(
+      'NO_ANSWER',
+      `no member answers at ${name} (port ${addressOf(name, 'peers').port}): ${reason}`,
+    );
+  }
+
+  /** The report of a member, and those of the others that it knows and that answer. @throws ServeError */
+  async askAll(name: MemberName): Promise<Report[]> {
+    const first = await this.ask(name);
+    const known = [
+      ...first.list.names,
+      ...(first.group?.layout?.shards.flatMap(({ members }) => members) ?? []),
+    ];
+    const others = [...new Set(known)].filter((other) => other !== first.name);
+    const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
+    // The first member's notes name the members that do not answer.
+    return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
+  }
+}

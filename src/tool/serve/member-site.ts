@@ -1,0 +1,83 @@
+/** The HTTP port of a member: probes for all, and the page and the metrics for those with a password. */
+import { credentialsFromText } from '../../client/credentials.js';
+import { openSite, respond, type Route } from '../../monitoring/web/site.js';
+import type { HttpListener, HttpResponse } from '../../platform/http.js';
+import type { Proxy } from '../../proxy/proxy.js';
+import { addressOf, type MemberName } from '../../serve/member-list.js';
+import type { AccessSettings, Machine } from '../../serve/settings.js';
+import { targetOfMembers } from './member-target.js';
+
+export interface Service {
+  readonly isReady: boolean;
+  readonly acceptedPasswordHashes: readonly string[];
+  readonly proxy: Proxy | null;
+}
+
+export async function openMemberSite(
+  machine: Machine,
+  access: AccessSettings,
+  self: MemberName,
+  service: Service,
+): Promise<Pick<HttpListener, 'close'>> {
+  const { bindHost: host, listenTls: tls, list } = access;
+  /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
+  let watching: Promise<Watching> | null = null;
+  const route: Route = async (url, method) => {
+    if (url.pathname === '/live') return respond(200, 'alive\n');
+    if (url.pathname === '/ready')
+      return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
+    watching ??= watch(machine, access, service);
+    return (await watching).route(url, method);
+  };
+  const options = {
+    host,
+    port: addressOf(self, 'http').port,
+    tls,
+    passwordHashes: () => service.acceptedPasswordHashes,
+    // A browser keeps a password for one host name, so another site's name for this address gains nothing.
+    hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),
+  };
+  const site = await openSite(machine.platform.hash, options, route);
+  return {
+    close() {
+      site.close();
+      void watching?.then(({ stop }) => stop());
+    },
+  };
+}
+
+interface Watching {
+  readonly route: Route;
+  readonly stop: () => void;
+}
+
+async function watch(
+  { platform, network }: Machine,
+  access: AccessSettings,
+  service: Service,
+): Promise<Watching> {
+  const [{ Monitor }, { routesOf }, { proxyMetrics }] = await Promise.all([
+    import('../../monitoring/live/monitor.js'),
+    import('../../monitoring/web/routes.js'),
+    import('../proxy-site.js'),
+  ]);
+  const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
+  const monitor = new Monitor({ ...platform, network }, targetOfMembers(access.list, credentials), [
+    'vedette-cli',
+  ]);
+  await monitor.start();
+  const routes = routesOf(platform, monitor, null);
+  const route: Route = async (url, method) => {
+    const response = await routes(url, method);
+    const { proxy } = service;
+    if (url.pathname !== '/metrics' || proxy === null) return response;
+    return joined(response, await proxyMetrics(proxy));
+  };
+  return { route, stop: () => monitor.stop() };
+}
+
+function joined(first: HttpResponse, second: HttpResponse): HttpResponse {
+  return typeof first.body === 'string' && typeof second.body === 'string'
+    ? { ...first, body: `${first.body}${second.body}` }
+    : first;
+}

@@ -1,0 +1,15 @@
+/** The topology of the members of `vedette serve`, for the observer. */
+import type { Credentials } from '../../client/credentials.js';
+import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
+import { addressOf, type MemberList } from '../../serve/member-list.js';
+
+export function targetOfMembers({ names, isCluster }: MemberList, credentials: Credentials): Target {
+  return {
+    mode: isCluster ? 'cluster' : 'sentinel',
+    seeds: names.map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),
+    name: null,
+    serverCredentials: credentials,
+    sentinelCredentials: credentials,
+    timeoutMs: DEFAULT_TIMEOUT_MS,
+  };
+}

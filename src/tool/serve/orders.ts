@@ -1,0 +1,54 @@
+/** Gives an order to a member, and waits until the group serves. */
+import { ServeError } from '../../serve/errors.js';
+import type { MemberName } from '../../serve/member-list.js';
+import type { Report } from '../../serve/report.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from './member-access.js';
+
+const CHECK_MS = 200;
+/** The other members have to copy the data first. */
+const LIMIT_MS = 600_000;
+
+/** @throws ServeError */
+export async function takeOver(
+  access: MemberAccess,
+  screen: Screen,
+  member: MemberName,
+  areWritersStopped: boolean,
+): Promise<void> {
+  const reports = await access.askAll(member);
+  const follower = reports.find(({ hasSource, hasData }) => hasSource && hasData)?.name ?? member;
+  await access.ask(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
+  screen.line(
+    `${follower} has all writes of the source${areWritersStopped ? '' : ', which refuses further ones'}.`,
+  );
+  await untilReport(access, follower, ({ isReady }) => isReady);
+  screen.line('The group is ready for clients.');
+}
+
+/** @throws ServeError */
+export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await access.ask(member, 'accept-loss');
+  await untilReport(access, member, ({ server }) => server?.isLeading === true);
+  screen.line(`${member} is the master. Members without data copy it.`);
+}
+
+/** @throws ServeError */
+export async function untilReport(
+  access: MemberAccess,
+  member: MemberName,
+  holds: (report: Report) => boolean,
+): Promise<Report> {
+  const { clock, timers } = access.machine;
+  const endMs = clock.monotonicMs() + LIMIT_MS;
+  for (;;) {
+    const report = await access.ask(member);
+    if (holds(report)) return report;
+    if (clock.monotonicMs() > endMs)
+      throw new ServeError(
+        'NO_ANSWER',
+        `${member} has not got there in ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
+      );
+    await new Promise<void>((resolve) => timers.after(CHECK_MS, resolve));
+  }
+}
