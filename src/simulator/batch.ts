@@ -5,16 +5,17 @@
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
-import type { Plan, RunKind } from './plan/plan.js';
-import { CoverageSum, type CoverageTotals } from './report/coverage.js';
-import { outcomeReport } from './report/outcome-report.js';
-import { shrink } from './report/shrink.js';
-import { mermaid } from './report/timeline.js';
-import { run } from './run/run.js';
+import { CoverageSum, type Coverage, type CoverageTotals } from './report/coverage.js';
 
-export interface BatchOptions {
-  /** The plan that belongs to a seed. */
-  readonly draw: (kind: RunKind, seed: string) => Plan;
+export interface SeedOutcome {
+  readonly coverage: Coverage;
+  readonly virtualMs: number;
+  /** The report of a run that has broken a rule; null for any other. */
+  readonly failure: string | null;
+}
+
+export interface BatchOptions<RunKind extends string> {
+  readonly runSeed: (kind: RunKind, seed: string) => SeedOutcome;
   /** The command that repeats one run. */
   readonly replayCommand: (kind: RunKind, seed: string) => string;
   readonly kinds: readonly RunKind[];
@@ -25,8 +26,6 @@ export interface BatchOptions {
   readonly limitMs: number;
   /** The file that keeps the progress; null: no file. */
   readonly resumePath: string | null;
-  readonly shrinks: boolean;
-  readonly asMermaid: boolean;
 }
 
 /** The progress with one kind of run. */
@@ -49,13 +48,13 @@ export class ResumeFileError extends Error {
   override readonly name = 'ResumeFileError';
 }
 
-export class Batch {
+export class Batch<RunKind extends string> {
   private readonly progress: Record<string, Progress> = {};
 
   constructor(
     private readonly platform: Platform,
     private readonly terminal: Terminal,
-    private readonly options: BatchOptions,
+    private readonly options: BatchOptions<RunKind>,
   ) {}
 
   /** Returns 1 when a rule was broken in any run. @throws ResumeFileError before the first one */
@@ -86,14 +85,13 @@ export class Batch {
     const startedMs = clock.monotonicMs() - progress.tookMs;
     while (progress.next < from + seeds && progress.tookMs < limitMs) {
       const seed = String(progress.next);
-      const outcome = run(this.options.draw(kind, seed));
+      const outcome = this.options.runSeed(kind, seed);
       sum.add(outcome.coverage);
       progress.virtualMs += outcome.virtualMs;
       progress.tookMs = clock.monotonicMs() - startedMs;
-      if (outcome.violations.length > 0) {
+      if (outcome.failure !== null) {
         progress.failed.push(progress.next);
-        const told = this.options.shrinks ? shrink(outcome) : outcome;
-        this.print(this.options.asMermaid ? mermaid(told.timeline) : outcomeReport(told));
+        this.print(outcome.failure);
         this.print(`Replay: ${this.options.replayCommand(kind, seed)}\n`);
       }
       progress.next++;

@@ -4,21 +4,26 @@ import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
-import { Batch, ResumeFileError, type BatchOptions } from './batch.js';
+import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlainPlan, drawPlan } from './plan/draw-plan.js';
 import { FAMILY_NAMES, withOperator } from './plan/families/index.js';
-import { RUN_KINDS, type RunKind } from './plan/plan.js';
+import { RUN_KINDS, type Plan, type RunKind } from './plan/plan.js';
 import { outcomeReport } from './report/outcome-report.js';
 import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
-import { run } from './run/run.js';
+import { run, type RunOptions, type RunOutcome } from './run/run.js';
+import { runServed, type ServedOutcome } from './serve/served-run.js';
+
+/** The runs of `vedette serve` have an operator of their own in place of a plan, and are made on request. */
+type Kind = RunKind | 'serve';
+type Drawing = (kind: RunKind, seed: string) => Plan;
 
 interface Flags {
   readonly seeds?: number;
   readonly minutes?: number;
   readonly from: number;
-  readonly kind?: RunKind;
+  readonly kind?: Kind;
   readonly resume?: string;
   readonly seed?: string;
   readonly plain?: true;
@@ -44,7 +49,7 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .option('--seeds <count>', `runs of each kind (default: ${DEFAULT_SEEDS})`, readCount)
     .option('--minutes <minutes>', 'run each kind for this time', readMinutes)
     .option('--from <seed>', 'the first seed', readCount, 1)
-    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices(RUN_KINDS))
+    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve']))
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
     .option('--seed <seed>', 'one run with a full report (needs --kind)')
     .option('--plain', 'with --seed: a plan without commands on shared keys and slow snapshots')
@@ -89,11 +94,11 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
 function runBatch(
   platform: Platform,
   terminal: Terminal,
-  kind: RunKind | undefined,
+  kind: Kind | undefined,
   flags: Omit<Flags, 'kind'>,
 ): number {
-  const batch = new Batch(platform, terminal, {
-    draw: drawingOf(flags),
+  const batch = new Batch<Kind>(platform, terminal, {
+    runSeed: (kind, seed) => runSeed(kind, seed, flags),
     replayCommand: (kind, seed) =>
       ['npm run simulate -- --kind', kind, '--seed', seed, ...drawingFlags(flags)].join(' '),
     kinds: kind === undefined ? RUN_KINDS : [kind],
@@ -101,33 +106,51 @@ function runBatch(
     seeds: flags.seeds ?? (flags.minutes === undefined ? DEFAULT_SEEDS : Infinity),
     limitMs: (flags.minutes ?? Infinity) * 60_000,
     resumePath: flags.resume ?? null,
-    shrinks: flags.shrink,
-    asMermaid: flags.mermaid === true,
   });
   return batch.run();
 }
 
-function runOne(terminal: Terminal, kind: RunKind, seed: string, flags: Omit<Flags, 'kind'>): number {
+function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): SeedOutcome {
+  if (kind === 'serve') {
+    const outcome = runServed(seed);
+    return { ...outcome, failure: outcome.violation === null ? null : servedReport(outcome) };
+  }
+  const outcome = run(drawingOf(flags)(kind, seed));
+  return { ...outcome, failure: outcome.violations.length === 0 ? null : reportOf(outcome, flags) };
+}
+
+function runOne(terminal: Terminal, kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): number {
   const print = (text: string): void => terminal.write(bytesFromText(text));
   const onLogLine = (atMs: number, member: string, line: string): void =>
     print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${member.padEnd(11)} | ${line}\n`);
-  const outcome = run(
-    drawingOf(flags)(kind, seed),
-    flags.trace === true ? { logLevel: 'debug', onLogLine } : {},
-  );
-  const isShrunk = outcome.violations.length > 0 && flags.shrink && flags.trace !== true;
-  const told = isShrunk ? shrink(outcome) : outcome;
-  print(flags.mermaid === true ? mermaid(told.timeline) : outcomeReport(told));
+  const options: RunOptions = flags.trace === true ? { logLevel: 'debug', onLogLine } : {};
+  if (kind === 'serve') {
+    const outcome = runServed(seed, options);
+    print(servedReport(outcome));
+    return outcome.violation === null ? 0 : 1;
+  }
+  const outcome = run(drawingOf(flags)(kind, seed), options);
+  print(reportOf(outcome, flags));
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-function drawingOf(flags: Omit<Flags, 'kind'>): BatchOptions['draw'] {
+function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): string {
+  const isShrunk = outcome.violations.length > 0 && flags.shrink && flags.trace !== true;
+  const told = isShrunk ? shrink(outcome) : outcome;
+  return flags.mermaid === true ? mermaid(told.timeline) : outcomeReport(told);
+}
+
+function servedReport({ story, violation }: ServedOutcome): string {
+  return `${[...story, violation === null ? 'All rules have held.' : `${violation.rule}: ${violation.text}`].join('\n')}\n`;
+}
+
+function drawingOf(flags: Omit<Flags, 'kind'>): Drawing {
   const draw = basicDrawingOf(flags);
   if (flags.plain === true) return draw;
   return (kind, seed) => withOperator(draw(kind, seed), flags.operator);
 }
 
-function basicDrawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): BatchOptions['draw'] {
+function basicDrawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): Drawing {
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
   if (fastMoves === true) return drawFastMovesPlan;
   return plain === true ? drawPlainPlan : drawPlan;

@@ -108,7 +108,7 @@ function findFalseReply(list: readonly number[], commands: readonly ProxiedComma
   return null;
 }
 
-function listAt({ server }: DataService, key: string): number[] {
+export function listAt({ server }: DataService, key: string): number[] {
   const entry = server.keyspace.databases[0].get(key);
   if (entry?.type !== TypeCode.List) return [];
   return [...typeOf(entry).commands(key, entry)].flatMap((push) => push.slice(2).map(Number));

@@ -230,7 +230,8 @@ export class Injection {
       case 'new-sentinels':
         if (this.operators.mayReplaceSentinels?.() !== true) return null;
         setUpSentinelsAnew(this.scene);
-        return () => world.members.filter(({ kind }) => kind === 'sentinel').forEach((each) => this.start(each));
+        return () =>
+          world.members.filter(({ kind }) => kind === 'sentinel').forEach((each) => this.start(each));
       case 'password-rotation':
         return this.operators.rotateProxyPassword?.(fault.isProxyFirst) ?? null;
       case 'firewall':

@@ -3,14 +3,9 @@
  *
  * It composes the product's code as the executables do, starting from the configuration file on the virtual disk.
  */
-import { loadConfig } from '../../config/config-file.js';
-import { ServerConfig } from '../../config/server-config.js';
-import { composeDataServer, type DataService } from '../../launch/data-server.js';
-import { composeSentinelServer, type SentinelService } from '../../launch/sentinel-server.js';
-import type { ServiceParts } from '../../launch/service.js';
-import { shutDownOnSignals } from '../../launch/signals.js';
-import { startService } from '../../launch/start-service.js';
-import { createLogger, type LogLevel } from '../../log/logger.js';
+import type { DataService } from '../../launch/data-server.js';
+import type { SentinelService } from '../../launch/sentinel-server.js';
+import type { LogLevel } from '../../log/logger.js';
 import { pushAll } from '../../platform/arrays.js';
 import type {
   ProcessOptions,
@@ -18,9 +13,7 @@ import type {
   VirtualProcess,
   VirtualWorld,
 } from '../../platform/virtual/index.js';
-
-/** A data server (in a cluster or not), or a sentinel. */
-export type MemberKind = 'server' | 'sentinel';
+import { startSimulatedService, type MemberKind, type MemberService } from './simulated-service.js';
 
 export interface MemberDefinition {
   /** Name of the member, its process and its host. */
@@ -36,9 +29,6 @@ export interface MemberDefinition {
   /** The clocks of the process. */
   readonly clock?: Pick<ProcessOptions, 'wallClockOffsetMs' | 'clockRate'>;
 }
-
-/** The service that runs in a member's process. */
-export type MemberService = DataService | SentinelService;
 
 /** Gets the result of each start. */
 export interface StartObserver {
@@ -146,29 +136,13 @@ export class SimulatedMember {
   private compose(process: VirtualProcess): void {
     const { definition } = this;
     if (!this.hasFile) this.appendConfiguration([]);
-    const config = new ServerConfig(process.processes, this.kind);
-    const lines = loadConfig(config, process.disk, {
-      path: this.configPath,
-      standardInput: null,
-      options: '',
-    });
-    const log = createLogger({
-      platform: process,
-      level: definition.logLevel ?? 'verbose',
-      file: '',
-      role: this.kind === 'sentinel' ? 'X' : 'M',
-      format: 'redis',
-    });
-    const compose: (parts: ServiceParts) => MemberService =
-      this.kind === 'server' ? composeDataServer : composeSentinelServer;
-    startService(
-      compose,
-      { platform: process, config, log, lines },
+    startSimulatedService(
+      process,
+      { kind: this.kind, path: this.configPath, level: definition.logLevel ?? 'verbose' },
       {
         onComposed: (service) => {
           this.current = { process, service };
           this.hasShutDown = false;
-          shutDownOnSignals(service.server.shutdown, config, process.processes, log);
           this.observer.composed(this, service);
         },
         onReady: () => this.observer.started(this),

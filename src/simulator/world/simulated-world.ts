@@ -12,7 +12,8 @@ import { storeChecks } from '../../keyspace/store/checks.js';
 import type { DataService } from '../../launch/data-server.js';
 import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../platform/virtual/index.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
-import { SimulatedMember, type MemberDefinition, type MemberService } from './simulated-member.js';
+import { SimulatedMember, type MemberDefinition } from './simulated-member.js';
+import type { MemberService } from './simulated-service.js';
 
 const DEFAULT_LIMIT_MS = 60_000;
 /** Interval between two evaluations of an expensive condition. */

@@ -1,0 +1,34 @@
+/** The rules for the members of `vedette serve`. Each function returns how its rule is broken, or null. */
+import { listAt } from '../checkers/each-command-once.js';
+import type { ServedClient } from './served-client.js';
+import { DIRECTORY, type ServedWorld } from './served-world.js';
+
+/** `one-group`: the folders never have the ids of two groups. */
+export function findSecondGroup({ machines, virtualWorld }: ServedWorld): string | null {
+  const hostsByGroup = new Map<string, string>();
+  for (const host of machines.keys()) {
+    const text = virtualWorld.host(host).disk.text(`${DIRECTORY}/member/member.json`) ?? '';
+    const id = /"group": \{\s*"id": "(\w+)"/.exec(text)?.[1];
+    if (id !== undefined) hostsByGroup.set(id, host);
+  }
+  return hostsByGroup.size > 1 ? `${[...hostsByGroup.values()].join(' and ')} have different groups` : null;
+}
+
+/**
+ * `kept-data`: a master has each acknowledged write, once.
+ * @param mayBeLost whether the operator has accepted the loss of the writes from this time
+ */
+export function findLostWrite(
+  world: ServedWorld,
+  client: ServedClient,
+  mayBeLost: (atMs: number) => boolean,
+): string | null {
+  const list = world.masters
+    .flatMap((host) => world.serverOf(host) ?? [])
+    .flatMap((server) => listAt(server, client.key));
+  const numbers = new Set(list);
+  if (numbers.size < list.length) return `${client.key} has a write twice`;
+  const lost = [...client.acknowledged].filter(([number, atMs]) => !numbers.has(number) && !mayBeLost(atMs));
+  if (lost.length === 0) return null;
+  return `${client.key} lacks ${lost.length} of ${client.acknowledged.size} acknowledged writes, the first from ${Math.round(lost[0][1])} ms`;
+}

@@ -1,0 +1,310 @@
+/** Members of `vedette serve` on virtual machines. Each machine runs the member's process, and the parts that it starts. */
+import { ClientConnection } from '../../client/connection.js';
+import { credentialsFromText } from '../../client/credentials.js';
+import type { DataService } from '../../launch/data-server.js';
+import { createLogger, type LogLevel } from '../../log/logger.js';
+import { isError } from '../../platform/is-error.js';
+import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../platform/virtual/index.js';
+import { ServeError } from '../../serve/errors.js';
+import { Front } from '../../serve/front.js';
+import { addressOf, checkedList, parseMemberName } from '../../serve/member-list.js';
+import { Member } from '../../serve/member.js';
+import { askMember, type Order } from '../../serve/peers/protocol.js';
+import type {
+  AccessSettings,
+  Machine,
+  MemberSettings,
+  PartKind,
+  RunningProcess,
+} from '../../serve/settings.js';
+import { passwordHash, passwordToken } from '../../serve/users.js';
+import { startSimulatedService } from '../world/simulated-service.js';
+
+export const DIRECTORY = '/data';
+export const PASSWORD = 'secret';
+const CONFIG_PATH = '/etc/vedette.conf';
+/** The time from the spawn of a part to its first instruction. */
+const PART_START_MS = 120;
+const LOOK_MS = 20;
+const ORDER_MS = 30_000;
+
+/** The command line of a member. Machines are named by their host names. */
+export interface ServedOptions {
+  readonly members: readonly string[];
+  readonly witnesses?: readonly string[];
+  readonly isCluster?: boolean;
+  /** The machine's name in the list, if it is not its host name. */
+  readonly self?: string;
+  readonly zone?: string;
+  readonly downAfterMs?: number;
+  readonly directives?: readonly string[];
+  /** The machine of `--replicate-from`. */
+  readonly source?: string;
+}
+
+/** One machine, and the latest process of its member. */
+export interface ServedMachine {
+  options: ServedOptions;
+  /** The lines of the password file. */
+  passwords: readonly string[];
+  process: VirtualProcess;
+  member: Member | null;
+  /** The reason why the member has ended by itself. */
+  failure: ServeError | null;
+  server: DataService | null;
+}
+
+export class ServedWorld {
+  readonly virtualWorld: VirtualWorld;
+  readonly machines = new Map<string, ServedMachine>();
+  /** By the name of a part's process: tells its member that it has ended. */
+  private readonly exitListeners = new Map<string, (how: string) => void>();
+
+  constructor(
+    options: WorldOptions = {},
+    private readonly logLevel: LogLevel = 'nothing',
+  ) {
+    this.virtualWorld = new VirtualWorld({ seed: 1, syncLatency: 2, diskLatency: 0.1, ...options });
+    this.virtualWorld.onExit = ({ name }) => this.exitListeners.get(name)?.('status 0');
+  }
+
+  get nowMs(): number {
+    return this.virtualWorld.nowMs;
+  }
+
+  /** Starts a member unless one runs. Without options it gets those of its last start. */
+  start(host: string, given?: ServedOptions, passwords?: readonly string[]): void {
+    if (this.isRunning(host)) return;
+    const former = this.machines.get(host);
+    const options = given ?? this.machine(host).options;
+    const process = this.virtualWorld.createProcess(host);
+    const machine: ServedMachine = {
+      options,
+      passwords: passwords ?? former?.passwords ?? [PASSWORD],
+      process,
+      member: null,
+      failure: null,
+      server: null,
+    };
+    this.machines.set(host, machine);
+    const end = (failure: ServeError | null): void => {
+      machine.failure = failure;
+      process.exit(failure === null ? 0 : 1);
+    };
+    try {
+      const member = new Member(this.surroundingsOf(host, process), this.settingsOf(host, machine), end);
+      machine.member = member;
+      process.processes.onSignal('SIGTERM', () => member.stop());
+      member.start();
+    } catch (error) {
+      if (!(error instanceof ServeError)) throw error;
+      end(error);
+    }
+  }
+
+  /** Starts a proxy without a member. */
+  startFront(host: string, options: ServedOptions): Front {
+    const process = this.virtualWorld.createProcess(host);
+    const access = accessOf(options, () => [PASSWORD]);
+    const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
+      process.exit(0),
+    );
+    front.start();
+    return front;
+  }
+
+  machine(host: string): ServedMachine {
+    const machine = this.machines.get(host);
+    if (machine === undefined) throw new Error(`no member was started on ${host}`);
+    return machine;
+  }
+
+  isRunning(host: string): boolean {
+    return this.machines.get(host)?.process.isAlive === true;
+  }
+
+  isReady(host: string): boolean {
+    return this.isRunning(host) && this.machine(host).member?.isReady === true;
+  }
+
+  /** The running server of a machine. */
+  serverOf(host: string): DataService | null {
+    return this.virtualWorld.process(`${host}/server`)?.isAlive === true ? this.machine(host).server : null;
+  }
+
+  /** The machines whose servers are masters that may write. */
+  get masters(): string[] {
+    return [...this.machines.keys()].filter(
+      (host) => this.serverOf(host)?.replication.group.isLeading === true,
+    );
+  }
+
+  notesOf(host: string): readonly string[] {
+    return this.isRunning(host) ? (this.machine(host).member?.report.notes ?? []) : [];
+  }
+
+  terminate(host: string): void {
+    this.machine(host).process.signal('SIGTERM');
+  }
+
+  /** SIGKILL to the member, whose parts end with it. */
+  kill(host: string): void {
+    for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
+  }
+
+  killPart(host: string, kind: PartKind): void {
+    const name = `${host}/${kind}`;
+    const process = this.virtualWorld.process(name);
+    if (process?.isAlive !== true) return;
+    process.kill();
+    this.exitListeners.get(name)?.('SIGKILL');
+  }
+
+  /** Freezes all processes of a machine until the returned function is called. */
+  freeze(host: string): () => void {
+    const processes = [...this.virtualWorld.host(host).processes];
+    for (const process of processes) process.pause();
+    return () => processes.forEach((process) => process.resume());
+  }
+
+  losePower(host: string): void {
+    this.virtualWorld.host(host).powerLoss({ torn: true });
+  }
+
+  loseDisk(host: string): void {
+    this.losePower(host);
+    const { disk } = this.virtualWorld.host(host);
+    if (disk.status(DIRECTORY) !== null) disk.removeTree(DIRECTORY);
+    disk.syncDirectory('/');
+  }
+
+  /** Gives an operator's order. Returns the refusal, or null. */
+  order(host: string, order: Order): string | null {
+    const process = this.virtualWorld.createProcess('operator');
+    const { hash } = process;
+    const { options, passwords } = this.machine(host);
+    const connection = new ClientConnection(process, {
+      address: addressOf(parseMemberName(options.self ?? host), 'peers'),
+    });
+    const passwordTokens = [passwordToken(hash, passwordHash(hash, passwords[0]))];
+    let outcome: string | null | undefined;
+    askMember(
+      connection,
+      { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order },
+      ORDER_MS,
+      (answer) => {
+        outcome = isError(answer) ? answer.message : null;
+      },
+    );
+    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
+    process.exit(0);
+    return outcome ?? null;
+  }
+
+  advance(ms: number): void {
+    this.virtualWorld.advance(ms);
+  }
+
+  /** Lets time pass until the condition holds. Returns false if it does not hold in time. */
+  until(condition: () => boolean, limitMs: number): boolean {
+    const endMs = this.nowMs + limitMs;
+    while (!condition()) {
+      if (this.nowMs > endMs) return false;
+      this.advance(LOOK_MS);
+    }
+    return true;
+  }
+
+  private settingsOf(host: string, machine: ServedMachine): MemberSettings {
+    const { options, process } = machine;
+    const { source } = options;
+    process.host.disk.put(CONFIG_PATH, `${(options.directives ?? []).join('\n')}\n`);
+    return {
+      ...accessOf(options, () => machine.passwords),
+      self: parseMemberName(options.self ?? host),
+      directory: DIRECTORY,
+      zone: options.zone ?? '',
+      downAfterMs: options.downAfterMs ?? 1000,
+      maxMemoryBytes: 2 ** 30,
+      tlsFiles: null,
+      config: {
+        path: CONFIG_PATH,
+        snapshotFile: 'dump.rdb',
+        oldLogFile: 'appendonly.aof',
+        manifestFile: 'appendonlydir/appendonly.aof.manifest',
+        minReplicasToWrite: 0,
+      },
+      source:
+        source === undefined
+          ? null
+          : {
+              address: { host: source, port: 6379 },
+              credentials: credentialsFromText(undefined, undefined),
+              usesTls: false,
+              network: process.network,
+            },
+      logLevel: this.logLevel,
+      logFormat: 'redis',
+    };
+  }
+
+  private surroundingsOf(host: string, process: VirtualProcess): Machine {
+    const log = createLogger({
+      platform: process,
+      level: this.logLevel,
+      file: '',
+      role: 'P',
+      format: 'redis',
+    });
+    return {
+      platform: process,
+      network: process.network,
+      logOf: () => log,
+      startProcess: (kind, path, onExit) => this.startPart(host, kind, path, onExit),
+    };
+  }
+
+  private startPart(
+    host: string,
+    kind: PartKind,
+    path: string,
+    onExit: (how: string) => void,
+  ): RunningProcess {
+    const machine = this.machine(host);
+    const name = `${host}/${kind}`;
+    const process = this.virtualWorld.createProcess(name, { host });
+    const tell = (how: string): void => {
+      this.exitListeners.delete(name);
+      machine.process.post(() => onExit(how));
+    };
+    this.exitListeners.set(name, tell);
+    let isListening = false;
+    if (kind === 'server') machine.server = null;
+    process.post(() => {
+      isListening = true;
+      startSimulatedService(
+        process,
+        { kind, path, level: this.logLevel },
+        {
+          onComposed: (service) => {
+            if ('replication' in service) machine.server = service;
+          },
+          onReady: () => undefined,
+          onFailure: () => process.exit(1),
+        },
+      );
+    }, PART_START_MS);
+    return {
+      kill: (signal) => {
+        if (signal === 'SIGTERM' && isListening) process.signal(signal);
+        else if (process.isAlive) this.killPart(host, kind);
+      },
+    };
+  }
+}
+
+function accessOf(options: ServedOptions, passwords: () => readonly string[]): AccessSettings {
+  const namesOf = (hosts: readonly string[] = []) => hosts.map((host) => parseMemberName(host));
+  const list = checkedList(namesOf(options.members), namesOf(options.witnesses), options.isCluster === true);
+  return { list, bindHost: '0.0.0.0', passwords, listenTls: null };
+}

@@ -1,0 +1,147 @@
+/**
+ * Measures `vedette serve` with three members on loopback addresses. A client without retries increments a counter at a member
+ * that stays. The pause is its longest wait for a reply.
+ *
+ *   npm run bench:serve -- [--trials 5] [--events server,member,sigterm,sentinel,freeze,power] [--port 12500]
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
+import { ServedMembers } from '../support/served-members.mjs';
+import { median, printTable, readOptions, sum, until, using } from './support/harness.mjs';
+
+const THREE = [1, 2, 3];
+/** Sentinels wait for their timeout if masters die more often than this. */
+const REST_MS = 3600;
+const options = readOptions({
+  trials: 5,
+  events: ['server', 'member', 'sigterm', 'sentinel', 'freeze', 'power'],
+  port: 12_500,
+});
+
+function clientAt(members, number, port = members.port) {
+  const address = { host: members.hostOf(number), port, password: 'secret' };
+  return new Redis({ ...address, retryStrategy: null, enableReadyCheck: false }).on('error', () => undefined);
+}
+
+async function once(client, ...command) {
+  return client.call(...command).finally(() => client.disconnect());
+}
+
+function start(members, number) {
+  members.start(number, THREE, '--config', `${members.directory}/always.conf`);
+}
+
+/** Starts all members. Resolves to the time until the first write, and its reply. */
+async function startAll(members) {
+  const startMs = performance.now();
+  for (const number of THREE) start(members, number);
+  let count;
+  await until(async () => (count = await once(clientAt(members, 2), 'INCR', 'counter')));
+  const ms = performance.now() - startMs;
+  await members.untilReady(...THREE);
+  return { ms, count };
+}
+
+const signalAll = (pids, signal) => pids.forEach((pid) => process.kill(pid, signal));
+
+/** Each event resolves to the function that repairs the group. */
+const EVENTS = {
+  server: (_members, { pid }) => void process.kill(pid, 'SIGKILL'),
+  async member(members, { number }) {
+    signalAll(members.pidsOf(number).reverse(), 'SIGKILL');
+    await members.members.get(number).exit;
+    return () => start(members, number);
+  },
+  async sigterm(members, { number }) {
+    await members.stop(number);
+    return () => start(members, number);
+  },
+  async sentinel(members, { number }) {
+    await until(() =>
+      once(clientAt(members, number, members.port + 20_000), 'SENTINEL', 'FAILOVER', 'mymaster'),
+    );
+  },
+  freeze(members, { number }) {
+    const pids = members.pidsOf(number);
+    signalAll(pids, 'SIGSTOP');
+    return () => signalAll(pids, 'SIGCONT');
+  },
+};
+
+async function masterOf(members, client) {
+  const pid = Number(/process_id:(\d+)/.exec(await client.info('server'))[1]);
+  return { pid, number: THREE.find((number) => members.members.get(number).log.includes(`pid=${pid},`)) };
+}
+
+/** Resolves to the pause, and the number of replies that were not the next number. */
+async function trial(members, event) {
+  const first = clientAt(members, 1);
+  const master = await masterOf(members, first).finally(() => first.disconnect());
+  const client = clientAt(members, (master.number % 3) + 1);
+  let count = await client.incr('counter');
+  const result = { ms: 0, wrong: 0 };
+  let isOver = false;
+  const counting = (async () => {
+    while (!isOver && client.status !== 'end') {
+      const sentAtMs = performance.now();
+      const reply = await client.incr('counter').catch(() => null);
+      result.ms = Math.max(result.ms, performance.now() - sentAtMs);
+      if (reply !== count + 1) result.wrong++;
+      count = reply ?? count;
+      await sleep(1);
+    }
+  })();
+  const repair = await EVENTS[event](members, master);
+  await until(async () => (await masterOf(members, client)).pid !== master.pid);
+  await sleep(300);
+  isOver = true;
+  await counting;
+  client.disconnect();
+  repair?.();
+  await sleep(REST_MS);
+  await members.untilReady(...THREE);
+  return result;
+}
+
+async function powerFailure(members) {
+  const before = await once(clientAt(members, 1), 'INCR', 'counter');
+  signalAll(
+    THREE.flatMap((number) => members.pidsOf(number).reverse()),
+    'SIGKILL',
+  );
+  await Promise.all(THREE.map((number) => members.members.get(number).exit));
+  const { ms, count } = await startAll(members);
+  return { ms, wrong: Number(count !== before + 1) };
+}
+
+function megabytesOf(pids, field) {
+  const pattern = new RegExp(`^${field}: +(\\d+)`, 'm');
+  return Math.round(
+    sum(pids.map((pid) => Number(pattern.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1]))) /
+      1024,
+  );
+}
+
+await using(new ServedMembers(options.port), async (members) => {
+  writeFileSync(`${members.directory}/always.conf`, 'appendfsync always\n');
+  const rowOf = (event, results) => ({
+    event,
+    'median ms': Math.round(median(results, ({ ms }) => ms)),
+    'longest ms': Math.round(Math.max(...results.map(({ ms }) => ms))),
+    'errors, lost or twice': sum(results.map(({ wrong }) => wrong ?? 0)),
+  });
+  const rows = [rowOf('formation', [await startAll(members)])];
+  await sleep(REST_MS);
+  const pids = members.pidsOf(2);
+  console.log(
+    `An idle member: ${megabytesOf(pids, 'Pss')} MB (PSS), ${megabytesOf(pids, 'Rss')} MB as the sum of RSS\n`,
+  );
+  for (const event of options.events) {
+    const results = [];
+    while (results.length < options.trials)
+      results.push(await (event === 'power' ? powerFailure(members) : trial(members, event)));
+    rows.push(rowOf(event, results));
+  }
+  printTable('vedette serve', rows);
+});

@@ -1,0 +1,111 @@
+/** Members of `vedette serve` as real processes, each at a loopback address of its own. That needs Linux. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+
+const VEDETTE = fileURLToPath(new URL('../../bin/vedette', import.meta.url));
+const HTTP_DISTANCE = 2000;
+const LIMIT_MS = 120_000;
+
+export class ServedMembers {
+  directory = mkdtempSync(join(tmpdir(), 'vedette-serve-'));
+  environment = { VEDETTE_PASSWORD: 'secret' };
+  /** By the member's number: its process and its log. */
+  members = new Map();
+
+  constructor(port) {
+    this.port = port;
+  }
+
+  hostOf(number) {
+    return `127.0.7.${number}`;
+  }
+
+  nameOf(number) {
+    return `${this.hostOf(number)}:${this.port}`;
+  }
+
+  folderOf(number) {
+    return join(this.directory, String(number));
+  }
+
+  start(number, list, ...flags) {
+    const names = list.map((each) => this.nameOf(each)).join();
+    const args = [
+      'serve',
+      '--members',
+      names,
+      '--self',
+      this.nameOf(number),
+      '--dir',
+      this.folderOf(number),
+      ...flags,
+    ];
+    const child = spawn(process.execPath, [VEDETTE, ...args], {
+      env: { ...process.env, ...this.environment },
+    });
+    const member = { child, log: '', exit: once(child, 'close').then(([code, signal]) => code ?? signal) };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (member.log += chunk));
+    this.members.set(number, member);
+    return member;
+  }
+
+  /** Resolves to the exit status. */
+  stop(number, signal = 'SIGTERM') {
+    const { child, exit } = this.members.get(number);
+    child.kill(signal);
+    return exit;
+  }
+
+  /** The member's process, and all that it has started. */
+  pidsOf(number) {
+    const below = (pid) => {
+      const threads = readdirSync(`/proc/${pid}/task`);
+      const children = threads.flatMap((thread) =>
+        readFileSync(`/proc/${pid}/task/${thread}/children`, 'latin1').split(' '),
+      );
+      return [pid, ...children.filter(Boolean).map(Number).flatMap(below)];
+    };
+    return below(this.members.get(number).child.pid);
+  }
+
+  /** The status of a path of the member's HTTP port; 0 if nothing listens. */
+  async statusOf(number, path, init) {
+    const url = `http://${this.hostOf(number)}:${this.port + HTTP_DISTANCE}${path}`;
+    return fetch(url, init).then(
+      async (response) => (await response.arrayBuffer(), response.status),
+      () => 0,
+    );
+  }
+
+  async untilReady(...numbers) {
+    const endMs = performance.now() + LIMIT_MS;
+    for (const number of numbers) {
+      const member = this.members.get(number);
+      while ((await this.statusOf(number, '/ready')) !== 200) {
+        if (performance.now() > endMs || member.child.exitCode !== null)
+          throw new Error(`member ${number} is not ready:\n${member.log}`);
+        await sleep(50);
+      }
+    }
+  }
+
+  /** Runs another command of `vedette`. */
+  run(...args) {
+    const options = { env: { ...process.env, ...this.environment } };
+    return new Promise((resolve) =>
+      execFile(process.execPath, [VEDETTE, ...args], options, (error, stdout, stderr) =>
+        resolve({ status: error?.code ?? 0, output: stdout + stderr }),
+      ),
+    );
+  }
+
+  async close() {
+    await Promise.all([...this.members.keys()].map((number) => this.stop(number)));
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
+  }
+}
