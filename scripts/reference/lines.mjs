@@ -46,6 +46,8 @@ export const LINES = {
       'unknown',
       'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](clients.md#each-command-once)',
     ],
+    OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the folder of another group'],
+    REFUSED: ['no', 'a member cannot carry out an order of `vedette group`'],
     NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
     MASTERDOWN: [
       'no',

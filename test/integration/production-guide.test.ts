@@ -5,7 +5,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startCluster } from '../../src/index.js';
 import { MemberPool } from '../../src/topologies/member-pool.js';
 import { startCommand } from '../support/commands.js';
-import { exampleOf, GuideProject, ROOT } from '../support/documentation.js';
+import { GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const LIMIT = { timeout: 180_000 };
@@ -43,7 +43,7 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
     });
   }
   const [proxyPort, pagePort] = [await pool.freePort(), await pool.freePort()];
-  const [proxy, watch] = exampleOf('docs/production.md', 'proxy and monitor')
+  const [proxy, watch] = shellBlocks('docs/production.md#with-single-programs')[0]
     .trim()
     .split('\n')
     .map((line) =>

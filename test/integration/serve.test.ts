@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/index.js';
 import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
 import { MemberPool } from '../../src/topologies/member-pool.js';
-import { exampleOf } from '../support/documentation.js';
+import { codeBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { ServedMembers } from '../support/served-members.mjs';
@@ -80,8 +80,9 @@ async function restartEach(
 
 /** The words of the page's command, for this member. */
 function commandOf(example: string, members: ServedMembers, number: number): string[] {
-  return exampleOf(PAGE, example)
-    .trim()
+  return codeBlocks(PAGE)
+    .find(({ name }) => name === example)!
+    .text.trim()
     .replace(/\w\.example/, members.nameOf(number))
     .split(' ')
     .slice(1);
