@@ -15,7 +15,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   server: {
     replica: '+ping +psync +replconf',
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
-    proxy: '+ping +role +info +script|load +client|unblock',
+    proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member: '+info +config|set +acl|setuser +replicaof +failover',
   },
   node: {

@@ -12,7 +12,7 @@ const PORT = 6380;
 const MAX_WAIT_MS = 600_000;
 const USER = 'proxy';
 /** The rights that the manual names. */
-const RIGHTS = ['+role', '+info', '+script|load', '+client|unblock'];
+const RIGHTS = ['+role', '+info', '+script|load', '+client|unblock', '+client|list'];
 
 export class SimulatedProxy {
   /** The address for clients. */
