@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
-import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
+import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
 import { runServed, SERVED_EVENTS, type ServedChoice } from '../../src/simulator/serve/served-run.js';
 import { patch } from './mutation.js';
 
@@ -20,9 +20,9 @@ test.each(CHOICES)('all rules hold for a group of the shape $shape', (choice) =>
 });
 
 /** The first rule that a run with one of the first seeds breaks. */
-function firstBroken(events: ServedChoice['events']): string | undefined {
+function firstBroken(choice: ServedChoice): string | undefined {
   for (let seed = 1; seed <= 10; seed++) {
-    const { violation } = runServed(`mutation-${seed}`, {}, { shape: 'three', events });
+    const { violation } = runServed(`mutation-${seed}`, {}, choice);
     if (violation !== null) return violation.rule;
   }
   return undefined;
@@ -40,18 +40,19 @@ describe('the simulator finds a violation if', () => {
         const reports = [...contacts.values()].flatMap((contact) =>
           contact.kind === 'answered' ? [contact.report] : [],
         );
-        const empty = reports.find(({ group }) => group === null);
-        if (empty === undefined) return contacts;
-        for (const report of reports.filter(({ hasData }) => hasData))
-          contacts.set(report.name, {
-            kind: 'answered',
-            secret: null,
-            report: { ...report, group: null, hasData: false, roster: empty.roster },
-          });
+        const emptyRoster = reports.find(({ group }) => group === null)?.roster;
+        const ownGroup = (this as unknown as { owner: PeersOwner }).owner.request().groupToken;
+        // The first member founds a group, so the fault shows only while that one has none.
+        const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('m1:') && group !== null);
+        if (ownGroup !== null || hasFirstGroup) return contacts;
+        for (const report of reports.filter(({ group }) => group !== null)) {
+          const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
+          contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing });
+        }
         return contacts;
       },
     });
-    expect(firstBroken(['two lost disks'])).toBe('one-group');
+    expect(firstBroken({ shape: 'three', events: ['two lost disks'] })).toBe('one-group');
   });
 
   test('an empty member starts as the master when the group has none', ({ onTestFinished }) => {
@@ -76,6 +77,6 @@ describe('the simulator finds a violation if', () => {
           },
       ),
     );
-    expect(['kept-data', 'liveness']).toContain(firstBroken(['two lost disks']));
+    expect(['kept-data', 'liveness']).toContain(firstBroken({ shape: 'three', events: ['two lost disks'] }));
   });
 });

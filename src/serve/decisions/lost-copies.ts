@@ -3,7 +3,7 @@ import type { MemberName } from '../member-list.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';
 
-/** The note of a group without a master; null if the group can still elect one by itself. */
+/** The note of a group that does not serve; null if it can still recover by itself. */
 export function lostCopiesNote(
   outlook: Outlook,
   copies: readonly MemberName[],

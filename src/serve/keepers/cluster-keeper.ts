@@ -22,7 +22,7 @@ const SETTLED_MS = 10_000;
 export class ClusterKeeper implements Keeper {
   readonly proxy = null;
   private readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'headless' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'out' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -51,8 +51,9 @@ export class ClusterKeeper implements Keeper {
     const { view } = server;
     const hasHolder = mates.some(({ hasData }) => hasData);
     const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
-    const isStuck = lasting.hasHeld('headless', isHeadless, context.settings.downAfterMs + PATIENCE_MS);
-    const loss = shard !== undefined && isHeadless ? lostCopiesNote(outlook, shard.members, 1) : null;
+    const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
+    const isStuck = lasting.hasHeld('out', isOut, context.settings.downAfterMs + PATIENCE_MS);
+    const loss = shard !== undefined && isOut ? lostCopiesNote(outlook, shard.members, 1) : null;
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
       context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && loss === null)));

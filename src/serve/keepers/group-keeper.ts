@@ -164,7 +164,7 @@ export class GroupKeeper implements Keeper {
     const { settings, users } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
-    const isLeaderless = leader === null && outlook.all.every((report) => report.server?.counts !== true);
+    const isLeaderless = outlook.all.every((report) => report.server?.counts !== true);
     const isStuck = lasting.hasHeld(
       'leaderless',
       isLeaderless && outlook.hasAskedAll,
@@ -183,7 +183,12 @@ export class GroupKeeper implements Keeper {
     server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
     // In a durable group this only asks for an election, which refuses a server that may lack a write.
     const mayAsk =
-      isStuck && loss === null && acknowledgements > 0 && own.server !== null && own.server.master !== null;
+      isStuck &&
+      leader === null &&
+      loss === null &&
+      acknowledgements > 0 &&
+      own.server !== null &&
+      own.server.master !== null;
     const isBest = longestHistory(outlook.all.filter(({ hasData }) => hasData)) === own;
     if (lasting.isDue('election', mayAsk && isBest, TURN_MS)) server.order(['REPLICAOF', 'NO', 'ONE']);
     return loss === null ? [] : [loss];

@@ -75,7 +75,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
   const isMember =
     state === undefined || (count('durable_is_member') === 1 && count('durable_members_changing') === 0);
   const isLinked = isLeading
-    ? count('durable_members_connected') >= acknowledgements
+    ? count('durable_members_connected') >= acknowledgements && count('durable_isolated') === 0
     : info.get('master_link_status') === 'up';
   const master = nameAt(
     { host: info.get('master_host') ?? '', port: count('master_port') },
