@@ -14,7 +14,12 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
   const { mode, timeMs } = readings;
   const topology = mode === 'sentinel' ? sentinelTopology(readings) : clusterTopology(readings);
   const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode) }));
-  const findings = findingsIn({ readings, topology, groups: judged, shell: new Shell(cli, mode) });
+  const findings = findingsIn({
+    readings,
+    topology,
+    groups: judged,
+    shell: new Shell(cli, mode, readings.isServed),
+  });
   const groups = judged.map(({ name, master, replicas, limits, votes, verdict }) => ({
     name,
     master: master.address,

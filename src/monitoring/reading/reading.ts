@@ -110,6 +110,8 @@ export interface Reading {
 
 export interface Readings {
   readonly mode: Mode;
+  /** Members of `vedette serve` run the servers and sentinels. */
+  readonly isServed?: boolean;
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The addresses that the user has given. */

@@ -17,6 +17,8 @@ export interface Target {
   readonly sentinelCredentials: Credentials;
   /** Limit for each reply. */
   readonly timeoutMs: number;
+  /** Members of `vedette serve` run the servers and sentinels. */
+  readonly isServed?: boolean;
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -49,7 +51,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const byAddress = new Map<string, Reading>();
     for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
     const { seeds, names } = this;
-    return { mode: this.target.mode, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+    const { mode, isServed } = this.target;
+    return { mode, isServed, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
   }
 
   /**

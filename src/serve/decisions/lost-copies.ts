@@ -3,6 +3,9 @@ import type { MemberName } from '../member-list.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';
 
+/** A server that has restarted may have lost writes, so an election can need all copies. After this time none counts as spare. */
+export const STALL_MS = 10_000;
+
 /** The note of a group that does not serve; null if it can still recover by itself. */
 export function lostCopiesNote(
   outlook: Outlook,
@@ -15,7 +18,10 @@ export function lostCopiesNote(
   const silent = copies.filter((name) => outlook.reportOf(name) === undefined);
   // A server that is still starting may turn out to be the master.
   const isStarting = holders.some(({ server }) => server === null);
-  if (empty.length + silent.length <= spareCount || isStarting) return null;
+  const isCopying =
+    holders.some(({ server }) => server?.isLeading === true) &&
+    reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
+  if (empty.length + silent.length <= spareCount || isStarting || isCopying) return null;
   const facts = [
     ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
     ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),

@@ -1,7 +1,7 @@
 /** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import { firstSlots, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
-import { lostCopiesNote } from '../decisions/lost-copies.js';
+import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { longestHistory } from '../decisions/server-start.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
@@ -22,7 +22,7 @@ const SETTLED_MS = 10_000;
 export class ClusterKeeper implements Keeper {
   readonly proxy = null;
   private readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'out' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -54,6 +54,8 @@ export class ClusterKeeper implements Keeper {
     const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
     const isStuck = lasting.hasHeld('out', isOut, context.settings.downAfterMs + PATIENCE_MS);
     const loss = shard !== undefined && isOut ? lostCopiesNote(outlook, shard.members, 1) : null;
+    const isStalled = lasting.hasHeld('stalled', isStuck && isHeadless, STALL_MS);
+    const note = shard !== undefined && isStalled ? lostCopiesNote(outlook, shard.members, 0) : loss;
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
       context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && loss === null)));
@@ -82,7 +84,7 @@ export class ClusterKeeper implements Keeper {
     server.isUrgent = !(works && isAcknowledged);
     const isSuperseded = isSpare && outlook.successors?.every(({ isReady }) => isReady) === true;
     const notes = [
-      ...(isStuck && loss !== null ? [loss] : []),
+      ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
       ...(isSpare && outlook.agreementOn(list) !== null
         ? ['This member is a spare, because a new shard needs three.']

@@ -5,7 +5,7 @@
  */
 import type { Proxy } from '../../proxy/proxy.js';
 import { nextSize } from '../decisions/group-size.js';
-import { lostCopiesNote } from '../decisions/lost-copies.js';
+import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import {
   decideServerStart,
@@ -13,7 +13,7 @@ import {
   longestHistory,
   newestConfiguration,
 } from '../decisions/server-start.js';
-import { dataMembers, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, type MemberName } from '../member-list.js';
 import {
   MASTER_NAME,
   savedConfiguration,
@@ -38,7 +38,9 @@ export class GroupKeeper implements Keeper {
   private readonly server: Part<OwnServer> | null;
   readonly proxy: Proxy | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'election' | 'misled' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<
+    'leaderless' | 'stalled' | 'unnamed' | 'election' | 'misled' | 'ghosts' | 'leaving'
+  >;
   private hasData = false;
   /** The master for the next start of the sentinel, in place of the one in its file. */
   private correctedMaster: MemberName | null = null;
@@ -171,7 +173,14 @@ export class GroupKeeper implements Keeper {
       settings.downAfterMs + PATIENCE_MS,
     );
     const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), Math.max(1, acknowledgements)) : null;
-    if (server === null) return loss === null ? [] : [loss];
+    const isStalled = lasting.hasHeld(
+      'stalled',
+      isStuck && leader === null && acknowledgements > 0,
+      STALL_MS,
+    );
+    const note = isStalled ? lostCopiesNote(outlook, dataMembers(list), 0) : loss;
+    const notes = note === null ? [] : [note];
+    if (server === null) return notes;
 
     const { passwordHashes } = this.context.configurationFacts();
     server.ensure('passwords', ['ACL', 'SETUSER', 'default', ...users.passwordRules(passwordHashes)]);
@@ -191,7 +200,18 @@ export class GroupKeeper implements Keeper {
       own.server.master !== null;
     const isBest = longestHistory(outlook.all.filter(({ hasData }) => hasData)) === own;
     if (lasting.isDue('election', mayAsk && isBest, TURN_MS)) server.order(['REPLICAOF', 'NO', 'ONE']);
-    return loss === null ? [] : [loss];
+    this.keepMasterName(server, outlook, leader);
+    return notes;
+  }
+
+  /** A replica that has looked for its master follows it by address. The sentinels leave that, but know the master by its name. */
+  private keepMasterName(server: Part<OwnServer>, outlook: Outlook, leader: Report | null): void {
+    const followed = outlook.own.server?.master ?? null;
+    const isUnnamed = followed !== null && outlook.reportOf(followed) === undefined;
+    const isElected = leader?.server?.counts === true && leader.server.acknowledgements > 0;
+    if (!this.lasting.isDue('unnamed', isUnnamed && isElected, PATIENCE_MS) || leader === null) return;
+    const { host, port } = addressOf(leader.name, 'server');
+    server.order(['REPLICAOF', host, String(port)]);
   }
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {

@@ -11,5 +11,6 @@ export function targetOfMembers({ names, isCluster }: MemberList, credentials: C
     serverCredentials: credentials,
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
+    isServed: true,
   };
 }

@@ -79,3 +79,10 @@ test('a host name with blanks stays one word of a command', () => {
   const shell = new Shell(['vedette-cli'], 'sentinel');
   expect(shell.at({ address: 'a -p b ; c:1' }, 'PING')).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
 });
+
+test('the commands for members of vedette serve start no part by hand', () => {
+  const shell = new Shell(['vedette-cli'], 'sentinel', true);
+  const peer = { address: 'a:16379', lastAnswer: null } as Parameters<Shell['addReplica']>[0];
+  for (const command of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
+    expect(command).toMatch(/^vedette serve /);
+});

@@ -95,6 +95,15 @@ describe('a formation', () => {
     },
   );
 
+  test('does not speak of a loss while the first copies take long', () => {
+    const world = new ServedWorld();
+    const options = { ...THREE, directives: ['repl-diskless-sync-delay 6'] };
+    for (const host of THREE.members) world.start(host, options);
+    world.advance(5000);
+    expect([world.isReady('a'), world.notesOf('a')]).toEqual([false, []]);
+    untilReady(world, THREE.members);
+  });
+
   test('stops two members with data, and leaves their files', () => {
     const world = new ServedWorld();
     for (const host of ['a', 'b']) leaveData(world, host);
@@ -169,6 +178,22 @@ describe('a formed group', () => {
     untilReady(world, THREE.members);
     expect(call(world, 'b', 'GET', 'key')).toBe('kept');
     expect(world.order('a', 'accept-loss')).toMatch(/the group works/);
+  });
+
+  test.each([
+    ['stays away', THREE, ['b', 'c']],
+    ['is replaced in the list', { members: ['b', 'c', 'd'] }, ['b', 'c', 'd']],
+  ])('names the way on if all have lost power, and the master %s', (_, options, hosts) => {
+    const world = formed();
+    call(world, 'a', 'SET', 'key', 'kept');
+    world.advance(2500);
+    for (const host of THREE.members) world.losePower(host);
+    for (const host of hosts) world.start(host, options);
+    const isNamed = () => world.notesOf('c').some((note) => note.includes('accept-loss b:6379'));
+    expect(world.until(isNamed, LIMIT_MS)).toBe(true);
+    expect(world.order('b', 'accept-loss')).toBeNull();
+    untilReady(world, hosts);
+    expect(call(world, 'c', 'GET', 'key')).toBe('kept');
   });
 
   test('ends a member with the folder of another group, and one with data of its own', () => {

@@ -3,10 +3,15 @@ import { partsOf } from '../../reading/member-text.js';
 import type { Mode } from '../../reading/reading.js';
 import type { Peer } from '../topology.js';
 
+/** A part that is started by hand would hold the port of its member. */
+const START_MEMBER = 'vedette serve ITS_FLAGS';
+const ADD_MEMBER = 'vedette serve --members NEW_LIST --dir NEW_FOLDER';
+
 export class Shell {
   constructor(
     private readonly cliWords: readonly string[],
     private readonly mode: Mode,
+    private readonly isServed = false,
   ) {}
 
   /** Sends a command to a member. */
@@ -31,10 +36,12 @@ export class Shell {
 
   /** Starts a member again, on its own machine. */
   start({ lastAnswer }: Peer, program: 'server' | 'sentinel'): string {
+    if (this.isServed) return START_MEMBER;
     return line([`vedette-${program}`, lastAnswer?.info.get('config_file') || 'ITS_FILE']);
   }
 
   addVoter(voters: readonly Peer[]): string {
+    if (this.isServed) return ADD_MEMBER;
     if (this.mode === 'sentinel') return line(['vedette-sentinel', 'NEW_FILE']);
     const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
     const rebalance = this.manager('rebalance', address, '--cluster-use-empty-masters');
@@ -43,6 +50,7 @@ export class Shell {
 
   /** Adds a replica to a master. */
   addReplica(master: Peer): string {
+    if (this.isServed) return ADD_MEMBER;
     const { host, port } = partsOf(master.address);
     if (this.mode === 'sentinel') return line(['vedette-server', '--replicaof', host, port]);
     return this.manager(
