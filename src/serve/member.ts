@@ -164,7 +164,7 @@ export class Member {
 
   private checkFolder(): void {
     const { folder } = this;
-    const { list, directory } = this.settings;
+    const { list, directory, source } = this.settings;
     const { group } = folder.state;
     const refuse = (problem: string): never => {
       throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
@@ -175,6 +175,12 @@ export class Member {
       );
     if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
       refuse('has data. A cluster is formed from empty folders, and no group from the folder of a node.');
+    const hasFollowed =
+      folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
+    if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
+      refuse(
+        `has a copy of a server that may have later writes. Give --replicate-from until the take-over. If that server is lost, remove ${folder.configPath('server')}.`,
+      );
   }
 
   private lookSoon(): void {
@@ -273,6 +279,8 @@ export class Member {
       );
     if (name === settings.self) {
       this.moveIn = null;
+      if (settings.source !== null && !folder.state.hasMovedIn)
+        this.log.warning('--replicate-from is ignored, because the group is formed.');
       this.keeper = settings.list.isCluster
         ? new ClusterKeeper(this.keeperContext())
         : new GroupKeeper(this.keeperContext());

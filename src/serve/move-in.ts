@@ -41,6 +41,9 @@ export class MoveIn {
       server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
     server.isUrgent = this.isTakingOver || !this.isCurrent;
     const name = formatAddress(source.address);
+    const info = server.view?.info;
+    if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')
+      return `Waiting for a link to ${name}. If that lasts, the log of ${context.settings.self} says why.`;
     if (!this.isCurrent) return `Copying the data of ${name}.`;
     return `Following ${name}. To end that and form the group: vedette group take-over ${context.settings.self}`;
   }

@@ -138,6 +138,19 @@ describe('a formation', () => {
     expect(world.masters).toEqual([]);
   });
 
+  test('says that it has no link to the source, and forms no group from a copy that was not taken over', () => {
+    const world = new ServedWorld();
+    world.start('a', { ...THREE, source: 'old' });
+    for (const host of ['b', 'c']) world.start(host, THREE);
+    world.advance(1000);
+    expect(world.notesOf('a')).toEqual([expect.stringContaining('Waiting for a link to old:6379')]);
+    startPlainServer(world, 'old');
+    expect(world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS)).toBe(true);
+    world.kill('a');
+    world.start('a', THREE);
+    expect(world.machine('a').failure?.message).toContain('Give --replicate-from');
+  });
+
   test('follows a running server, and has all its writes after the take-over', () => {
     const world = new ServedWorld();
     startPlainServer(world, 'old');
