@@ -1,10 +1,11 @@
-/** Whether this replica may stand for election, by its settings and its data. */
+/** Whether this replica may stand for election, by its settings, its links and its data. */
 import type { HoldReason } from '../failover/events.js';
 import type { ReplicaRefusal } from '../failover/replica-ranking.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterGuard } from '../replication/replica/master-guard.js';
 import type { Lineage } from './lineage.js';
 import type { NodeContext } from './node-context.js';
+import { majorityOf } from './rules/serving-state.js';
 import type { KnownNode } from './view/node.js';
 
 export class Eligibility {
@@ -24,6 +25,7 @@ export class Eligibility {
     if (isManual) return null;
     const { myself } = this.context.view;
     if (myself.neverFailsOver) return { cause: 'own-candidacy', why: 'disabled' };
+    if (this.wouldSpoilElection(master)) return { cause: 'own-candidacy', why: 'cut-off' };
     // A durable group knows exactly which replica has all data.
     if (this.group.record !== null) return null;
     // The master has no data, so data of any age are better.
@@ -32,6 +34,20 @@ export class Eligibility {
     if (refusal === null) return null;
     const { host, port } = myself;
     return { cause: 'no-good-replica', refusals: [{ replica: `${host}:${port}`, refusal }] };
+  }
+
+  /**
+   * This replica cannot get a majority, and another one may. A master that has voted refuses the other replicas of the shard
+   * for twice the node timeout, so each hopeless attempt would take a vote from them.
+   */
+  private wouldSpoilElection(master: KnownNode): boolean {
+    const { myself, nodes, size } = this.context.view;
+    if (![...master.replicas].some((node) => node !== myself && !node.neverFailsOver)) return false;
+    let silent = 0;
+    // A master that answers again keeps the mark of its failure for a while, and votes meanwhile.
+    for (const { isMaster, slots, health, pingSentMs } of nodes)
+      if (isMaster && slots.size > 0 && health !== 'alive' && pingSentMs !== 0) silent++;
+    return silent > 0 && size - silent < majorityOf(size);
   }
 
   private dataRefusal(master: KnownNode): ReplicaRefusal | null {

@@ -224,6 +224,8 @@ function describeWait(reason: HoldReason & { cause: 'own-candidacy' }): string {
       return "'cluster-replica-no-failover' is set.";
     case 'master-without-slots':
       return 'My master has no slots.';
+    case 'cut-off':
+      return 'I reach too few masters to win, and leave their votes to the other replicas.';
     case 'delay':
       return 'Waiting the delay before I can start a new failover.';
     case 'expired':

@@ -60,7 +60,7 @@ export type HoldReason =
   /** A Cluster replica: `delay` before it may ask for votes, `votes` while it waits for them. */
   | {
       readonly cause: 'own-candidacy';
-      readonly why: 'disabled' | 'master-without-slots' | 'delay' | 'expired';
+      readonly why: 'disabled' | 'master-without-slots' | 'cut-off' | 'delay' | 'expired';
     }
   | {
       readonly cause: 'own-candidacy';

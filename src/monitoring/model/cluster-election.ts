@@ -6,8 +6,7 @@ import {
   type ReplicaFacts,
 } from '../../failover/replica-ranking.js';
 import { counted } from '../format.js';
-import { isSuspected } from '../reading/questions.js';
-import { fileCheck, fileProblem, missingConsent, refusedIn, type Doubt, type Election } from './election.js';
+import { fileCheck, fileProblem, missingConsent, reaches, refusedIn, type Doubt, type Election } from './election.js';
 import { isVedette, majorityOf, numberSetting, type Candidate, type Group, type Peer } from './topology.js';
 
 export const CLUSTER_DEFAULTS = { nodeTimeoutMs: 15_000, validityFactor: 10, pingSeconds: 10 };
@@ -51,14 +50,13 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
     directed: replicas.filter(
       (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
     ),
-    // In a durable shard a candidate takes the consent of the group away from the others with each attempt.
     delays: replicas
-      .filter((replica) => limits.membersOnly && !lost.has(replica) && ownRefusal(replica, group) === null)
+      .filter((replica) => !lost.has(replica) && ownRefusal(replica, group) === null)
       .filter((replica) => supportersOf(replica).length < votes.needed)
-      .map((member) => ({
-        member,
-        text: `${member.address} reaches too few masters, and its attempts may keep the others from winning`,
-      })),
+      .flatMap((member) => {
+        const harm = harmOfCutOff(member, group);
+        return harm === null ? [] : { member, text: `${member.address} reaches too few masters, and ${harm}` };
+      }),
     losesSight: () => false,
     doubts: [
       ...replicas
@@ -80,11 +78,10 @@ export function whyNodeIsAbsent(node: Peer): string | null {
   return fileProblem(node);
 }
 
-/** A node that does not answer this program has no known objection. */
-function reaches({ answer }: Peer, other: Peer): boolean {
-  if (!answer?.cluster) return true;
-  const line = answer.cluster.nodes.get(other.id);
-  return line !== undefined && line.isConnected && !isSuspected(line);
+/** How a replica that cannot win may stop the others. Those that know `CONFIG CKFILES` do not ask for votes then. */
+function harmOfCutOff(replica: Candidate, { limits }: Group): string | null {
+  if (fileCheck(replica) === null) return 'its attempts may keep the others from winning';
+  return limits.membersOnly ? 'it keeps the others from winning if it alone has the last write' : null;
 }
 
 function ownRefusal(replica: Candidate, { limits }: Group): string | null {

@@ -24,6 +24,7 @@ import {
 const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
 /** Gossip passes on the times of replies from other clocks, and nodes accept those that are so far ahead. */
 const CLOCK_ERROR_MS = 500;
+const DURABLE_PATIENCE_MS = 1000;
 const NO_OWNER = -1;
 
 interface Node extends Server {
@@ -44,7 +45,7 @@ export function clusterTopology(readings: Readings): Topology {
     return {
       name: further.length === 0 ? first : `${first}+${further.length}`,
       voters: masters,
-      ...shard(master, replicas),
+      ...shard(master, replicas, masters),
     };
   });
   const spares = nodes
@@ -164,7 +165,7 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
   );
 }
 
-function shard(master: Node, nodes: readonly Node[]): Omit<Group, 'name' | 'voters'> {
+function shard(master: Node, nodes: readonly Node[], voters: readonly Node[]): Omit<Group, 'name' | 'voters'> {
   const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
   const replicas = nodes.map((replica): Candidate => {
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
@@ -175,7 +176,10 @@ function shard(master: Node, nodes: readonly Node[]): Omit<Group, 'name' | 'vote
   });
   // The settings of the replica decide when it asks for votes.
   const deciding = replicas.find(({ answer }) => answer !== null) ?? master;
-  const timeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
+  const ownTimeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
+  const agreedMs = agreementMs(master, voters, ownTimeoutMs);
+  // The replicas of a durable shard do not wait long for the masters to agree.
+  const timeoutMs = isDurable ? Math.min(agreedMs, ownTimeoutMs + DURABLE_PATIENCE_MS) : agreedMs;
   const isFast = settingOf(deciding, 'cluster-election-delay') === 'fast';
   const failoverMs = FAILOVER_MS[isFast ? 'fast' : isVedette(deciding) ? 'vedette' : 'stock'];
   return {
@@ -194,4 +198,12 @@ function shard(master: Node, nodes: readonly Node[]): Omit<Group, 'name' | 'vote
     takesAfterExitMs:
       failoverMs + (settingOf(deciding, 'cluster-down-when-refused') === 'yes' ? 0 : timeoutMs),
   };
+}
+
+/** The time after which a majority of the masters suspects a dead one. Each has a timeout of its own. */
+function agreementMs(master: Node, voters: readonly Node[], fallbackMs: number): number {
+  const times = voters
+    .filter((voter) => voter !== master && voter.isAlive)
+    .map((voter) => numberSetting(voter, 'cluster-node-timeout') ?? fallbackMs);
+  return times.sort((a, b) => a - b).at(majorityOf(voters.length) - 1) ?? fallbackMs;
 }

@@ -2,7 +2,8 @@
 import type { CheckResult } from '../../failover/checks.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import { numberIn } from '../reading/member-text.js';
-import { counted } from '../format.js';
+import { isSuspected } from '../reading/questions.js';
+import { counted, listed } from '../format.js';
 import type { GroupStatus, Verdict } from './status.js';
 import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 
@@ -54,6 +55,13 @@ export function fileProblem(member: Peer, name = ''): string | null {
   return check === null || check.code === 'ok' ? null : `cannot save its file (${check.reason})`;
 }
 
+/** False if a node of a cluster reports that it has no link to the other one. */
+export function reaches({ answer }: Peer, other: Peer): boolean {
+  if (!answer?.cluster) return true;
+  const line = answer.cluster.nodes.get(other.id);
+  return line !== undefined && line.isConnected && !isSuspected(line);
+}
+
 /** False if the one server is known to be unable to replicate from the other. */
 function canFollow(replica: Server, master: Server): boolean {
   const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
@@ -61,7 +69,7 @@ function canFollow(replica: Server, master: Server): boolean {
 }
 
 /** False if the other server is known to refuse the `masteruser` or `masterauth` of the one. */
-function canLogIn(replica: Server, master: Server): boolean {
+export function canLogIn(replica: Server, master: Server): boolean {
   const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
   const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
   if (user === null || password === null) return true;
@@ -94,10 +102,14 @@ export function missingConsent(candidate: Candidate, group: Group, lost: Readonl
   const { master } = group;
   // A master that runs and has stopped leading answers too.
   const isAsked = master.answer !== null && master.isSuspected;
-  const answering = members.filter((member) => member === candidate || canLogIn(candidate, member));
-  const answers = answering.length + Number(isAsked);
+  const causes = members.flatMap((member) => {
+    if (member === candidate) return [];
+    if (!reaches(candidate, member)) return `it does not reach ${member.address}`;
+    return canLogIn(candidate, member) ? [] : `${member.address} refuses its masteruser or masterauth`;
+  });
+  const answers = members.length - causes.length + Number(isAsked);
   const needed = numberIn(candidate.info, 'durable_answers_needed') ?? 1;
-  return answers < needed
-    ? `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`
-    : null;
+  if (answers >= needed) return null;
+  const lack = `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`;
+  return causes.length === 0 ? lack : `${lack}: ${listed(causes)}`;
 }

@@ -86,3 +86,50 @@ test('the commands for members of vedette serve start no part by hand', () => {
   for (const command of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
     expect(command).toMatch(/^vedette serve /);
 });
+
+test.each([
+  { isDurable: false, isFast: false, cutOff: 'server-3', other: 'server-2' },
+  { isDurable: false, isFast: true, cutOff: 'server-2', other: 'server-3' },
+  { isDurable: true, isFast: false, cutOff: 'server-3', other: 'server-2' },
+  { isDurable: true, isFast: true, cutOff: 'server-2', other: 'server-3' },
+])('a replica that reaches too few masters leaves the votes to the other one: %o', async (setup) => {
+  const { isDurable, isFast, cutOff, other } = setup;
+  const bench = started({ mode: 'cluster', isDurable, isFast });
+  // The other masters have no replicas, and would get one of these.
+  for (const name of bench.servers) bench.call(name, 'CONFIG', 'SET', 'cluster-allow-replica-migration', 'no');
+  bench.network.partition([cutOff], ['master-1']);
+  bench.world.advance(3000);
+  expect((await bench.status()).groups[0].verdict).toMatchObject({
+    health: isDurable ? 'at-risk' : 'healthy',
+    successor: bench.addressOf(other),
+  });
+  bench.world.kill('server-1');
+  bench.world.advance(4000);
+  expect(bench.master).toBe(other);
+  expect(bench.asClient('SET', 'after', '1')).toBe('OK');
+});
+
+test('replicas of a durable shard that do not reach each other cannot take over', async () => {
+  const bench = started({ mode: 'cluster', isDurable: true });
+  bench.network.partition(['server-2'], ['server-3']);
+  bench.world.advance(3000);
+  const { obstacle } = (await bench.status()).groups[0].verdict;
+  expect(obstacle).toContain(`it does not reach ${bench.addressOf('server-3')}`);
+  bench.world.kill('server-1');
+  bench.world.advance(5000);
+  expect(bench.master).toBeNull();
+});
+
+test('a stale masterauth is named as the cause why a durable group has no successor', async () => {
+  const bench = started({ isDurable: true });
+  for (const name of bench.servers) bench.call(name, 'CONFIG', 'SET', 'masterauth', 'wrong');
+  const finding = (await bench.status()).findings.find(({ code }) => code === 'no-successor');
+  expect(finding?.reason).toContain('refuses its masteruser or masterauth');
+  expect(finding?.commands[0]).toContain('CONFIG SET masterauth PASSWORD');
+});
+
+test('the time of a failover follows the timeout of the slowest master that it needs', async () => {
+  const bench = started({ mode: 'cluster' });
+  bench.call('master-1', 'CONFIG', 'SET', 'cluster-node-timeout', 3_600_000);
+  expect((await bench.status()).groups[0].verdict.takesMs).toBeGreaterThan(3_600_000);
+});

@@ -1,5 +1,6 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { listed } from '../../format.js';
+import { canLogIn } from '../election.js';
 import type { Finding } from '../status.js';
 import type { Candidate, Group } from '../topology.js';
 import { mendOrders } from './evidence-rules.js';
@@ -111,6 +112,8 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
       shell.set(replica, 'min-replicas-to-acknowledge', master.info.get('min_replicas_to_acknowledge') ?? 1),
     ];
   }
+  if (limits.membersOnly && group.replicas.some((other) => other !== replica && !canLogIn(replica, other)))
+    return [shell.set(replica, 'masterauth', 'PASSWORD')];
   const forOrders = mendOrders(group, replica, shell);
   if (forOrders.length > 0) return forOrders;
   return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
