@@ -20,8 +20,10 @@ groups:
         annotations:
           summary: '{{ $labels.name }} may not survive the loss of its master. vedette status tells why.'
       - alert: VedetteWatchDown
+        # A target that Prometheus has dropped does not count while another one of its job works, as after a move.
         expr: >-
-          (last_over_time(vedette_health[1d]) unless vedette_health)
+          ((last_over_time(vedette_health[1d]) unless vedette_health) and on (job, instance) up)
+          or (last_over_time(vedette_health[1d]) unless on (job) vedette_health)
           or (absent(vedette_health) unless on () last_over_time(vedette_health[1d]))
         for: 1m
         labels:

@@ -14,7 +14,8 @@ import { needs } from '../support/programs.js';
 needs('prometheus');
 
 const RULES = join(ROOT, 'conf/alerts.yml');
-const WATCH = 'job="any",instance="w"';
+const JOB = 'job="any"';
+const WATCH = `${JOB},instance="w"`;
 
 interface Dashboard {
   readonly panels: readonly {
@@ -53,7 +54,7 @@ const HEALTHY = {
 };
 const DYING = { 'up{}': '1x5 0x55', 'vedette_health{}': '0x5 stale' };
 
-const CASES: readonly [title: string, series: Partial<typeof HEALTHY>, firing: string[]][] = [
+const CASES: readonly [title: string, series: Record<string, string>, firing: string[]][] = [
   ['a healthy group', {}, []],
   ['an outage', { 'vedette_health{}': '0x50 2x10' }, ['Down']],
   ['an outage that is over', { 'vedette_health{}': '2x50 0x10' }, []],
@@ -80,6 +81,17 @@ const CASES: readonly [title: string, series: Partial<typeof HEALTHY>, firing: s
   ],
   ['a proxy without a master', { 'vedette_proxy_has_master{}': '0x60' }, ['ProxyHasNoMaster']],
   ['a dead watch', DYING, ['WatchDown']],
+  [
+    'a watch that has moved',
+    { 'up{instance="v"}': '1x5 stale', 'vedette_health{instance="v"}': '0x5 stale' },
+    [],
+  ],
+  [
+    'one of two watches dies',
+    { 'up{instance="v"}': '1x5 0x55', 'vedette_health{instance="v"}': '0x5 stale' },
+    ['WatchDown'],
+  ],
+  ['a watch that Prometheus has dropped', { ...DYING, 'up{}': '1x5 stale' }, ['WatchDown']],
   ['a watch that never ran', { 'up{}': '0x60', 'vedette_health{}': '_' }, ['WatchDown']],
   [
     'a watch that dies in an outage',
@@ -93,7 +105,7 @@ test('each alert fires in its case and in no other one', () => {
     name,
     interval: '1m',
     input_series: Object.entries({ ...HEALTHY, ...series }).map(([key, values]) => ({
-      series: key.replace('{', `{${WATCH},`),
+      series: key.replace('{', key.includes('{instance=') ? `{${JOB},` : `{${WATCH},`),
       values,
     })),
     promql_expr_test: [

@@ -88,7 +88,7 @@ test('a durable group loses nothing, and is at risk without one server', async (
   await finds(args, 'no-successor', 1, /vedette-server/);
 });
 
-test('a certificate near its end', async () => {
+test('a certificate near its end, and one beyond it', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'vedette-status-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { server } = makeLocalCertificates({ validFromMs: 0, validUntilMs: Date.now() + 86_400_000 });
@@ -98,6 +98,10 @@ test('a certificate near its end', async () => {
   const files = ['tls-cert-file', file, 'tls-key-file', file, 'tls-auth-clients', 'no'];
   await master.call('CONFIG', 'SET', ...files, 'tls-port', await freePort());
   await finds(args, 'certificate', 0, /tls-cert-file/);
+  const expired = makeLocalCertificates({ validFromMs: 0, validUntilMs: 86_400_000 }).server;
+  writeFileSync(file, expired.certificate + expired.key);
+  await master.call('CONFIG', 'SET', ...files);
+  await finds(args, 'certificate', 1, /tls-cert-file/);
 });
 
 test('text from members stays text', async () => {

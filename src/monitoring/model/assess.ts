@@ -13,7 +13,7 @@ import { judge } from './verdict.js';
 export function assess(readings: Readings, cli: readonly string[]): Status {
   const { mode, timeMs } = readings;
   const topology = mode === 'sentinel' ? sentinelTopology(readings) : clusterTopology(readings);
-  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode) }));
+  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode, timeMs) }));
   const findings = findingsIn({
     readings,
     topology,

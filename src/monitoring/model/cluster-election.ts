@@ -6,7 +6,15 @@ import {
   type ReplicaFacts,
 } from '../../failover/replica-ranking.js';
 import { counted } from '../format.js';
-import { fileCheck, fileProblem, missingConsent, reaches, refusedIn, type Doubt, type Election } from './election.js';
+import {
+  fileCheck,
+  fileProblem,
+  missingConsent,
+  reaches,
+  refusedIn,
+  type Doubt,
+  type Election,
+} from './election.js';
 import { isVedette, majorityOf, numberSetting, type Candidate, type Group, type Peer } from './topology.js';
 
 export const CLUSTER_DEFAULTS = { nodeTimeoutMs: 15_000, validityFactor: 10, pingSeconds: 10 };
@@ -55,7 +63,9 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
       .filter((replica) => supportersOf(replica).length < votes.needed)
       .flatMap((member) => {
         const harm = harmOfCutOff(member, group);
-        return harm === null ? [] : { member, text: `${member.address} reaches too few masters, and ${harm}` };
+        return harm === null
+          ? []
+          : { member, text: `${member.address} reaches too few masters, and ${harm}` };
       }),
     losesSight: () => false,
     doubts: [

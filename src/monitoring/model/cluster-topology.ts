@@ -165,7 +165,11 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
   );
 }
 
-function shard(master: Node, nodes: readonly Node[], voters: readonly Node[]): Omit<Group, 'name' | 'voters'> {
+function shard(
+  master: Node,
+  nodes: readonly Node[],
+  voters: readonly Node[],
+): Omit<Group, 'name' | 'voters'> {
   const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
   const replicas = nodes.map((replica): Candidate => {
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';

@@ -1,6 +1,7 @@
 /** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
 import { formatDuration, listed } from '../format.js';
 import { numberIn } from '../reading/member-text.js';
+import { certificateEnds } from './certificates.js';
 import { followersOf, type Doubt, type Election } from './election.js';
 import type { Shell } from './findings/shell.js';
 import type { FindingCode } from './status.js';
@@ -47,6 +48,21 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       text,
       members: [member],
       mend,
+    };
+  }
+}
+
+/** Open connections outlive a certificate, those of this program too, so no trial shows its end. */
+export function* expiredCertificates(servers: readonly Server[], timeMs: number): Iterable<Risk> {
+  for (const server of servers) {
+    if (!certificateEnds(server.info, timeMs).some(({ use, leftMs }) => use === 'server' && leftMs <= 0))
+      continue;
+    yield {
+      code: 'certificate',
+      title: 'Clients cannot connect with TLS',
+      text: `the certificate of ${server.address} has expired, so new TLS connections to it fail`,
+      members: [server],
+      mend: (shell) => [shell.set(server, 'tls-cert-file', 'NEW_FILE')],
     };
   }
 }

@@ -9,7 +9,7 @@ import type { Mode } from '../reading/reading.js';
 import { clusterElection } from './cluster-election.js';
 import type { Doubt, Elect, Election } from './election.js';
 import { lagOf } from './replica-facts.js';
-import { doubtsAboutSuccessor, risksOf, type Risk } from './risks.js';
+import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
 import type { Verdict } from './status.js';
 import { LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
@@ -31,14 +31,17 @@ interface HostLoss extends Pick<Election, 'winners' | 'doubts'> {
 
 const ELECTIONS: Readonly<Record<Mode, Elect>> = { sentinel: sentinelElection, cluster: clusterElection };
 
-export function judge(group: Group, mode: Mode): Judgement {
+export function judge(group: Group, mode: Mode, timeMs: number): Judgement {
   const outage = outageOf(group);
   const election = ELECTIONS[mode](group, new Set());
   const { votes, refused } = election;
   const replicaObstacle = replicaObstacleIn(election);
   const obstacle = voteObstacleIn(election, mode) ?? replicaObstacle;
   const winners = obstacle === null ? election.winners : [];
-  const ownRisks = obstacle === null ? [...risksOf(election, group)] : [];
+  const ownRisks =
+    obstacle === null
+      ? [...risksOf(election, group), ...expiredCertificates([group.master, ...winners], timeMs)]
+      : [];
   const hostLoss = outage === null && obstacle === null ? hostLossOf(group, mode) : null;
   const risks = ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks;
   const doubts = [

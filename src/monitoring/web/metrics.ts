@@ -2,7 +2,7 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { fieldsOfValue } from '../../client/info.js';
 import type { HttpResponse } from '../../platform/http.js';
-import { certificateEnds } from '../model/findings/member-rules.js';
+import { certificateEnds } from '../model/certificates.js';
 import { flagsOf } from '../model/sentinel-views.js';
 import { FINDING_CODES, type Status } from '../model/status.js';
 import { listedReplicas, numberIn, partsOf } from '../reading/member-text.js';

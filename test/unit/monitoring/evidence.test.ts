@@ -96,7 +96,8 @@ test.each([
   const { isDurable, isFast, cutOff, other } = setup;
   const bench = started({ mode: 'cluster', isDurable, isFast });
   // The other masters have no replicas, and would get one of these.
-  for (const name of bench.servers) bench.call(name, 'CONFIG', 'SET', 'cluster-allow-replica-migration', 'no');
+  for (const name of bench.servers)
+    bench.call(name, 'CONFIG', 'SET', 'cluster-allow-replica-migration', 'no');
   bench.network.partition([cutOff], ['master-1']);
   bench.world.advance(3000);
   expect((await bench.status()).groups[0].verdict).toMatchObject({

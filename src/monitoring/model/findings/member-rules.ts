@@ -1,7 +1,8 @@
 /** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
 import { fieldsOfValue } from '../../../client/info.js';
 import { formatDuration } from '../../format.js';
-import { addressIn, numberIn, partsOf, type Fields } from '../../reading/member-text.js';
+import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
+import { certificateEnds } from '../certificates.js';
 import { isPingRefused, viewOf } from '../sentinel-views.js';
 import type { Finding } from '../status.js';
 import type { Peer } from '../topology.js';
@@ -139,27 +140,6 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Finding> {
       };
     }
   }
-}
-
-export interface CertificateEnd {
-  readonly use: string;
-  readonly leftMs: number;
-}
-
-/** The certificates that Vedette and Valkey list in INFO. Redis does not list its own. */
-export function certificateEnds(info: Fields, nowMs: number): CertificateEnd[] {
-  const ends: CertificateEnd[] = [];
-  for (let index = 0; info.has(`certificate${index}`); index++) {
-    const [, use = '', until = ''] =
-      /^use=(\w+),valid_until=([^,]*)/.exec(info.get(`certificate${index}`)!) ?? [];
-    ends.push({ use, leftMs: Date.parse(until) - nowMs });
-  }
-  for (const use of ['server', 'client', 'ca']) {
-    const seconds = numberIn(info, `tls_${use}_cert_expires_in_seconds`);
-    if (seconds !== null && info.get(`tls_${use}_cert_serial`) !== 'none')
-      ends.push({ use, leftMs: seconds * 1000 });
-  }
-  return ends.filter(({ leftMs }) => !Number.isNaN(leftMs));
 }
 
 function* certificates({ readings, topology, shell }: Scene): Iterable<Finding> {
