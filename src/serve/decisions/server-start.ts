@@ -62,7 +62,7 @@ function durableStart(outlook: Outlook, { savedMaster, waitedMs }: StartFacts): 
   if (holders.length === 0 || unknownCount > group.size.acknowledgements)
     return {
       kind: 'wait',
-      note: waitedMs < MASTER_MS ? null : 'This member has no data, and waits for a master.',
+      note: waitedMs < MASTER_MS ? null : `${own.name} has no data, and waits for a master.`,
     };
   const named = namedMaster(outlook);
   const master = holders.find(({ name }) => name === named) ?? holders[0];
@@ -75,10 +75,10 @@ function plainStart(outlook: Outlook): ServerStart {
   const named = namedMaster(outlook);
   if (named === null || own.sentinel === null) return { kind: 'wait', note: null };
   if (named !== own.name && own.hasData) return { kind: 'start', master: named };
-  if (!own.hasData) return { kind: 'wait', note: 'This member has no data, and waits for a master.' };
+  if (!own.hasData) return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
   const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
-  return { kind: 'wait', note: 'This member was the master, and waits for most members to confirm that.' };
+  return { kind: 'wait', note: `${own.name} was the master, and waits for most members to confirm that.` };
 }
 
 /** The member whose server is the group's master, as far as the reports show. */

@@ -87,7 +87,7 @@ export class ClusterKeeper implements Keeper {
       ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
       ...(isSpare && outlook.agreementOn(list) !== null
-        ? ['This member is a spare, because a new shard needs three.']
+        ? [`${own.name} is a spare, because a new shard needs three.`]
         : []),
     ];
     return { works, isAcknowledged, notes, mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS) };
@@ -196,8 +196,10 @@ export class ClusterKeeper implements Keeper {
     const { list, name } = outlook.successors?.[0] ?? own;
     const command = `vedette group rebalance ${name}`;
     if (leavingShards(layout, list.names).includes(shard))
-      return isOwner(own) ? [`This shard leaves the cluster. To move its slots away: ${command}`] : [];
-    return isOwner(own) ? [] : [`This shard has no slots. To move some to it: ${command}`];
+      return isOwner(own)
+        ? [`The shard of ${own.name} leaves the cluster. To move its slots away: ${command}`]
+        : [];
+    return isOwner(own) ? [] : [`The shard of ${own.name} has no slots. To move some to it: ${command}`];
   }
 
   private isDue(subject: string): boolean {

@@ -24,9 +24,11 @@ export class MemberAccess {
   /** The login of clients, which servers and sentinels accept. */
   readonly credentials: Credentials;
   private readonly password: () => string | undefined;
+  private readonly timeoutMs: number;
 
   /** @throws TlsFileError, PasswordFileError */
-  constructor(platform: Platform, flags: LoginFlags & TlsFlags) {
+  constructor(platform: Platform, flags: LoginFlags & TlsFlags & { readonly timeout?: number }) {
+    this.timeoutMs = Math.max(TIMEOUT_MS, flags.timeout ?? 0);
     const log = changeLog(platform);
     const { username, password } = new LoginSource(platform, flags, 'VEDETTE_PASSWORD').watch(log).server;
     // The file of a member may have further passwords in further lines.
@@ -46,10 +48,10 @@ export class MemberAccess {
     const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order };
     const connection = new ClientConnection(this.machine, {
       address: addressOf(name, 'peers'),
-      connectTimeoutMs: TIMEOUT_MS,
+      connectTimeoutMs: this.timeoutMs,
     });
     const answer = await new Promise<Parameters<Parameters<typeof askMember>[3]>[0]>((resolve) =>
-      askMember(connection, request, order === null ? TIMEOUT_MS : ORDER_TIMEOUT_MS, resolve),
+      askMember(connection, request, order === null ? this.timeoutMs : ORDER_TIMEOUT_MS, resolve),
     );
     connection.close();
     if (!isError(answer)) return answer.report;

@@ -186,6 +186,7 @@ describe('a formed group', () => {
     world.advance(8000);
     expect(world.masters).toEqual([]);
     expect(world.notesOf('a')).toContainEqual(expect.stringContaining('vedette group accept-loss c:6379'));
+    expect(world.notesOf('a')).toContain('a:6379 has no data, and waits for a master.');
     expect(world.order('a', 'accept-loss')).toMatch(/c:6379 has more of the data/);
     expect(world.order('c', 'accept-loss')).toBeNull();
     untilReady(world, THREE.members);
