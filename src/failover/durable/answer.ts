@@ -44,6 +44,8 @@ export interface GroupAnswer {
   readonly inheritedIds?: readonly MemberId[];
   /** The server has kept its id over a restart, and has only loaded its log since then. */
   readonly isRestored?: boolean;
+  /** The server has no keys. */
+  readonly isEmpty?: boolean;
   /** The server cannot write its file or its log, so it cannot vote. */
   readonly cannotSave?: boolean;
   /** The server has the role of master, and campaigns by itself while it does not lead. */
@@ -122,6 +124,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     inheritedIds: parseMemberIds(fields.inheritedIds),
     isRestored: fields.isRestored === true,
     olderHistory: parseHistory(fields.olderHistory),
+    isEmpty: fields.isEmpty === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
     wasBehind: fields.wasBehind === true || undefined,
     cannotSave: fields.cannotSave === true,

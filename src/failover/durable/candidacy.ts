@@ -4,9 +4,9 @@
  * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
  * vote the candidate and the members promise to ignore all masters before the candidate's term.
  */
-import { addressesOf, isSameAddress, localAddressesOf } from './addresses.js';
+import { addressesOf, bestAddress, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
-import { isOtherGroup } from './following.js';
+import { hasLedAlone, isOtherGroup } from './following.js';
 import {
   allMembers,
   compareRecords,
@@ -70,6 +70,8 @@ export class Candidacy {
   /** Further places at which members may be that have changed their addresses. */
   #hints: readonly MemberAddress[] = [];
   #hintRoundsLeft = HINT_ROUNDS;
+  /** The members whose disks the pre-vote has found empty. The vote does not ask all of these servers. */
+  #wiped: readonly MemberId[] = [];
 
   constructor(
     private readonly member: MemberState,
@@ -130,7 +132,8 @@ export class Candidacy {
       own.id,
       answers.map(({ promised }) => promised),
     );
-    const decision = decideSuccession(own.id, term, answers, poll.isComplete);
+    this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
+    const decision = decideSuccession(own.id, term, answers, poll.isComplete, this.#wiped);
     if (decision.kind === 'refuse') {
       if (!poll.isComplete) return null;
       if (decision.why.kind !== 'too-few-answers' || !this.#takesHints(step, [own, ...peers]))
@@ -174,7 +177,13 @@ export class Candidacy {
     const { saves, presentId } = this.member;
     if (saves.hasFailed(revision)) return defeat({ kind: 'cannot-save' });
     if (!saves.hasSaved(revision)) return null;
-    const decision = decideSuccession(presentId, term, this.#answers(step, poll), poll.isComplete);
+    const decision = decideSuccession(
+      presentId,
+      term,
+      this.#answers(step, poll),
+      poll.isComplete,
+      this.#wiped,
+    );
     if (decision.kind === 'succeed') {
       const { record, manner } = decision;
       const voters = poll.answers.map(({ answer }) => answer.id);
@@ -274,6 +283,17 @@ function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswer[]): b
     );
     return lost.length >= membersNeeded(membership);
   });
+}
+
+/** Whether an empty server that is in no group answers at an address that only this member had. */
+function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
+  if (!isSameAddress(bestAddress(record, member), member)) return false;
+  return answers.some(
+    ({ address, answer }) =>
+      isSameAddress(address, member) &&
+      answer.isEmpty === true &&
+      (answer.record === null || hasLedAlone(answer)),
+  );
 }
 
 function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {

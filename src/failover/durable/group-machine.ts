@@ -142,6 +142,7 @@ export class GroupMachine {
       ...this.member.describe(facts),
       isMaster: this.leader !== null,
       isIncumbent: facts.master === null,
+      isEmpty: facts.isEmpty || undefined,
       wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
       dissolved: this.#dissolved,

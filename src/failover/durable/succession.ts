@@ -60,12 +60,14 @@ export type SuccessionDecision =
  *
  * @param answers includes the candidate's own
  * @param isComplete no more answers will come
+ * @param wiped the members at whose addresses a server without data and without a group has answered
  */
 export function decideSuccession(
   candidate: MemberId,
   term: Term,
   answers: readonly GroupAnswer[],
   isComplete = true,
+  wiped: readonly MemberId[] = [],
 ): SuccessionDecision {
   const own = answers.find(({ id }) => id === candidate);
   const record = own?.record ?? null;
@@ -101,7 +103,8 @@ export function decideSuccession(
     return latest.former === null ? succeed('newcomer') : refuse({ kind: 'no-member' });
   }
   // All members have answered, so no longer history exists. Those that have kept their ids are too few to elect another master.
-  if (best === own && memberships.every((membership) => haveAllAnswered(membership, sameTerms))) {
+  const gone = isComplete ? wiped : [];
+  if (best === own && memberships.every((membership) => haveAllAnswered(membership, sameTerms, gone))) {
     return succeed('alone');
   }
   if (best !== own && memberships.every((membership) => hasEnough(membership, comparable))) {
@@ -150,8 +153,18 @@ function hasEnough(membership: Membership, answers: readonly GroupAnswer[]): boo
   return countMembers(membership, answers) >= answersNeeded(membership);
 }
 
-function haveAllAnswered({ members }: Membership, answers: readonly GroupAnswer[]): boolean {
-  return members.every(({ id }) => answers.some((answer) => answersFor(answer, id)));
+/**
+ * A member that has lost its disk never answers. An address can mislead, so the members that are given up must be too few
+ * to have the only copies of an acknowledged write, and too few to elect a master.
+ */
+function haveAllAnswered(
+  membership: Membership,
+  answers: readonly GroupAnswer[],
+  wiped: readonly MemberId[],
+): boolean {
+  const silent = membership.members.filter(({ id }) => !answers.some((answer) => answersFor(answer, id)));
+  const mostSilent = Math.min(membership.acknowledgements, answersNeeded(membership) - 1);
+  return silent.length <= mostSilent && silent.every(({ id }) => wiped.includes(id));
 }
 
 function refuse(why: SuccessionRefusal): SuccessionDecision {

@@ -360,6 +360,17 @@ describe('a shard with appendfsync always', () => {
     expect(cluster.call(untilReplaced(10_000), 'GET', KEY)).toBe('value');
   });
 
+  it.each(['m1', 'r1-1'])('returns after all nodes have lost power and %s its disk', (wiped) => {
+    const names = cluster.runningNames;
+    for (const name of names) cluster.losePower(name, false);
+    cluster.member(wiped).replaceMachine();
+    for (const name of names) cluster.restart(name);
+    const serves = (name: string): boolean => name !== wiped && cluster.call(name, 'APPEND', KEY, '') === 5;
+    cluster.advance(500);
+    cluster.untilHolds(() => SHARD.some(serves), 20_000);
+    expect(SHARD.filter(serves)).toHaveLength(1);
+  });
+
   it('is led by the replica with the longest history after all nodes have lost power', () => {
     const ends = ['m1', 'r1-1'].map((name) => cluster.virtualWorld.host(name).disk.faults.hang());
     cluster.send('m1', ['SET', `${KEY}2`, 'value'], () => undefined);

@@ -69,6 +69,40 @@ describe('after all servers have stopped', () => {
     expect(leaders(group)).toEqual([]);
   });
 
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+    ['c', 'b'],
+  ])('the group returns although %s has lost its disk', (wiped, master) => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    group.member(wiped).replaceMachine();
+    for (const name of NAMES) group.restart(name);
+    group.untilHolds(() => leaders(group).join() === master, 10_000);
+    group.untilWrites(master);
+    group.point(wiped, master);
+    group.untilSafe(master);
+    for (const name of NAMES) expect(group.call(name, 'GET', 'key')).toBe('acknowledged');
+  });
+
+  it('no server leads if two have lost their disks', () => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    for (const name of ['b', 'c']) group.member(name).replaceMachine();
+    for (const name of NAMES) group.restart(name);
+    group.advance(10_000);
+    expect(leaders(group)).toEqual([]);
+  });
+
+  it('no server leads if one has lost only the file of the group, because it may have the longest history', () => {
+    const group = safeGroup(ALWAYS);
+    failWithReplicaAhead(group);
+    group.virtualWorld.host('b').disk.unlink('/b/durable-group.json');
+    for (const name of NAMES) group.restart(name);
+    group.advance(10_000);
+    expect(leaders(group)).toEqual([]);
+  });
+
   it('a replica with priority 0 does not take over', () => {
     const group = safeGroup([...ALWAYS, 'replica-priority 0']);
     failWithReplicaAhead(group);
