@@ -1,4 +1,5 @@
 /** The replication section of INFO, with the fields of Redis 7.2 in the same order. */
+import type { MemberAddress } from '../failover/durable/group-record.js';
 import { listedValue, type InfoSection, type InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
 import { writeGroupFields } from './group/group-section.js';
@@ -17,8 +18,11 @@ export function replicationSection(server: Server, replication: Replication): In
     inAll: true,
     write: (info) => {
       const { role } = replication;
-      info.field('role', role === null ? 'master' : 'slave');
+      const { replicaof } = server.config.values;
+      const isMaster = role === null && replicaof === null;
+      info.field('role', isMaster ? 'master' : 'slave');
       if (role !== null) writeReplicaFields(info, server, role, replication);
+      else if (replicaof !== null) writeStartingReplicaFields(info, server, replicaof);
       // Sentinels replace a master that its replicas refuse.
       if (role !== null && replication.guard.isOn) {
         info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
@@ -28,7 +32,7 @@ export function replicationSection(server: Server, replication: Replication): In
       writeHistory(info, server, replication);
       const zone = server.config.values['availability-zone'];
       if (zone !== '') info.field('availability_zone', zone);
-      writeGroupFields(info, replication.group, replication.role === null);
+      writeGroupFields(info, replication.group, isMaster);
     },
   };
 }
@@ -68,6 +72,22 @@ function writeReplicaFields(
   if (defect !== null) info.field('replica_dataset', defect);
   const { values } = server.config;
   info.field('slave_priority', priority);
+  info.field('slave_read_only', values['replica-read-only']);
+  info.field('replica_announced', values['replica-announced']);
+}
+
+/** A replica that loads its files has no link yet, and cannot be promoted. */
+function writeStartingReplicaFields(info: InfoWriter, server: Server, master: MemberAddress): void {
+  const { values } = server.config;
+  info.field('master_host', master.host);
+  info.field('master_port', master.port);
+  info.field('master_link_status', 'down');
+  info.field('master_last_io_seconds_ago', -1);
+  info.field('master_sync_in_progress', false);
+  info.field('slave_read_repl_offset', 0);
+  info.field('slave_repl_offset', 0);
+  info.field('master_link_down_since_seconds', -1);
+  info.field('slave_priority', 0);
   info.field('slave_read_only', values['replica-read-only']);
   info.field('replica_announced', values['replica-announced']);
 }

@@ -131,13 +131,15 @@ function becomeMaster(replication: Replication, client: Client): void {
 function doRole(replication: Replication, client: Client): void {
   const { reply } = client;
   const { role } = replication;
-  if (role !== null) {
+  // A replica has no link while it loads its files.
+  const master = role?.link ?? client.server.config.values.replicaof;
+  if (master !== null) {
     reply.arrayHeader(5);
     reply.bulk('slave');
-    reply.bulk(role.link.host);
-    reply.integer(role.link.port);
-    reply.bulk(role.link.stateName);
-    reply.integer(role.link.applier?.appliedOffset ?? -1);
+    reply.bulk(master.host);
+    reply.integer(master.port);
+    reply.bulk(role?.link.stateName ?? 'connect');
+    reply.integer(role?.link.applier?.appliedOffset ?? -1);
     return;
   }
   const online = [...replication.replicas.all()].filter((session) => session.isOnline);
