@@ -1,7 +1,7 @@
 /** Expire times: reads them from arguments, and sets, clears and propagates them. */
 import type { Entry } from '../keyspace/entry.js';
 import { DELETED, EXPIRY_SET, keyEvent } from '../keyspace/key-events.js';
-import { INT64_MAX, INT64_MIN } from '../resp/numbers.js';
+import { INT64_MAX, INT64_MIN, withinInt64 } from '../resp/numbers.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { invalidExpireTime, NOT_AN_INTEGER } from './error-texts.js';
@@ -44,14 +44,19 @@ export function expireTimeAt(
   const given = request.safeInteger(index);
   const plainMs = given * unitMs + baseMs;
   if (Number.isSafeInteger(plainMs) && (given > 0 || !mustBePositive)) return plainMs;
-  const wide = request.int64(index);
+  const wide = request.int64(index) ?? (client.isTrusted ? roundedTimeAt(request, index) : null);
   const spanMs = (wide ?? 0n) * BigInt(unitMs);
   const atMs = spanMs + BigInt(baseMs);
   if (wide === null) client.reply.error(NOT_AN_INTEGER);
   else if (spanMs < INT64_MIN || atMs > INT64_MAX || (mustBePositive && wide <= 0n))
     client.reply.error(invalidExpireTime(client.command?.fullName ?? ''));
-  else return Number(atMs);
+  else return withinInt64(Number(atMs));
   return NaN;
+}
+
+/** Version 0.1 sends the greatest time to its replicas and its AOF as 2^63. */
+function roundedTimeAt(request: Request, index: number): bigint | null {
+  return request.isWord(index, '9223372036854776000') ? INT64_MAX : null;
 }
 
 /**

@@ -3,6 +3,7 @@ import { commandsWith } from '../commands/declaration.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { mayTake } from '../commands/memory-room.js';
 import { DELETED, keyEvent } from '../keyspace/key-events.js';
+import { withinInt64 } from '../resp/numbers.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
@@ -141,7 +142,7 @@ function restore(
   const { exists } = entry;
   if (exists) entry.remove();
   reply.ok();
-  const atMs = timeToLive === 0 ? null : options.isAbsolute ? timeToLive : timeToLive + keyspace.nowMs;
+  const atMs = timeToLive === 0 ? null : withinInt64(timeToLive + (options.isAbsolute ? 0 : keyspace.nowMs));
   // A replica keeps expired keys until its master deletes them.
   if (atMs !== null && atMs <= keyspace.nowMs && keyspace.expiryMode === 'delete') {
     decoded.content.free();

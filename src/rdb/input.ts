@@ -8,6 +8,7 @@
 
 import type { ByteRange } from '../resp/byte-range.js';
 import { NO_BYTES } from '../resp/byte-ranges.js';
+import { withinInt64 } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import { dialectOf, type Dialect } from './dialect.js';
@@ -131,7 +132,7 @@ export class RdbInput {
   /** A signed 64-bit integer as a number. Values beyond the safe range are not exact. */
   int64(): number {
     const at = this.advance(8);
-    return this.window.readInt32LE(at + 4) * UINT32_LIMIT + this.window.readUInt32LE(at);
+    return withinInt64(this.window.readInt32LE(at + 4) * UINT32_LIMIT + this.window.readUInt32LE(at));
   }
 
   double(): number {

@@ -7,6 +7,12 @@
 
 export const INT64_MAX = 9223372036854775807n;
 export const INT64_MIN = -9223372036854775808n;
+const GREATEST_INT64_NUMBER = 2 ** 63 - 1024;
+
+/** The nearest number whose value and text fit in 64 bits. Rounding takes the last 512 integers to 2^63, which does not. */
+export function withinInt64(value: number): number {
+  return Math.max(-GREATEST_INT64_NUMBER, Math.min(value, GREATEST_INT64_NUMBER));
+}
 
 /** With this many digits every value is a safe integer. */
 export const SAFE_DIGITS = 15;

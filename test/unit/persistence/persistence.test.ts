@@ -477,3 +477,31 @@ describe('DUMP and RESTORE', () => {
     expect(fixture.call('OBJECT', 'FREQ', 'm')).toBe(100);
   });
 });
+
+describe('the greatest expire time', () => {
+  const GREATEST = '9223372036854775807';
+
+  it('is saved and loaded, whichever command has set it', () => {
+    const first = new Fixture();
+    first.call('MSET', 'expire', 'v', 'getex', 'v');
+    first.call('PEXPIREAT', 'expire', GREATEST);
+    first.call('GETEX', 'getex', 'PXAT', GREATEST);
+    first.call('SET', 'set', 'v', 'PXAT', GREATEST);
+    const payload = first.call('DUMP', 'set') as string;
+    first.call('RESTORE', 'absolute', GREATEST, payload, 'ABSTTL');
+    first.call('RESTORE', 'relative', GREATEST, payload);
+    expect(first.call('SAVE')).toBe('OK');
+    const second = restarted();
+    expect(second.load()).toEqual({ problem: null });
+    for (const key of ['expire', 'getex', 'set', 'absolute', 'relative'])
+      expect(Number(second.call('PEXPIRETIME', key))).toBe(2 ** 63 - 1024);
+  });
+
+  it('is taken from a master or a log of version 0.1, which rounds it up', () => {
+    const fixture = new Fixture();
+    const command = ['SET', 'k', 'v', 'PXAT', String(2 ** 63)];
+    expect(fixture.call(...command)).toBeInstanceOf(ErrorReply);
+    fixture.client.client.isTrusted = true;
+    expect(fixture.call(...command)).toBe('OK');
+  });
+});
