@@ -10,9 +10,18 @@ import { LargeDumpReader } from './rdb/large-dump-reader.js';
 /** A payload of this size takes a few milliseconds. */
 const LARGE_BYTES = 64 * 1024;
 
-/** A compressed string can be a hundred times as long as its bytes in a payload. It is expanded, and then copied into its value. */
+/**
+ * A compressed string can be a hundred times as long as its bytes in a payload. It is expanded, and then copied into its value.
+ * The previous one may still wait for that, as a field waits for its value.
+ */
 export function expansionCheckOf({ server, isTrusted }: Client): (bytes: number) => boolean {
-  return (bytes) => server.memory.process.take(2 * bytes) || isTrusted;
+  let previousBytes = 0;
+  return (bytes) => {
+    const { process } = server.memory;
+    const fits = process.hasRoom(2 * bytes + previousBytes) && process.take(2 * bytes);
+    previousBytes = bytes;
+    return fits || isTrusted;
+  };
 }
 
 export class LargePayloads {

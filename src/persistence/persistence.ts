@@ -41,9 +41,14 @@ export class Persistence {
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     server.functionPayloads = {
       encode: encodeFunctionsPayload,
-      decode: (payload) => {
-        const decoded = decodeFunctionsPayload(Buffer.from(payload, 'latin1'), this.verifiesChecksums);
+      decode: (payload, mayExpand) => {
+        const decoded = decodeFunctionsPayload(
+          Buffer.from(payload, 'latin1'),
+          this.verifiesChecksums,
+          mayExpand,
+        );
         if (decoded.ok) return decoded.content;
+        if (decoded.problem === 'memory') return 'too-large';
         return decoded.problem === 'footer' ? null : 'broken';
       },
     };

@@ -3,7 +3,7 @@
  * length is checked against the blob before it is used. A blob that breaks its format is refused.
  */
 
-import { CompactElements } from './compact-elements.js';
+import { CompactElements, type ExpansionCheck } from './compact-elements.js';
 import { backLengthSize } from './listpack-size.js';
 import { corrupt } from './errors.js';
 
@@ -13,10 +13,14 @@ const END_MARK = 0xff;
  * The elements of a listpack in order.
  * @param name the name for error texts
  */
-export function readListpack(blob: Buffer, name = 'Listpack'): CompactElements {
+export function readListpack(
+  blob: Buffer,
+  name = 'Listpack',
+  mayExpand: ExpansionCheck | null = null,
+): CompactElements {
   const broken = (): never => corrupt(`${name} integrity check failed.`);
   if (blob.length < 7 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK) broken();
-  const elements = new CompactElements(blob);
+  const elements = new CompactElements(blob, mayExpand);
   const end = blob.length - 1;
   let at = 6;
   while (at < end) {
@@ -89,18 +93,22 @@ function listpackIntegerWidth(encoding: number): number | null {
 }
 
 /** The members of an intset. */
-export function readIntset(blob: Buffer): CompactElements {
-  if (blob.length < 8) corrupt('Intset integrity check failed.');
+export function readIntset(
+  blob: Buffer,
+  name = 'Intset',
+  mayExpand: ExpansionCheck | null = null,
+): CompactElements {
+  if (blob.length < 8) corrupt(`${name} integrity check failed.`);
   const width = blob.readUInt32LE(0);
   const count = blob.readUInt32LE(4);
   if ((width !== 2 && width !== 4 && width !== 8) || blob.length !== 8 + count * width) {
-    corrupt('Intset integrity check failed.');
+    corrupt(`${name} integrity check failed.`);
   }
-  const members = new CompactElements(blob);
+  const members = new CompactElements(blob, mayExpand);
   let previous: number | bigint = -Infinity;
   for (let i = 0; i < count; i++) {
     const member = integerAt(blob, 8 + i * width, width);
-    if (member <= previous) corrupt('Intset integrity check failed.');
+    if (member <= previous) corrupt(`${name} integrity check failed.`);
     previous = member;
     members.addInteger(member);
   }
@@ -111,11 +119,15 @@ export function readIntset(blob: Buffer): CompactElements {
  * The elements of a ziplist in order.
  * @param name the name for error texts
  */
-export function readZiplist(blob: Buffer, name = 'Ziplist'): CompactElements {
+export function readZiplist(
+  blob: Buffer,
+  name = 'Ziplist',
+  mayExpand: ExpansionCheck | null = null,
+): CompactElements {
   const broken = (): never => corrupt(`${name} integrity check failed.`);
   if (blob.length < 11 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK)
     broken();
-  const elements = new CompactElements(blob);
+  const elements = new CompactElements(blob, mayExpand);
   const end = blob.length - 1;
   let at = 10;
   let last = at;
@@ -180,32 +192,36 @@ function ziplistIntegerWidth(encoding: number): number | null {
 }
 
 /** Fields and values of a zipmap, alternating. */
-export function readZipmap(blob: Buffer): CompactElements {
-  if (blob.length < 2 || blob[blob.length - 1] !== END_MARK) corrupt('Zipmap integrity check failed.');
-  const pieces = new CompactElements(blob);
+export function readZipmap(
+  blob: Buffer,
+  name = 'Zipmap',
+  mayExpand: ExpansionCheck | null = null,
+): CompactElements {
+  if (blob.length < 2 || blob[blob.length - 1] !== END_MARK) corrupt(`${name} integrity check failed.`);
+  const pieces = new CompactElements(blob, mayExpand);
   const end = blob.length - 1;
   let at = 1;
   while (at < end) {
     const isValue = pieces.length % 2 === 1;
     let length = blob[at++];
     if (length === 0xfe) {
-      if (at + 4 > end) corrupt('Zipmap integrity check failed.');
+      if (at + 4 > end) corrupt(`${name} integrity check failed.`);
       length = blob.readUInt32LE(at);
       at += 4;
     } else if (length === END_MARK) {
-      corrupt('Zipmap integrity check failed.');
+      corrupt(`${name} integrity check failed.`);
     }
     let unused = 0;
     if (isValue) {
-      if (at >= end) corrupt('Zipmap integrity check failed.');
+      if (at >= end) corrupt(`${name} integrity check failed.`);
       unused = blob[at++];
     }
-    pieces.addRange(at, checkedEnd(at + length, end, 'Zipmap'));
+    pieces.addRange(at, checkedEnd(at + length, end, name));
     at += length + unused;
-    if (at > end) corrupt('Zipmap integrity check failed.');
+    if (at > end) corrupt(`${name} integrity check failed.`);
   }
   // Redis never writes an empty zipmap, because a hash without fields does not exist.
-  if (pieces.length === 0 || pieces.length % 2 !== 0) corrupt('Zipmap integrity check failed.');
+  if (pieces.length === 0 || pieces.length % 2 !== 0) corrupt(`${name} integrity check failed.`);
   return pieces;
 }
 

@@ -11,6 +11,7 @@ import { NO_BYTES } from '../resp/byte-ranges.js';
 import { withinInt64 } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
+import type { ExpansionCheck } from './compact-elements.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
@@ -33,8 +34,8 @@ const UINT32_LIMIT = 0x1_0000_0000;
 export class RdbInput {
   /** The version of the snapshot or payload. The owner sets it when it has read the magic or the footer. */
   version: number = DEFAULT_RDB_VERSION;
-  /** Asked before a compressed string is expanded to so many bytes. */
-  mayExpand: ((bytes: number) => boolean) | null = null;
+  /** Asked before a compressed string is expanded, and while a packed form of many elements is read. */
+  mayExpand: ExpansionCheck | null = null;
   private window = NO_BYTES;
   private position = 0;
   private end = 0;

@@ -16,8 +16,11 @@ export interface FunctionLibraries {
 /** The format of FUNCTION DUMP. Persistence sets it, because it knows the format. */
 export interface FunctionPayloads {
   encode(sources: readonly string[]): Buffer;
-  /** Null: wrong version or checksum; `broken`: the content cannot be read. */
-  decode(payload: string): readonly string[] | 'broken' | null;
+  /** Null: wrong version or checksum; `broken`: the content cannot be read; `too-large`: `mayExpand` has refused a source. */
+  decode(
+    payload: string,
+    mayExpand: (bytes: number) => boolean,
+  ): readonly string[] | 'broken' | 'too-large' | null;
 }
 
 /** For INFO and MEMORY STATS. */

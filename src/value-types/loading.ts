@@ -1,7 +1,7 @@
 /** The two shapes that most collections have in a snapshot. */
 import { hashBytes, type HashSeed } from '../keyspace/store/key-hash.js';
 import type { Value } from '../keyspace/value.js';
-import type { CompactElements } from '../rdb/compact-elements.js';
+import type { CompactElements, ExpansionCheck } from '../rdb/compact-elements.js';
 import { corrupt } from '../rdb/errors.js';
 import type { RdbInput } from '../rdb/input.js';
 import { ByteRange } from '../resp/byte-range.js';
@@ -35,7 +35,7 @@ export function announcing(expect: (count: number) => void): (input: RdbInput) =
   };
 }
 
-export type CompactReader = (blob: Buffer, name: string) => CompactElements;
+export type CompactReader = (blob: Buffer, name: string, mayExpand: ExpansionCheck | null) => CompactElements;
 
 /**
  * One string in a compact encoding of Redis, such as a listpack.
@@ -51,7 +51,7 @@ export function compact(
   add: (elements: CompactElements, index: number) => void,
 ): LoadStep {
   return (input) => {
-    const elements = read(input.blob(), name);
+    const elements = read(input.blob(), name, input.mayExpand);
     if (elements.length % stride !== 0) corrupt(`${name} with an incomplete item`);
     if (hasDuplicate(elements, stride, limits.hashSeed)) {
       const form = name.slice(name.lastIndexOf(' ') + 1).toLowerCase();

@@ -151,11 +151,16 @@ export function encodeFunctionsPayload(sources: readonly string[]): Buffer {
   return withFooter(output.take(), DEFAULT_RDB_VERSION);
 }
 
-export function decodeFunctionsPayload(payload: Buffer, verifyChecksum: boolean): DecodedDump<string[]> {
+export function decodeFunctionsPayload(
+  payload: Buffer,
+  verifyChecksum: boolean,
+  mayExpand: RdbInput['mayExpand'] = null,
+): DecodedDump<string[]> {
   const { length } = payload;
   if (!isFooterRight(payload, length, verifyChecksum)) return WRONG_FOOTER;
   const input = new RdbInput();
   input.restart(payload, length - FOOTER_BYTES);
+  input.mayExpand = mayExpand;
   return decoding(() => {
     const sources: string[] = [];
     while (input.availableBytes > 0) {

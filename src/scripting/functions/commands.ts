@@ -5,11 +5,16 @@ import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { RestorePolicy } from '../../server/function-libraries.js';
 import { keysCountedAt, type CommandHandler, type CommandSpec } from '../../server/dispatch/command.js';
+import { DOES_NOT_FIT } from '../../server/memory/process-memory.js';
 import { keysOf, readKeyCount, valuesOf } from '../invocation-arguments.js';
 import type { Scripting } from '../scripting.js';
 import type { Library } from './library.js';
 
 const RESTORE_POLICIES: readonly RestorePolicy[] = ['flush', 'append', 'replace'];
+/** FUNCTION RESTORE holds the expanded sources so many times: as bytes, as text, and in the payload for replicas. */
+const SOURCE_COPIES = 6;
+/** The most memory that a byte of a source takes while it is compiled. */
+const COMPILED_BYTES = 200;
 
 export function functionCommands(scripting: Scripting): CommandSpec[] {
   const common = { group: 'scripting', since: '7.0.0', complexity: 'Depends on the function', arity: -3 };
@@ -274,11 +279,23 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
     reply.error('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
     return;
   }
-  const sources = server.functionPayloads?.decode(request.text(2)) ?? null;
+  const { process } = server.memory;
+  let sourceBytes = 0;
+  const mayExpand = (bytes: number): boolean => {
+    sourceBytes += bytes;
+    return client.isTrusted || process.take(SOURCE_COPIES * sourceBytes);
+  };
+  const mayCompile = ({ length }: string): boolean =>
+    client.isTrusted ||
+    process.take(
+      Math.min(COMPILED_BYTES * length, process.scriptLimitBytes) + (SOURCE_COPIES - 2) * sourceBytes,
+    );
+  const sources = server.functionPayloads?.decode(request.text(2), mayExpand) ?? null;
   if (sources === null) reply.error('ERR DUMP payload version or checksum are wrong');
   else if (sources === 'broken') reply.error('ERR failed loading functions from the payload');
+  else if (sources === 'too-large') reply.error(DOES_NOT_FIT);
   else {
-    const problem = functions.restore(sources, policy);
+    const problem = functions.restore(sources, policy, mayCompile);
     if (problem !== null) {
       reply.error(problem);
       return;

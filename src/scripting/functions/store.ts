@@ -2,6 +2,7 @@
 import { toLowerAscii } from '../../resp/ascii.js';
 import { BytesMap } from '../../resp/bytes-map.js';
 import type { FunctionLibraries, RestorePolicy } from '../../server/function-libraries.js';
+import { DOES_NOT_FIT } from '../../server/memory/process-memory.js';
 import type { ScriptEngine } from '../script-engine.js';
 import type { Scripting } from '../scripting.js';
 import { loadLibrary, readMetadata, type Library, type LibraryFunction } from './library.js';
@@ -98,14 +99,23 @@ export class FunctionStore implements FunctionLibraries {
     this.createdEngine = null;
   }
 
-  /** Loads all of the libraries or, after an error, none. Returns the text of the error, or null. */
-  restore(sources: readonly string[], policy: RestorePolicy): string | null {
+  /**
+   * Loads all of the libraries or, after an error, none. Returns the text of the error, or null.
+   * @param mayCompile whether there is memory for the code of the next source
+   */
+  restore(
+    sources: readonly string[],
+    policy: RestorePolicy,
+    mayCompile: (source: string) => boolean = () => true,
+  ): string | null {
     const previous = { libraries: this.libraries, byName: this.byName, libraryBytes: this.libraryBytes };
     if (policy === 'flush') this.libraryBytes = 0;
     this.libraries = policy === 'flush' ? new BytesMap() : new BytesMap(previous.libraries);
     this.byName = policy === 'flush' ? new BytesMap() : new BytesMap(previous.byName);
     for (const source of sources) {
-      const outcome = this.add(source, policy === 'replace', false);
+      const outcome = mayCompile(source)
+        ? this.add(source, policy === 'replace', false)
+        : refused(DOES_NOT_FIT);
       if (outcome.kind === 'loaded') continue;
       this.libraries = previous.libraries;
       this.byName = previous.byName;

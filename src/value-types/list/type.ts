@@ -42,11 +42,11 @@ export const LIST: ValueType<List> = {
   loaders: {
     [ValueTypeCode.List]: loader((list, input) => push(list, input.range(loaded))),
     [ValueTypeCode.ListQuicklist]: loader((list, input) =>
-      pushAll(list, readZiplist(input.blob(), 'Quicklist ziplist')),
+      pushAll(list, readZiplist(input.blob(), 'Quicklist ziplist', input.mayExpand)),
     ),
     [ValueTypeCode.ListQuicklist2]: loader(readNode),
     [ValueTypeCode.ListZiplist]: loader(
-      (list, input) => pushAll(list, readZiplist(input.blob(), 'List ziplist')),
+      (list, input) => pushAll(list, readZiplist(input.blob(), 'List ziplist', input.mayExpand)),
       () => 1,
     ),
   },
@@ -134,7 +134,7 @@ function loader(
 function readNode(list: List, input: RdbInput): void {
   const container = input.lengthOf() as ListContainer;
   if (container === ListContainer.Packed)
-    return pushAll(list, readListpack(input.blob(), 'Quicklist listpack'));
+    return pushAll(list, readListpack(input.blob(), 'Quicklist listpack', input.mayExpand));
   if (container !== ListContainer.Plain || input.range(loaded).length === 0) corrupt(BROKEN_QUICKLIST);
   push(list, loaded);
 }

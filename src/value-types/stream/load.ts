@@ -59,18 +59,18 @@ function* each(piece: Piece): Pieces<number> {
 
 function* streamPieces(stream: Stream, type: ValueTypeCode): Pieces {
   stream.create();
-  yield* each((input) => addNode(stream, input.string(), input.blob()));
+  yield* each((input) => addNode(stream, input.string(), input.blob(), input.mayExpand));
   yield (input) => readCounters(stream, input, type);
   for (let left = yield* readCount(); left > 0; left--) yield* groupPieces(stream, type);
   if (type >= ValueTypeCode.StreamWithProducers) yield* producerPieces(stream);
   stream.updateVariant();
 }
 
-function addNode(stream: Stream, key: string, blob: Buffer): void {
+function addNode(stream: Stream, key: string, blob: Buffer, mayExpand: RdbInput['mayExpand']): void {
   if (key.length !== ID_BYTES) corrupt('Stream node key entry is not the size of a stream ID');
   const baseId = idOf(key);
   if (stream.size > 0 && baseId.compare(stream.lastId) <= 0) corrupt(NOT_IN_ORDER);
-  const elements = readListpack(blob, 'Stream listpack');
+  const elements = readListpack(blob, 'Stream listpack', mayExpand);
   let at = 0;
   const wide = (): number | bigint => {
     const integer = at < elements.length ? elements.at(at++) : '';

@@ -3,7 +3,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { blockCounts } from '../../../src/keyspace/store/blocks.js';
 import { Persistence } from '../../../src/persistence/persistence.js';
 import { withFooter } from '../../../src/persistence/rdb/dump-payload.js';
-import { ValueTypeCode } from '../../../src/rdb/format.js';
+import { writeFunction } from '../../../src/persistence/rdb/writer.js';
+import { ListContainer, ValueTypeCode } from '../../../src/rdb/format.js';
 import { RdbOutput } from '../../../src/rdb/output.js';
 import { Scripting } from '../../../src/scripting/scripting.js';
 import { errorReply } from '../../support/resp.js';
@@ -123,6 +124,46 @@ test('a short command whose result does not fit is refused, and changes nothing'
     ]);
   }
   expect(client.call('get', 'target')).toBe('kept');
+});
+
+test('a packed list of very many small elements is refused, although its bytes would fit', () => {
+  const count = 200_000;
+  const listpack = Buffer.alloc(6 + 2 * count + 1, 1);
+  listpack.writeUInt32LE(listpack.length);
+  listpack.writeUInt16LE(0xffff, 4);
+  listpack[listpack.length - 1] = 0xff;
+  const output = new RdbOutput(false);
+  output.byte(ValueTypeCode.ListQuicklist2);
+  output.lengthOf(1);
+  output.lengthOf(ListContainer.Packed);
+  output.string(listpack.latin1Slice());
+  const payload = withFooter(output.take(), 10).latin1Slice();
+  const restore = (): unknown => {
+    client.send('restore', 'list', 0, payload);
+    server.advance(100);
+    return client.replies()[0];
+  };
+  leave(1);
+  expect(restore()).toEqual(DOES_NOT_FIT);
+  leave(50);
+  expect([restore(), client.call('llen', 'list')]).toEqual(['OK', count]);
+});
+
+test('FUNCTION RESTORE is refused if its expanded libraries do not fit', () => {
+  const output = new RdbOutput(true);
+  for (let i = 0; i < 40; i++)
+    writeFunction(
+      output,
+      `#!lua name=l${i}\nredis.register_function('f${i}', function() end) --${'x'.repeat(60_000)}`,
+    );
+  const payload = withFooter(output.take(), 10).latin1Slice();
+  leave(1);
+  expect([client.call('function', 'restore', payload), client.call('function', 'list')]).toEqual([
+    DOES_NOT_FIT,
+    [],
+  ]);
+  leave(50);
+  expect(client.call('function', 'restore', payload)).toBe('OK');
 });
 
 test.each([
