@@ -1,6 +1,6 @@
 /**
- * `vedette server` and `vedette cli` run the two executables that begin as scripts for `sh`. Windows has no `sh`, and there
- * the commands that a package manager makes for these two do not start.
+ * `vedette server` and `vedette cli` run the executables of these names. `vedette-server` begins as a script for `sh`, so on
+ * Windows the command that a package manager makes for it does not start.
  */
 import type { Platform } from '../platform/platform.js';
 import { executablePath } from '../topologies/programs.js';
@@ -10,7 +10,7 @@ export const OTHER_EXECUTABLES = `
 Other executables, each with its own --help:
   vedette-server     a server: a master, a replica or a cluster node (on Windows: vedette server)
   vedette-sentinel   a sentinel
-  vedette-cli        a client like redis-cli; --cluster manages clusters (on Windows: vedette cli)
+  vedette-cli        a client like redis-cli; --cluster manages clusters
   vedette-check-rdb  finds damage in a snapshot
   vedette-check-aof  finds damage in an append-only log; --fix truncates it`;
 

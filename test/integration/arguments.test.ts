@@ -33,14 +33,14 @@ test.runIf(process.platform === 'linux')(
     onTestFinished(() => void process.kill(Number(readFileSync(join(project.directory, 'pid'), 'utf8'))));
     const cli = 'vedette-cli -s s --no-auth-warning';
     const said = await shell(String.raw`
-    ${cli} -a ${bytes} MSET empty '' ${bytes} "$(printf 'é\357\277\275\303')" option --env-file=none
+    ${cli} -a ${bytes} -- MSET empty '' ${bytes} "$(printf 'é\357\277\275\303')" option --env-file=none
     ${cli} -u redis://%ff%e9@ --no-raw --quoted-input MGET '"\xff\xe9"' option`);
     expect(said).toBe('OK\n1) "\\xc3\\xa9\\xef\\xbf\\xbd\\xc3"\n2) "--env-file=none"\n');
   },
 );
 
-/** The other executables take no text of a user's data, and need no flags of Node. */
-const SCRIPTS_FOR_SH = ['vedette-server', 'vedette-cli'];
+/** The other executables need no flags of Node. */
+const SCRIPTS_FOR_SH = ['vedette-server'];
 
 test.each(SCRIPTS_FOR_SH)('%s gets --env-file, and Node does not', async (name) => {
   const said = await shell(`${name} --help --env-file none 2>&1 || true`);
