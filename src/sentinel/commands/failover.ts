@@ -83,7 +83,8 @@ function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredRep
   const subject = readSubject(client, sentinel, args);
   if (subject === null) return;
   const { master, epoch, sender } = subject;
-  if (master === null) {
+  // A sentinel that has moved to the former address of a peer asks itself there. Its vote must not count twice.
+  if (master === null || sender === sentinel.myId) {
     writeAnswer(client, { down: false, leader: null, epoch: NO_EPOCH });
     return;
   }

@@ -144,6 +144,13 @@ describe('a vote', () => {
     expect(group.map('sentinel-1', 'MASTER', MASTER_NAME).flags).toBe('master');
   });
 
+  it('a sentinel that reaches itself at the address of a peer gets no second vote', () => {
+    const group = SentinelWorld.of(1, 1, { quorum: 1 });
+    const id = String(group.call('sentinel-1', 'SENTINEL', 'MYID'));
+    const question = ['IS-MASTER-DOWN-BY-ADDR', group.address('server-1'), 6379, 5, id];
+    expect(group.call('sentinel-1', 'SENTINEL', ...question)).toEqual([0, '*', 0]);
+  });
+
   it('there is no vote when it cannot be written', () => {
     const group = SentinelWorld.of(1, 1, { quorum: 1 });
     const heal = group.virtualWorld.host('sentinel-1').disk.faults.add({ operation: 'sync', code: 'ENOSPC' });
