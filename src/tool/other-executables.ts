@@ -8,7 +8,8 @@ import { onAskedToEnd, statusOfSignal } from './signals.js';
 
 export const OTHER_EXECUTABLES = `
 Other executables, each with its own --help:
-  vedette-server     a server: a master, a replica or a cluster node (on Windows: vedette server)
+  vedette-server     a server: a master, a replica or a cluster node
+                     (on Windows: vedette server)
   vedette-sentinel   a sentinel
   vedette-cli        a client like redis-cli; --cluster manages clusters
   vedette-check-rdb  finds damage in a snapshot
