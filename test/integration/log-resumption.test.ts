@@ -149,9 +149,9 @@ describe('the log of a replica', () => {
     expect(execFileSync('redis-check-aof', [manifest], { encoding: 'latin1' })).toContain(
       'All AOF files and manifest are valid',
     );
-    // The next server gets this directory.
-    cpSync(files, join(servers.directory, '2-stock', 'appendonlydir'), { recursive: true });
-    const stock = await servers.start('stock', LOGGED);
+    const directory = join(servers.directory, 'stock');
+    cpSync(files, join(directory, 'appendonlydir'), { recursive: true });
+    const stock = await servers.start('stock', LOGGED, { directory });
     expect(await digest(stock)).toBe(expected);
   });
 });

@@ -40,7 +40,7 @@ const LONGEST_FAILOVER_MS = 5000;
 /** The virtual time from the begin of the cut to the first election. */
 function failoverMs({ timeline }: RunOutcome): number {
   const timeOf = (start: string): number => timeline.find(({ text }) => text.startsWith(start))!.atMs;
-  return timeOf('is elected') - timeOf('partition');
+  return timeOf('wins epoch') - timeOf('partition');
 }
 
 describe('the scenario', () => {

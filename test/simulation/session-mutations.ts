@@ -23,6 +23,12 @@ const REPLIES_LOST = [
   at(700, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
 ];
 
+/** The same, and the last writes are only milliseconds old: no later mark covers them. */
+const REPLIES_JUST_LOST = [
+  at(700, 400, { kind: 'one-way', from: ['server-1'], to: [PROXY] }),
+  at(720, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
+];
+
 /** The proxy's connections are reset while their commands are on a slow way, and its new connections are faster. */
 const COMMANDS_OVERTAKEN = [
   at(500, 100, { kind: 'slow-link', left: [PROXY], right: [MASTER], minMs: 800, maxMs: 800 }),
@@ -90,8 +96,8 @@ export const sessionMutations: readonly Mutation[] = [
             return false;
           },
       ),
-    plan: (seed) => proxyPlan(seed, REPLIES_LOST),
-    seeds: 1,
+    plan: (seed) => proxyPlan(seed, REPLIES_JUST_LOST),
+    seeds: 6,
     rules: ['each-command-once'],
   },
 ];
