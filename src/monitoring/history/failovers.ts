@@ -41,7 +41,7 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
       drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
       current.set(step.master, draft);
     }
-    const isRecovery = step.event === 'cleared' || step.event === 'repaired';
+    const isRecovery = step.event === 'cleared';
     if (draft.switched !== null && isRecovery) continue;
     draft.steps.push(step);
     if (step.event === 'suspected' || step.event === 'fault') draft.suspecting.add(step.observer);

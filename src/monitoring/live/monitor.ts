@@ -90,7 +90,9 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
           'told' in STEPS[step.event] &&
           !this.tellsHistory(step.observer);
     if (!isKept) return;
-    this.chronicle.add({ ...step, timeMs: Math.round(step.timeMs) });
+    // Readers of /history.json know the end of a fault as `cleared`.
+    const event = step.event === 'repaired' ? 'cleared' : step.event;
+    this.chronicle.add({ ...step, event, timeMs: Math.round(step.timeMs) });
     this.showFailovers();
   }
 
