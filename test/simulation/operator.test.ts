@@ -37,10 +37,10 @@ const PROOFS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
 /** A master needs two seconds to notice that it is cut off, and the deciders wait half a second. The rest is for the election. */
 const LONGEST_FAILOVER_MS = 5000;
 
-/** The virtual time from the begin of the cut to the first election. */
+/** The virtual time from the begin of the cut to the first promotion. */
 function failoverMs({ timeline }: RunOutcome): number {
-  const timeOf = (start: string): number => timeline.find(({ text }) => text.startsWith(start))!.atMs;
-  return timeOf('wins epoch') - timeOf('partition');
+  const timeOf = (pattern: RegExp): number => timeline.find(({ text }) => pattern.test(text))!.atMs;
+  return timeOf(/ is a master$/) - timeOf(/^partition/);
 }
 
 describe('the scenario', () => {
