@@ -166,9 +166,22 @@ export class SentinelTopology extends Topology {
     const replicas = this.servers.filter((server) => server !== master);
     await master.start(leftMs());
     await Promise.all(replicas.map((replica) => replica.start(leftMs())));
-    await waitUntil(this.platform, leftMs(), () => replicationProblem(master, replicas));
+    await waitUntil(this.platform, leftMs(), () => this.syncProblem());
     await Promise.all(this.sentinels.map((sentinel) => sentinel.start(leftMs())));
     await this.waitReady(leftMs());
+  }
+
+  /** In a durable group that was stopped, the longest history leads. That need not be the first master's. */
+  private async syncProblem(): Promise<string | null> {
+    const problems = await Promise.all(
+      this.servers.map((master) =>
+        replicationProblem(
+          master,
+          this.servers.filter((server) => server !== master),
+        ),
+      ),
+    );
+    return problems.includes(null) ? null : problems[this.servers.indexOf(this.firstMaster)];
   }
 
   /** Resolves when every sentinel sees all servers up and in their roles, and all other sentinels. */
