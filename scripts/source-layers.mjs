@@ -24,6 +24,7 @@ export const LAYERS = [
   ['sentinel', 'cluster'],
   ['launch'],
   ['cli', 'check', 'monitoring'],
+  ['backup'],
   ['topologies', 'page', 'serve'],
   ['tool', 'simulator'],
   ['embedding'],

@@ -19,3 +19,20 @@ export class NodeHashing implements Hashing {
     return hash.digest();
   }
 }
+
+/** The SHA-256 of bytes that arrive in pieces. */
+export class Sha256 {
+  private readonly hash = createHash('sha256');
+
+  add(bytes: Buffer): this {
+    for (let at = 0; at < bytes.length; at += MOST_BYTES_PER_CALL) {
+      this.hash.update(bytes.subarray(at, at + MOST_BYTES_PER_CALL));
+    }
+    return this;
+  }
+
+  /** Ends the digest. */
+  hex(): string {
+    return this.hash.digest('hex');
+  }
+}

@@ -1,0 +1,43 @@
+/** The names of the objects in a place. An id begins with its time, so names sort by time. Pure. */
+
+export const ARCHIVE_NAME = 'archive.json';
+export const SNAPSHOTS = 'snapshots/';
+export const SEGMENTS = 'stream/';
+export const INDEXES = 'index/';
+
+const ID = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)/;
+const named = (before: string, after: string): RegExp => new RegExp(`^${before}${ID.source}${after}$`);
+
+export const MANIFEST_NAME = named(SNAPSHOTS, '/manifest\\.json');
+export const SEGMENT_NAME = named(SEGMENTS, '\\.segment');
+export const INDEX_NAME = named(INDEXES, '\\.json');
+
+/** `20261226T155344.123Z-9f3a61c2`. @param writer hexadecimal, and different for each process */
+export function idOf(atMs: number, writer: string): string {
+  return `${new Date(atMs).toISOString().replace(/[-:]/g, '')}-${writer}`;
+}
+
+/** The id in a name, with its parts; null for a name without one. */
+export function idIn(name: string): { id: string; atMs: number; writer: string } | null {
+  const match = ID.exec(name);
+  if (match === null) return null;
+  const [id, year, month, day, hour, minute, second, writer] = match;
+  return { id, atMs: Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`), writer };
+}
+
+export function snapshotName(id: string, fileName: string): string {
+  return `${SNAPSHOTS}${id}/${fileName}`;
+}
+
+export function manifestName(id: string): string {
+  return snapshotName(id, 'manifest.json');
+}
+
+export function segmentName(id: string): string {
+  return `${SEGMENTS}${id}.segment`;
+}
+
+/** An index has the id of its last segment. */
+export function indexName(lastSegmentName: string): string {
+  return `${INDEXES}${lastSegmentName.slice(SEGMENTS.length, -'.segment'.length)}.json`;
+}

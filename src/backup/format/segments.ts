@@ -1,0 +1,50 @@
+/** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them. */
+import { readWhole, type Place } from '../places/place.js';
+import { damaged, decodeDocument, encodeDocument, sha256Of } from './documents.js';
+import { isSegmentHeader, type Piece, type SegmentHeader } from './types.js';
+
+const LF = 10;
+const FIRST_READ_BYTES = 64 * 1024;
+const MOST_HEADER_BYTES = 256 * 1024 * 1024;
+
+export interface Segment extends SegmentHeader {
+  readonly name: string;
+  readonly pieces: readonly StoredPiece[];
+}
+
+export interface StoredPiece extends Piece {
+  /** The name of the segment, and the place of the first byte in it. */
+  readonly segment: string;
+  readonly start: number;
+}
+
+export function encodeSegment(archive: string, header: SegmentHeader, pieces: readonly Buffer[]): Buffer {
+  return Buffer.concat([encodeDocument('segment', archive, header), ...pieces]);
+}
+
+/** Reads the header. @throws BackupError */
+export async function readSegment(place: Place, archive: string, name: string): Promise<Segment> {
+  for (let length = FIRST_READ_BYTES; length <= MOST_HEADER_BYTES; length *= 8) {
+    const bytes = await readWhole(place, name, { start: 0, length });
+    let end = bytes.indexOf(LF) + 1;
+    if (end === 0 && bytes.length < length) break;
+    if (end === 0) continue;
+    const header = decodeDocument('segment', isSegmentHeader, archive, name, bytes.subarray(0, end));
+    const pieces = header.pieces.map((piece) => {
+      const start = end;
+      end += piece.to - piece.from;
+      return { ...piece, segment: name, start };
+    });
+    return { ...header, name, pieces };
+  }
+  throw damaged(name, 'its header has no end');
+}
+
+/** Reads and checks the bytes of a piece. @throws BackupError */
+export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
+  const length = piece.to - piece.from;
+  const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
+  if (bytes.length < length) throw damaged(piece.segment, 'it is cut off');
+  if (sha256Of(bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
+  return bytes;
+}

@@ -1,0 +1,63 @@
+/** Writes and reads the RDB files of an archive and their manifests. */
+import { Sha256 } from '../../platform/node/hashing.js';
+import { BackupError } from '../errors.js';
+import { readWhole, type Place } from '../places/place.js';
+import { damaged, decodeDocument, encodeDocument } from './documents.js';
+import { manifestName, snapshotName } from './names.js';
+import { isManifest, type Manifest, type SnapshotFile } from './types.js';
+
+/** A file with the facts of its manifest. */
+export interface StoredSnapshot extends SnapshotFile {
+  readonly id: string;
+  readonly atMs: number;
+}
+
+export function snapshotsOf({ id, atMs, files }: Manifest): StoredSnapshot[] {
+  return files.map((file) => ({ ...file, id, atMs }));
+}
+
+export async function writeSnapshot(
+  place: Place,
+  id: string,
+  name: string,
+  bytes: AsyncIterable<Buffer>,
+): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256'>> {
+  const digest = new Sha256();
+  let sizeBytes = 0;
+  async function* counted(): AsyncIterable<Buffer> {
+    for await (const chunk of bytes) {
+      digest.add(chunk);
+      sizeBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  await place.upload(snapshotName(id, name), counted());
+  return { name, sizeBytes, sha256: digest.hex() };
+}
+
+/** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */
+export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+  const name = snapshotName(file.id, file.name);
+  const digest = new Sha256();
+  let sizeBytes = 0;
+  for await (const chunk of place.read(name)) {
+    digest.add(chunk);
+    sizeBytes += chunk.length;
+    yield chunk;
+  }
+  if (sizeBytes !== file.sizeBytes)
+    throw damaged(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
+  if (digest.hex() !== file.sha256) throw damaged(name, 'its checksum is wrong');
+}
+
+export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
+  // The id is this process's own, so an existing object is from an attempt whose reply was lost.
+  await place.create(manifestName(manifest.id), encodeDocument('manifest', archive, manifest));
+}
+
+export async function readManifest(place: Place, archive: string, name: string): Promise<Manifest> {
+  const manifest = decodeDocument('manifest', isManifest, archive, name, await readWhole(place, name));
+  if (manifestName(manifest.id) !== name)
+    throw new BackupError('FOREIGN', `${name} belongs to the backup ${manifest.id}.`);
+  return manifest;
+}

@@ -1,0 +1,195 @@
+/**
+ * The documents of an archive, in version 1. Later releases must read them, so a field never changes its meaning.
+ *
+ * Times are Unix milliseconds on the clock of the process that took the backup. Offsets are those of replication: a dataset
+ * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
+ */
+import { count, flag, listOf, matching, oneOf, orNull, pair, record, text } from './shapes.js';
+
+export const FORMAT_VERSION = 1;
+
+/** Ranges of slots, with both ends included. */
+export type SlotRanges = readonly (readonly [first: number, last: number])[];
+
+export interface Position {
+  readonly replid: string;
+  readonly offset: number;
+}
+
+/** The first object of a place. All other documents carry its id. */
+export interface Archive {
+  readonly archive: string;
+  readonly createdAtMs: number;
+  readonly source: SourceDescription;
+}
+
+export interface SourceDescription {
+  readonly kind: 'server' | 'sentinel' | 'cluster';
+  /** The name of the master at the sentinels. */
+  readonly name: string | null;
+}
+
+/** A plain RDB file. */
+export interface SnapshotFile {
+  /** The name in the folder of the manifest. */
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly sha256: string;
+  /** The stream continues the file from here; null if no stream can. */
+  readonly position: Position | null;
+  /** The slots of which the file has all keys, and no others; null if the file is as its server sent it. */
+  readonly slots: SlotRanges | null;
+}
+
+/** Written after its files, so files without a manifest are no backup. */
+export interface Manifest {
+  readonly id: string;
+  /** The moment of the data; with several files that of the last one. */
+  readonly atMs: number;
+  /** The files together have each key exactly once. False for the snapshot of one shard, which only a stream continues. */
+  readonly isWhole: boolean;
+  readonly files: readonly SnapshotFile[];
+}
+
+/** A history that shares the bytes up to `offset` with its parent. */
+export interface Fork extends Position {
+  readonly parent: string;
+  /** The address of the master of the new history. */
+  readonly master: string;
+  /** When the fork was first seen. */
+  readonly atMs: number;
+}
+
+/** The bytes of a history after offset `from`, up to `to`. */
+export interface StreamRange {
+  readonly replid: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Bytes of the stream in a segment. They begin and end between transactions. */
+export interface Piece extends StreamRange {
+  readonly sha256: string;
+  /** The offsets that had arrived at some times, in ascending order. */
+  readonly arrivals: readonly (readonly [atMs: number, offset: number])[];
+}
+
+export interface MasterPosition extends Position {
+  /** The address of the master. */
+  readonly master: string;
+}
+
+export interface ShardState extends MasterPosition {
+  /** The slots whose keys count at `offset`; null outside of a cluster. */
+  readonly slots: SlotRanges | null;
+  /**
+   * Slots that are moving to this shard. Their keys count at an offset that was read after the `offset` of all shards, so a
+   * key that has left its source has arrived. If the source still has a key, its copy counts.
+   */
+  readonly arriving: { readonly offset: number; readonly slots: SlotRanges } | null;
+}
+
+/** The state of all masters at a time, as they reported it. */
+export interface Checkpoint {
+  readonly atMs: number;
+  /** Checkpoints of one period follow each other closely, have the same histories, and no byte is missing between them. */
+  readonly period: string;
+  readonly shards: readonly ShardState[];
+}
+
+/** A command that emptied databases. Its offset is the one before its transaction. */
+export interface Mark extends Position {
+  /** When the command arrived. A restore to the millisecond before has all earlier writes, and not this one. */
+  readonly atMs: number;
+  readonly command: 'FLUSHALL' | 'FLUSHDB';
+  /** Null for FLUSHALL, and if the stream has not named its database yet. */
+  readonly database: number | null;
+}
+
+/** A few seconds of all shards. The bytes of the pieces follow the header in the same order. */
+export interface SegmentHeader {
+  readonly pieces: readonly Piece[];
+  /** Begins with the last checkpoint of the writer's previous segment, if the period goes on. */
+  readonly checkpoints: readonly Checkpoint[];
+  readonly forks: readonly Fork[];
+  readonly marks: readonly Mark[];
+}
+
+/** A part of a period. */
+export interface Span {
+  readonly period: string;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The positions that a restore to `toMs` needs. */
+  readonly ends: readonly MasterPosition[];
+}
+
+/** The contents of the segments whose names are greater than `after`, up to `through`. An index stores one. */
+export interface Summary {
+  readonly after: string;
+  readonly through: string;
+  readonly ranges: readonly StreamRange[];
+  readonly spans: readonly Span[];
+  readonly forks: readonly Fork[];
+  readonly marks: readonly Mark[];
+}
+
+const sha256 = matching(/^[0-9a-f]{64}$/);
+const slots = listOf(pair);
+const position = { replid: text, offset: count };
+const masterPosition = { ...position, master: text };
+const range = { replid: text, from: count, to: count };
+const forks = listOf(record<Fork>({ ...masterPosition, parent: text, atMs: count }));
+const marks = listOf(
+  record<Mark>({ ...position, atMs: count, command: oneOf('FLUSHALL', 'FLUSHDB'), database: orNull(count) }),
+);
+
+export const isArchive = record<Archive>({
+  archive: text,
+  createdAtMs: count,
+  source: record<SourceDescription>({ kind: oneOf('server', 'sentinel', 'cluster'), name: orNull(text) }),
+});
+
+export const isManifest = record<Manifest>({
+  id: text,
+  atMs: count,
+  isWhole: flag,
+  files: listOf(
+    record<SnapshotFile>({
+      name: matching(/^\w[\w.-]*$/),
+      sizeBytes: count,
+      sha256,
+      position: orNull(record<Position>(position)),
+      slots: orNull(slots),
+    }),
+  ),
+});
+
+const shardState = record<ShardState>({
+  ...masterPosition,
+  slots: orNull(slots),
+  arriving: orNull(record({ offset: count, slots })),
+});
+
+export const isSegmentHeader = record<SegmentHeader>({
+  pieces: listOf(record<Piece>({ ...range, sha256, arrivals: listOf(pair) })),
+  checkpoints: listOf(record<Checkpoint>({ atMs: count, period: text, shards: listOf(shardState) })),
+  forks,
+  marks,
+});
+
+export const isSummary = record<Summary>({
+  after: text,
+  through: text,
+  ranges: listOf(record<StreamRange>(range)),
+  spans: listOf(
+    record<Span>({
+      period: text,
+      fromMs: count,
+      toMs: count,
+      ends: listOf(record<MasterPosition>(masterPosition)),
+    }),
+  ),
+  forks,
+  marks,
+});

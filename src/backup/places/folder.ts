@@ -1,0 +1,170 @@
+/** A folder as a place. An object is written in `unfinished/`, synced, and then gets its name. */
+import { dirname, join } from 'node:path';
+import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from '../../platform/node/files.js';
+import type { Randomness } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { BackupError } from '../errors.js';
+import type { ByteRange, Place } from './place.js';
+
+const UNFINISHED = 'unfinished';
+const READ_BYTES = 1024 * 1024;
+/** A backup has all data of the servers, so other users may not read it. */
+const FILE_MODE = 0o600;
+
+export class FolderPlace implements Place {
+  constructor(
+    readonly description: string,
+    private readonly random: Randomness,
+  ) {}
+
+  async list(folder: string, after = ''): Promise<string[]> {
+    try {
+      return (await this.namesIn(folder)).filter((name) => name > after).sort();
+    } catch (error) {
+      throw this.failure(folder, error);
+    }
+  }
+
+  async *read(name: string, range?: ByteRange): AsyncIterable<Buffer> {
+    try {
+      const file = await open(this.pathOf(name), 'r');
+      try {
+        let at = range?.start ?? 0;
+        const end = Math.min((await file.stat()).size, at + (range?.length ?? Infinity));
+        while (at < end) {
+          const buffer = Buffer.allocUnsafe(Math.min(READ_BYTES, end - at));
+          const { bytesRead } = await file.read(buffer, 0, buffer.length, at);
+          if (bytesRead === 0) return;
+          at += bytesRead;
+          yield buffer.subarray(0, bytesRead);
+        }
+      } finally {
+        await file.close();
+      }
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') throw new BackupError('MISSING', `${this.pathOf(name)} is missing.`);
+      throw this.failure(name, error);
+    }
+  }
+
+  create(name: string, bytes: Buffer): Promise<boolean> {
+    return this.store(name, [bytes]);
+  }
+
+  async upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void> {
+    if (!(await this.store(name, bytes))) throw new BackupError('PLACE', `${this.pathOf(name)} exists.`);
+  }
+
+  async remove(name: string): Promise<void> {
+    try {
+      await unlink(this.pathOf(name)).catch(unless('ENOENT'));
+      // The folder of a snapshot goes with its last file.
+      if (name.split('/').length > 2)
+        await rmdir(dirname(this.pathOf(name))).catch(unless('ENOENT', 'ENOTEMPTY', 'EEXIST'));
+    } catch (error) {
+      throw this.failure(name, error);
+    }
+  }
+
+  async removeAbandoned(beforeMs: number): Promise<void> {
+    for (const name of await this.list(`${UNFINISHED}/`)) {
+      try {
+        const status = await stat(this.pathOf(name)).catch(unless('ENOENT'));
+        if (status !== null && status.mtimeMs < beforeMs) await this.remove(name);
+      } catch (error) {
+        throw this.failure(name, error);
+      }
+    }
+  }
+
+  private async namesIn(folder: string): Promise<string[]> {
+    const entries = await readdir(this.pathOf(folder), { withFileTypes: true }).catch(unless('ENOENT'));
+    const names: string[][] = [];
+    for (const entry of entries ?? []) {
+      const name = folder + entry.name;
+      names.push(entry.isDirectory() ? await this.namesIn(`${name}/`) : [name]);
+    }
+    return names.flat();
+  }
+
+  private async store(name: string, bytes: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<boolean> {
+    const [temporary, path] = [this.pathOf(`${UNFINISHED}/${this.random.hex(16)}`), this.pathOf(name)];
+    try {
+      await makeFolder(dirname(temporary));
+      try {
+        await writeDurably(temporary, bytes);
+        await makeFolder(dirname(path));
+        if (!(await publish(temporary, path))) return false;
+      } finally {
+        await unlink(temporary).catch(unless('ENOENT'));
+      }
+      await syncFolder(dirname(path));
+      return true;
+    } catch (error) {
+      throw this.failure(name, error);
+    }
+  }
+
+  private pathOf(name: string): string {
+    return join(this.description, name);
+  }
+
+  /** Errors that are not the system's come from the source of an upload, and stay as they are. */
+  private failure(name: string, error: unknown): unknown {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) return error;
+    return new BackupError('PLACE', `${this.pathOf(name)}: ${systemErrorText(error)}`);
+  }
+}
+
+async function writeDurably(path: string, bytes: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<void> {
+  const file = await open(path, 'wx', FILE_MODE);
+  try {
+    for await (const chunk of bytes) await file.writeFile(chunk);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns false if the name exists. A link cannot replace a file, but some file systems have no links. */
+async function publish(temporary: string, path: string): Promise<boolean> {
+  try {
+    await link(temporary, path);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes(codeOf(error))) throw error;
+  }
+  if ((await stat(path).catch(unless('ENOENT'))) !== null) return false;
+  await rename(temporary, path);
+  return true;
+}
+
+async function makeFolder(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true });
+  if (first === undefined) return;
+  await syncFolder(dirname(first));
+  await syncFolder(dirname(path));
+}
+
+/** Windows and some network file systems cannot sync a folder. */
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r').catch(unless('EISDIR', 'EPERM', 'EACCES'));
+  try {
+    await folder?.sync().catch(unless('EINVAL', 'EPERM', 'ENOTSUP'));
+  } finally {
+    await folder?.close();
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? '';
+}
+
+/** A handler of rejections that turns the expected errors into null. */
+function unless(...codes: readonly string[]): (error: unknown) => null {
+  return (error) => {
+    if (codes.includes(codeOf(error))) return null;
+    throw error;
+  };
+}
