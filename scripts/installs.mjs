@@ -106,7 +106,7 @@ function install(directory, manager, source, place) {
   };
   shell(`${command} ${source === 'git' ? forGit : ''} '${address}'`, directory, variables);
   const start = place === 'project' ? `${run} ` : `${bin}/`;
-  for (const program of ['vedette', 'vedette-server', 'vedette-sentinel', 'vedette-cli', 'vedette server'])
+  for (const program of ['vedette', 'vedette-server', 'vedette-sentinel', 'vedette-cli'])
     shell(`${start}${program} --version | grep -E '[0-9]+\\.[0-9]+\\.[0-9]+'`, directory, variables);
 }
 

@@ -17,13 +17,20 @@ import { LabError } from '../topologies/errors.js';
 import { addLoginOptions } from './login-flags.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
-import { OTHER_EXECUTABLES, runOtherExecutable } from './other-executables.js';
 import { addProxyCommand } from './proxy-command.js';
 import { Screen } from './screen.js';
 import { addGroupCommands } from './serve/group-commands.js';
 import { addServeCommand } from './serve/serve-command.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { addUpCommands } from './up/up-command.js';
+
+const OTHER_EXECUTABLES = `
+Other executables, each with its own --help:
+  vedette-server     a server: a master, a replica or a cluster node
+  vedette-sentinel   a sentinel
+  vedette-cli        a client like redis-cli; --cluster manages clusters
+  vedette-check-rdb  finds damage in a snapshot
+  vedette-check-aof  finds damage in an append-only log; --fix truncates it`;
 
 interface DiscoverFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
@@ -42,8 +49,6 @@ export async function runVedette(
   terminal: Terminal,
   args: readonly string[],
 ): Promise<number> {
-  const other = runOtherExecutable(platform, args);
-  if (other !== null) return await other;
   let status = 0;
   const screenFor = (flags: { readonly json?: true }): Screen =>
     new Screen(terminal, platform, flags.json ?? false);

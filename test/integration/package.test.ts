@@ -92,8 +92,12 @@ describe('the executables', () => {
     mkdirSync(tools);
     for (const name of ['env', 'sh']) symlinkSync(pathOf('busybox')!, join(tools, name));
     symlinkSync(process.execPath, join(tools, 'node'));
-    for (const name of [...PROGRAMS, 'vedette-check-rdb', 'vedette-check-aof']) {
-      const path = realpathSync(installed.bin(name));
+    const names = [...PROGRAMS, 'vedette-check-rdb', 'vedette-check-aof'];
+    const pathsOf = (name: string) => [
+      realpathSync(installed.bin(name)),
+      join(installed.directory, 'bin', name),
+    ];
+    for (const path of names.flatMap(pathsOf)) {
       const [firstLine] = readFileSync(path, 'latin1').split('\n');
       // The kernel passes everything behind the interpreter as one argument.
       const argument = /^#!\/usr\/bin\/env (.+)$/.exec(firstLine!)![1]!;
@@ -102,7 +106,7 @@ describe('the executables', () => {
         // The checkers have no --version and print their usage.
         (error: { stdout: string }) => error,
       );
-      expect(stdout, name).toMatch(/\d+\.\d+\.\d+|Usage/);
+      expect(stdout, path).toMatch(/\d+\.\d+\.\d+|Usage/);
     }
   });
 });

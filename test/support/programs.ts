@@ -3,7 +3,7 @@
  * to get the program.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { TestRunner } from 'vitest';
 import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
@@ -48,6 +48,11 @@ const PROGRAMS = {
     isInstalled: () => isOnPath('prometheus') && isOnPath('promtool'),
   },
   busybox: { name: 'BusyBox', howToGet: 'apt-get install busybox', isInstalled: () => isOnPath('busybox') },
+  'cmd-shim': {
+    name: "npm's cmd-shim",
+    howToGet: 'install npm as Node ships it',
+    isInstalled: () => npmModulePath('cmd-shim') !== undefined,
+  },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   script: {
     name: "util-linux's script",
@@ -98,6 +103,13 @@ export function needsEngines(...engines: readonly unknown[]): void {
 export function pathOf(executable: string): string | undefined {
   const directories = (process.env.PATH ?? '').split(delimiter);
   return directories.map((directory) => join(directory, executable)).find((path) => existsSync(path));
+}
+
+/** The folder of a module that the npm on the PATH brings with it. */
+export function npmModulePath(name: string): string | undefined {
+  const npm = pathOf('npm');
+  const path = npm === undefined ? undefined : join(realpathSync(npm), '..', '..', 'node_modules', name);
+  return path !== undefined && existsSync(path) ? path : undefined;
 }
 
 function currentOracle(oracle: CurrentOracle): MissingProgram & { isInstalled(): boolean } {
