@@ -1,6 +1,6 @@
 /**
- * The logins of all commands: one for servers and one for sentinels. A password comes from a file, else from the command
- * line, else from the environment. Sentinels get the servers' login unless they have their own.
+ * The logins of all commands: one for servers and one for sentinels. A password comes from the command line, else from the
+ * environment, and in both a file comes first. Sentinels get the servers' login unless they have their own.
  */
 import type { Password } from '../client/credentials.js';
 import { watchFiles, type ChangeLog } from '../client/watched-files.js';
@@ -26,7 +26,7 @@ export const LOGIN_FLAGS: readonly (readonly [
 ])[] = [
   ['--user', 'user', '<name>', 'user at the servers'],
   ['--password', 'password', '<password>', 'its password; better in VEDETTE_PASSWORD or REDISCLI_AUTH'],
-  ['--password-file', 'passwordFile', '<file>', 'a file with that password'],
+  ['--password-file', 'passwordFile', '<file>', 'a file with that password, or VEDETTE_PASSWORD_FILE'],
   ['--sentinel-user', 'sentinelUser', '<name>', 'user at the sentinels, if it is another one'],
   [
     '--sentinel-password',
@@ -34,7 +34,12 @@ export const LOGIN_FLAGS: readonly (readonly [
     '<password>',
     'its password; better in VEDETTE_SENTINEL_PASSWORD',
   ],
-  ['--sentinel-password-file', 'sentinelPasswordFile', '<file>', 'a file with that password'],
+  [
+    '--sentinel-password-file',
+    'sentinelPasswordFile',
+    '<file>',
+    'a file with that password, or VEDETTE_SENTINEL_PASSWORD_FILE',
+  ],
 ];
 
 /** Text. Without a password no AUTH is sent. */
@@ -58,19 +63,34 @@ const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
 
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
+export interface LoginRules {
+  /** The variable that counts if both variables for the servers are set. */
+  readonly preferred?: (typeof SERVER_VARIABLES)[number];
+  /** The file of a flag is one password, even with several lines, as in the proxy of 0.1.0. */
+  readonly takesWholeFiles?: boolean;
+}
+
 export class LoginSource {
-  /** @param preferred the variable that counts if both variables for the servers are set */
+  private readonly serverFile: string | undefined;
+  private readonly sentinelFile: string | undefined;
+
   constructor(
     private readonly machine: Machine,
     private readonly flags: Readonly<LoginFlags>,
-    private readonly preferred: (typeof SERVER_VARIABLES)[number] = 'REDISCLI_AUTH',
-  ) {}
+    private readonly rules: LoginRules = {},
+  ) {
+    this.serverFile = secretFile(machine, flags.passwordFile, flags.password, 'VEDETTE_PASSWORD_FILE');
+    this.sentinelFile = secretFile(
+      machine,
+      flags.sentinelPasswordFile,
+      flags.sentinelPassword,
+      'VEDETTE_SENTINEL_PASSWORD_FILE',
+    );
+  }
 
   /** For a command that runs for long: the passwords follow their files. @throws PasswordFileError */
   watch(log: ChangeLog): Logins<Password> {
-    const paths = [this.flags.passwordFile, this.flags.sentinelPasswordFile].filter(
-      (file) => file !== undefined,
-    );
+    const paths = [this.serverFile, this.sentinelFile].filter((file) => file !== undefined);
     if (paths.length === 0) return this.read();
     const files = { paths, name: 'password', read: () => this.read(), unusable: PasswordFileError };
     const present = watchFiles(this.machine.disk, log, files);
@@ -84,9 +104,20 @@ export class LoginSource {
   /** @throws PasswordFileError */
   read(): Logins {
     const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = this.flags;
-    const { machine } = this;
-    const serverSecret = readSecret(machine, passwordFile, password, [this.preferred, ...SERVER_VARIABLES]);
-    const sentinelSecret = readSecret(machine, sentinelPasswordFile, sentinelPassword, [
+    const { preferred = 'REDISCLI_AUTH', takesWholeFiles = false } = this.rules;
+    const secretOf = (
+      file: string | undefined,
+      fileOfFlag: string | undefined,
+      given: string | undefined,
+      variables: readonly string[],
+    ): string | undefined => {
+      const secret = readSecret(this.machine, file, given, variables);
+      if (file === undefined || (takesWholeFiles && file === fileOfFlag)) return secret;
+      // The file of `vedette serve` has further passwords in further lines.
+      return passwordLines(secret ?? '')[0] ?? '';
+    };
+    const serverSecret = secretOf(this.serverFile, passwordFile, password, [preferred, ...SERVER_VARIABLES]);
+    const sentinelSecret = secretOf(this.sentinelFile, sentinelPasswordFile, sentinelPassword, [
       'VEDETTE_SENTINEL_PASSWORD',
     ]);
     const server = loginOf(user, serverSecret);
@@ -104,6 +135,20 @@ export function loginOptions({ server, sentinel }: Logins<Password>) {
     sentinelPassword: sentinel.password,
     optionalLogin: true,
   };
+}
+
+/** The file of the flag, else that of the variable. A password on the command line comes before the variable. */
+export function secretFile(
+  { processes }: Machine,
+  file: string | undefined,
+  given: string | undefined,
+  variable: string,
+): string | undefined {
+  return file ?? (given === undefined ? processes.environment[variable] || undefined : undefined);
+}
+
+export function passwordLines(text: string): string[] {
+  return text.split(/\r?\n/).filter((line) => line !== '');
 }
 
 /**

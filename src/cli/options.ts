@@ -132,7 +132,8 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
     if (Object.hasOwn(FLAGS, name)) FLAGS[name]!(options);
     else if (Object.hasOwn(SETTINGS, name) && !isLast) SETTINGS[name]!(options, args[++i]!);
     else if (Object.hasOwn(MISSING, name)) throw new CliError(`${name}: ${MISSING[name]}, use redis-cli`);
-    else throw new CliError(`Unrecognized option or bad number of args for: '${name}'`);
+    else if (!parseJoinedOption(options, name))
+      throw new CliError(`Unrecognized option or bad number of args for: '${name}'`);
   }
   if (options.lastArgumentFromInput && options.inputTag !== null) {
     throw new CliError('Options -x and -X are mutually exclusive.');
@@ -146,6 +147,15 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
     (options.loginFlags.password ?? options.loginFlags.sentinelPassword) !== undefined;
   options.command = args.slice(i).map(bytesFromText);
   return { kind: 'run', options };
+}
+
+/** Parses `--name=value`, which the commands of `vedette` take too. Returns false for any other word. */
+function parseJoinedOption(options: CliOptions, word: string): boolean {
+  const [, name, value] = /^(--[^=]+)=(.*)$/s.exec(word) ?? [];
+  if (name === undefined || value === undefined) return false;
+  if (!Object.hasOwn(SETTINGS, name)) return options.tls.parseOption([name, value], 0) === 2;
+  SETTINGS[name]!(options, value);
+  return true;
 }
 
 function defaultOptions(): CliOptions {

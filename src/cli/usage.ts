@@ -12,6 +12,7 @@ Connection:
   -t <seconds>         limit for connecting and for waiting for a reply, such as 2 or 0.5 (0: none)
   -n <database>        database number
   -a, --pass, --password <secret>  password; better in VEDETTE_PASSWORD or REDISCLI_AUTH, or in --password-file <file>
+                       or the file of VEDETTE_PASSWORD_FILE
   --user <name>        user of that password
   --sentinel-user <name>, --sentinel-password <secret>, --sentinel-password-file <file>  a second login, tried if the
                        first is absent or refused; the password is better in VEDETTE_SENTINEL_PASSWORD

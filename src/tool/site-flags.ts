@@ -1,6 +1,6 @@
 /** The options of the commands that listen for HTTP. */
-import { Option, type Command } from 'commander';
-import { PasswordFileError, readSecret } from '../cli/logins.js';
+import type { Command } from 'commander';
+import { PasswordFileError, readSecret, secretFile } from '../cli/logins.js';
 import { watchFiles } from '../client/watched-files.js';
 import { createLogger } from '../log/logger.js';
 import type { Route } from '../monitoring/web/site.js';
@@ -24,12 +24,8 @@ export interface SiteFlags extends ListenTlsFlags {
 export function addSiteOptions(command: Command): Command {
   return command
     .option('--http-bind <address>', 'listen for HTTP there and not on 127.0.0.1; needs a password')
-    .addOption(
-      new Option('--http-password <password>', 'the password that requests need').env(
-        'VEDETTE_HTTP_PASSWORD',
-      ),
-    )
-    .option('--http-password-file <file>', 'a file with that password')
+    .option('--http-password <password>', 'the password that requests need; better in VEDETTE_HTTP_PASSWORD')
+    .option('--http-password-file <file>', 'a file with that password, or VEDETTE_HTTP_PASSWORD_FILE')
     .option('--http-host <name...>', 'further host names that requests may have');
 }
 
@@ -41,10 +37,16 @@ export async function listenAs(
   route: Route,
 ): Promise<HttpListener & { url: string }> {
   const { openSite } = await import('../monitoring/web/site.js');
-  const { httpBind: host = '127.0.0.1', httpPassword, httpPasswordFile, httpHost: hostNames = [] } = flags;
+  const { httpBind: host = '127.0.0.1', httpPassword, httpHost: hostNames = [] } = flags;
+  const httpPasswordFile = secretFile(
+    platform,
+    flags.httpPasswordFile,
+    httpPassword,
+    'VEDETTE_HTTP_PASSWORD_FILE',
+  );
   const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
   const read = (): string[] => {
-    const password = readSecret(platform, httpPasswordFile, httpPassword) ?? '';
+    const password = readSecret(platform, httpPasswordFile, httpPassword, ['VEDETTE_HTTP_PASSWORD']) ?? '';
     if (password !== '') return [platform.hash.sha256Hex(bytesFromText(password))];
     if (isLoopbackHost(host)) return [];
     throw new PasswordFileError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);

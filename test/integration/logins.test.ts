@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { History } from '../../src/cli/history.js';
-import { LOGIN_FLAGS, LoginSource } from '../../src/cli/logins.js';
+import { LOGIN_FLAGS, LoginSource, type Login, type LoginFlags } from '../../src/cli/logins.js';
 import { runCli } from '../../src/cli/program.js';
 import { startSentinelTopology, type StartedSentinelTopology } from '../../src/index.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
@@ -48,9 +48,38 @@ describe('the source of a password', () => {
     expect(passwords).toEqual(['file', 'flag', 'redis']);
   });
 
+  test('the file of a variable comes after the flags and before the other variables', () => {
+    const machine = machineWith({
+      ...both,
+      VEDETTE_PASSWORD_FILE: fileWith('named', 'named'),
+      VEDETTE_SENTINEL_PASSWORD_FILE: fileWith('named-sentinel', 'sentinel'),
+    });
+    const read = (flags: LoginFlags) => Object.values(new LoginSource(machine, flags).read()) as Login[];
+    expect(read({}).map(({ password }) => password)).toEqual(['named', 'sentinel']);
+    expect(read({ password: 'a', sentinelPassword: 'b' }).map(({ password }) => password)).toEqual([
+      'a',
+      'b',
+    ]);
+    expect(
+      new LoginSource(machineWith({ ...both, VEDETTE_PASSWORD_FILE: '' }), {}).read().server.password,
+    ).toBe('redis');
+  });
+
+  test("the first line of a file counts, but the proxy's flag takes all lines", () => {
+    const passwordFile = fileWith('lines', 'new\r\nold\n');
+    const machine = machineWith({ VEDETTE_PASSWORD_FILE: passwordFile });
+    const read = (flags: LoginFlags, takesWholeFiles: boolean) =>
+      new LoginSource(machine, flags, { takesWholeFiles }).read().server.password;
+    expect([read({ passwordFile }, false), read({}, true), read({ passwordFile }, true)]).toEqual([
+      'new',
+      'new',
+      'new\r\nold',
+    ]);
+  });
+
   test('a command can prefer a variable, and an empty variable counts as absent', () => {
     const read = (variables: Variables) =>
-      new LoginSource(machineWith(variables), {}, 'VEDETTE_PASSWORD').read();
+      new LoginSource(machineWith(variables), {}, { preferred: 'VEDETTE_PASSWORD' }).read();
     expect(read(both).server.password).toBe('vedette');
     expect(read({ ...both, VEDETTE_PASSWORD: '' }).server.password).toBe('redis');
   });
@@ -81,10 +110,10 @@ test.each(['status', 'history', 'watch', 'proxy', 'discover', 'vedette-cli'])(
     const help = await run(program, [...words, '--help']);
     for (const [flag] of LOGIN_FLAGS) expect(help.text).toContain(`${flag} <`);
     const missing = join(directory, 'missing');
-    expect(await run(program, [...words, '--password-file', missing])).toEqual({
-      status: 1,
-      text: expect.stringContaining(`${missing}: No such file`) as string,
-    });
+    const refusal = { status: 1, text: expect.stringContaining(`${missing}: No such file`) as string };
+    expect(await run(program, [...words, '--password-file', missing])).toEqual(refusal);
+    expect(await run(program, [...words, `--password-file=${missing}`])).toEqual(refusal);
+    expect(await run(program, words, { VEDETTE_PASSWORD_FILE: missing })).toEqual(refusal);
   },
 );
 
@@ -115,6 +144,8 @@ describe('with a topology', () => {
     await expectAllToLogIn(['--password', 'sécret']);
     await expectAllToLogIn(['--password-file', fileWith('server', 'sécret\n')]);
     await expectAllToLogIn([], { VEDETTE_PASSWORD: 'sécret' });
+    await expectAllToLogIn(['--password=sécret']);
+    await expectAllToLogIn([], { VEDETTE_PASSWORD_FILE: fileWith('members', 'sécret\nformer\n') });
     await expectAllToLogIn([], { REDISCLI_AUTH: 'sécret' });
     await cliAt((await topology.master()).port, [
       '-a',

@@ -1,6 +1,6 @@
 /** Makes the settings of a member from its flags, and names each mistake in them. */
 import { join } from 'node:path';
-import { readSecret, PasswordFileError } from '../../cli/logins.js';
+import { passwordLines, readSecret, PasswordFileError } from '../../cli/logins.js';
 import { parseAddress } from '../../client/address.js';
 import { credentialsFromText } from '../../client/credentials.js';
 import { watchFiles } from '../../client/watched-files.js';
@@ -52,10 +52,10 @@ export function listOf(flags: ServeFlags): MemberList {
   return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
 }
 
-/** The lines of `--password-file`, or the one password of the environment. @throws PasswordFileError */
+/** The lines of `--password-file`, or the one password of `--password` or the environment. @throws PasswordFileError */
 export function passwordsIn(platform: Platform, file: string | undefined, given?: string): string[] {
   const text = readSecret(platform, file, given, ['VEDETTE_PASSWORD']) ?? '';
-  const passwords = (file === undefined ? [text] : text.split(/\r?\n/)).filter((line) => line !== '');
+  const passwords = file === undefined ? [text].filter(Boolean) : passwordLines(text);
   if (file !== undefined && passwords.length === 0) throw new PasswordFileError(`${file} has no password`);
   return passwords;
 }
@@ -69,7 +69,7 @@ export function accessSettings(
   log: Logger,
 ): AccessSettings {
   const { passwordFile, cert, certKey } = flags;
-  const read = (): string[] => passwordsIn(platform, passwordFile);
+  const read = (): string[] => passwordsIn(platform, passwordFile, flags.password);
   const paths = passwordFile === undefined ? [] : [passwordFile];
   const passwords = watchFiles(platform.disk, log, {
     paths,

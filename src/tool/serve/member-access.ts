@@ -30,9 +30,10 @@ export class MemberAccess {
   constructor(platform: Platform, flags: LoginFlags & TlsFlags & { readonly timeout?: number }) {
     this.timeoutMs = Math.max(TIMEOUT_MS, flags.timeout ?? 0);
     const log = changeLog(platform);
-    const { username, password } = new LoginSource(platform, flags, 'VEDETTE_PASSWORD').watch(log).server;
-    // The file of a member may have further passwords in further lines.
-    this.password = () => (typeof password === 'function' ? password()?.split(/\r?\n/)[0] : password);
+    const { username, password } = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD' }).watch(
+      log,
+    ).server;
+    this.password = () => (typeof password === 'function' ? password() : password);
     this.credentials = credentialsFromText(
       username,
       this.password() === undefined ? undefined : this.password,

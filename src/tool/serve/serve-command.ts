@@ -18,6 +18,7 @@ export interface ServeFlags {
   readonly zone?: string;
   readonly proxyOnly?: true;
   readonly downAfter: number;
+  readonly password?: string;
   readonly passwordFile?: string;
   readonly cert?: string;
   readonly certKey?: string;
@@ -83,7 +84,11 @@ export function addServeCommand(
     new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
     new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
   ].forEach(add);
+  command.option('--password <password>', 'the password of clients; better in VEDETTE_PASSWORD');
   command.action(async (flags: ServeFlags) => {
+    // As in all commands, the command line comes before the environment.
+    if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
+      command.setOptionValue('passwordFile', undefined);
     const { serve } = await import('./serve.js');
     onStatus(await serve(platform, flags));
   });

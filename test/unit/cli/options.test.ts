@@ -50,6 +50,8 @@ describe('the command line', () => {
 
   test.each([
     [['--nonsense']],
+    [['--nonsense=1']],
+    [['--tls=no']],
     [['-p']],
     [['-p', 'x', 'PING']],
     [['-p', '65536', 'PING']],
