@@ -9,6 +9,7 @@ import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { ServeError } from '../serve/errors.js';
+import { addRestoreCommands } from './backup/restore-commands.js';
 import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { findEngines } from './compare/engines.js';
@@ -70,6 +71,8 @@ export async function runVedette(
 
   addProxyCommand(program, platform);
   addMonitoringCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
+
+  addRestoreCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const discoverCommand = program
     .command('discover')

@@ -1,0 +1,132 @@
+/** The data of one moment as snapshots, whatever their source, and the walk over their keys. */
+import { RdbError } from '../../rdb/errors.js';
+import { rangeMatchesGlob } from '../../resp/glob.js';
+import { slotOfRange } from '../../resp/key-slot.js';
+import { EntryScanner, type EntrySink, type RawEntry } from './entry-scanner.js';
+import { RestoreError } from './errors.js';
+
+/** This key is in a target while a restore is incomplete. A backup that was taken meanwhile has it too. */
+export const MARKER_KEY = 'vedette:restore';
+
+/** One snapshot. */
+export interface Part {
+  /** For errors. */
+  readonly name: string;
+  /** 1 for each slot whose keys count; null: all keys count. */
+  readonly slots: Uint8Array | null;
+  /** May be called several times. Fails at the latest after the last chunk if the bytes are wrong. */
+  read(): AsyncIterable<Buffer>;
+}
+
+export interface Dataset {
+  /** Equal for two datasets of one source only if they have the same data. */
+  readonly identity: string;
+  /** The moment of the data; null if it is not known. */
+  readonly timeMs: number | null;
+  readonly parts: readonly Part[];
+}
+
+/** A file or a place of backups. */
+export interface Source {
+  readonly name: string;
+  /** @param untilMs null for the newest moment */
+  open(untilMs: number | null): Promise<Dataset>;
+}
+
+export interface Selection {
+  /** Bytes; null for all keys and the functions. */
+  readonly pattern: string | null;
+  /** Keys that expire before this time are left out. */
+  readonly nowMs: number;
+}
+
+export interface Visitor {
+  onEntry(entry: RawEntry): void;
+  /** Called after each chunk. The walk waits for it. */
+  afterChunk?(): Promise<void>;
+}
+
+/** The result of a walk. Keys that the pattern leaves out are not counted. */
+export class Contents {
+  keys = 0;
+  expiredKeys = 0;
+  /** The size of the counted keys in their snapshots. */
+  sizeBytes = 0;
+  readonly databases = new Set<number>();
+  /** The sources of the function libraries by their first lines. Each shard of a cluster has the same libraries. */
+  readonly functions = new Map<string, string>();
+  /** The modules whose data outside of keys were skipped. */
+  readonly skippedModules = new Set<string>();
+  /** Whether each snapshot has a checksum of its own. */
+  hasChecksums = true;
+}
+
+/** Passes the selected keys to a visitor. @param contents grows during the walk @throws RestoreError */
+export async function walk(
+  dataset: Dataset,
+  selection: Selection,
+  visitor: Visitor,
+  contents = new Contents(),
+): Promise<Contents> {
+  for (const part of dataset.parts) {
+    const scanner = new EntryScanner(new Selector(part.slots, selection, visitor, contents));
+    try {
+      for await (const chunk of part.read()) {
+        scanner.push(chunk);
+        await visitor.afterChunk?.();
+      }
+      scanner.end();
+    } catch (error) {
+      if (!(error instanceof RdbError)) throw error;
+      const verdict =
+        error.code === 'signature' || error.code === 'unsupported' ? 'cannot be read' : 'is damaged';
+      throw new RestoreError('SOURCE', `${part.name} ${verdict}: ${error.message}`);
+    }
+    await visitor.afterChunk?.();
+    contents.hasChecksums &&= scanner.hasChecksum;
+  }
+  return contents;
+}
+
+class Selector implements EntrySink {
+  private database = -1;
+
+  constructor(
+    private readonly slots: Uint8Array | null,
+    private readonly selection: Selection,
+    private readonly visitor: Visitor,
+    private readonly contents: Contents,
+  ) {}
+
+  onEntry(entry: RawEntry): void {
+    const { slots, contents } = this;
+    const { pattern, nowMs } = this.selection;
+    const { bytes, start, end } = entry.key;
+    if (slots !== null && slots[slotOfRange(bytes, start, end)] === 0) return;
+    if (pattern !== null && !rangeMatchesGlob(pattern, bytes, start, end)) return;
+    if (isMarker(bytes, start, end)) return;
+    if (entry.expiresAtMs !== -1 && entry.expiresAtMs <= nowMs) {
+      contents.expiredKeys++;
+      return;
+    }
+    if (entry.database !== this.database) contents.databases.add((this.database = entry.database));
+    contents.keys++;
+    contents.sizeBytes += entry.end - entry.start;
+    this.visitor.onEntry(entry);
+  }
+
+  onFunction(source: string): void {
+    const [firstLine] = source.split('\n', 1);
+    if (this.selection.pattern === null) this.contents.functions.set(firstLine, source);
+  }
+
+  onModuleAux(moduleName: string): void {
+    this.contents.skippedModules.add(moduleName);
+  }
+}
+
+function isMarker(bytes: Buffer, start: number, end: number): boolean {
+  if (end - start !== MARKER_KEY.length) return false;
+  for (let i = start; i < end; i++) if (bytes[i] !== MARKER_KEY.charCodeAt(i - start)) return false;
+  return true;
+}

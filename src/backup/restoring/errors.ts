@@ -1,0 +1,21 @@
+/** The errors of a restore. */
+
+/**
+ * - `SOURCE`: the backup cannot be read, or is damaged
+ * - `UNFIT`: the target cannot hold the data
+ * - `NOT_EMPTY`: the target has data, and the restore was not told to replace them
+ * - `REFUSED`: a server has refused a command
+ * - `UNAVAILABLE`: a master is away, or has changed. Another attempt may succeed.
+ */
+export type RestoreErrorCode = 'SOURCE' | 'UNFIT' | 'NOT_EMPTY' | 'REFUSED' | 'UNAVAILABLE';
+
+export class RestoreError extends Error {
+  override readonly name = 'RestoreError';
+
+  constructor(
+    readonly code: RestoreErrorCode,
+    message: string,
+  ) {
+    super(message);
+  }
+}

@@ -1,0 +1,141 @@
+/** Writes a dataset as one RDB file, in the oldest version that holds its types. The file appears only when it is whole. */
+import { makeTrailer, writeFunction } from '../../persistence/rdb/writer.js';
+import type { FileHandle, Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import {
+  removeLeftovers,
+  replacementPrefix,
+  temporaryPath,
+  UNIQUE_DIGITS,
+} from '../../platform/temporary-paths.js';
+import { Crc64 } from '../../rdb/crc64.js';
+import { dialectOf } from '../../rdb/dialect.js';
+import { DEFAULT_RDB_VERSION, Opcode } from '../../rdb/format.js';
+import { magicOf } from '../../rdb/magic.js';
+import { RdbOutput } from '../../rdb/output.js';
+import { versionOf } from './conversion.js';
+import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
+import type { RawEntry } from './entry-scanner.js';
+import { RestoreError } from './errors.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import { decode } from './target-checks.js';
+
+/** @throws RestoreError */
+export async function restoreToFile(
+  platform: Platform,
+  path: string,
+  request: RestoreRequest,
+  observer: RestoreObserver,
+): Promise<RestoreResult> {
+  if (!request.replaces && platform.disk.statusSync(path) !== null)
+    throw new RestoreError('NOT_EMPTY', `${path} exists. With --replace it is overwritten.`);
+  const dataset = await request.source.open(request.untilMs);
+  // The file keeps expired keys. The server that loads it decides by its own clock.
+  const selection = { pattern: request.pattern, nowMs: -Infinity };
+  const contents = new Contents();
+  const version = await checkVersion(dataset, selection, contents, observer);
+  if (!request.isDryRun) {
+    await publish(platform, path, async (file) => {
+      const written = new Contents();
+      const writer = new FileWriter(file, version, contents, () => observer.onProgress(written, contents));
+      await walk(dataset, selection, writer, written);
+      writer.finish();
+    });
+  }
+  return { timeMs: dataset.timeMs, contents, targets: [path], replacedKeys: 0, isRepeated: false };
+}
+
+/** Reads the whole dataset, and returns the version that it needs. */
+async function checkVersion(
+  dataset: Dataset,
+  selection: Selection,
+  contents: Contents,
+  observer: RestoreObserver,
+): Promise<number> {
+  const versions = new Set<number>([DEFAULT_RDB_VERSION]);
+  const visitor: Visitor = {
+    onEntry: (entry) => void versions.add(versionOf(entry)),
+    afterChunk: () => Promise.resolve(observer.onProgress(contents, null)),
+  };
+  await walk(dataset, selection, visitor, contents);
+  if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
+  const dialects = [...versions].map(dialectOf);
+  if (dialects.includes('redis') && dialects.includes('valkey'))
+    throw new RestoreError(
+      'UNFIT',
+      'the backup has types of both Redis and Valkey, which no file holds. Restore it into a server.',
+    );
+  return [...versions].reduce((a, b) => Math.max(a, b));
+}
+
+async function publish(
+  platform: Platform,
+  path: string,
+  write: (file: FileHandle) => Promise<void>,
+): Promise<void> {
+  const { disk, processes, random } = platform;
+  const prefix = replacementPrefix(path);
+  const temporary = temporaryPath(prefix, processes.pid, random.hex(UNIQUE_DIGITS));
+  try {
+    removeLeftovers(platform, prefix);
+    const file = disk.openSync(temporary, 'create');
+    try {
+      await write(file);
+    } finally {
+      await new Promise<void>((resolve, reject) =>
+        file.close((error) => (error === null ? resolve() : reject(error))),
+      );
+    }
+    disk.publishFileSync(temporary, path);
+  } catch (error) {
+    if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);
+    throw isSystemError(error) ? new RestoreError('REFUSED', `${path}: ${systemErrorText(error)}`) : error;
+  }
+}
+
+class FileWriter implements Visitor {
+  private readonly output = new RdbOutput(false);
+  private readonly crc = new Crc64();
+  private database = -1;
+
+  constructor(
+    private readonly file: FileHandle,
+    version: number,
+    { functions }: Contents,
+    private readonly onProgress: () => void,
+  ) {
+    this.output.rawText(magicOf(version));
+    for (const source of functions.values()) writeFunction(this.output, source);
+  }
+
+  onEntry({ database, expiresAtMs, bytes, start, end }: RawEntry): void {
+    const { output } = this;
+    if (database !== this.database) {
+      this.database = database;
+      output.byte(Opcode.SelectDatabase);
+      output.lengthOf(database);
+    }
+    if (expiresAtMs !== -1) {
+      output.byte(Opcode.ExpiryMs);
+      output.int64(expiresAtMs);
+    }
+    output.raw(bytes.subarray(start, end));
+  }
+
+  afterChunk(): Promise<void> {
+    this.flush();
+    return Promise.resolve(this.onProgress());
+  }
+
+  finish(): void {
+    this.flush();
+    this.file.writeSync(makeTrailer(this.crc));
+  }
+
+  private flush(): void {
+    const bytes = this.output.collected.subarray(0, this.output.length);
+    this.crc.update(bytes);
+    this.file.writeSync(bytes);
+    this.output.clear();
+  }
+}

@@ -1,0 +1,29 @@
+/** The input and the result of a restore, whatever its target. */
+import type { Contents, Source } from './dataset.js';
+
+export interface RestoreRequest {
+  readonly source: Source;
+  /** Null for the newest moment. */
+  readonly untilMs: number | null;
+  /** Bytes. Only keys that match it are restored, and only they count as the target's data. */
+  readonly pattern: string | null;
+  readonly replaces: boolean;
+  readonly isDryRun: boolean;
+}
+
+export interface RestoreObserver {
+  /** @param total null while the backup is checked */
+  onProgress(done: Contents, total: Contents | null): void;
+  onWarning(text: string): void;
+}
+
+export interface RestoreResult {
+  readonly timeMs: number | null;
+  readonly contents: Contents;
+  /** The addresses of the masters, or the file. */
+  readonly targets: readonly string[];
+  /** The keys of the target that were deleted first. */
+  readonly replacedKeys: number;
+  /** The target had a part of the same restore. */
+  readonly isRepeated: boolean;
+}

@@ -1,0 +1,50 @@
+/** The command line of `vedette restore`. Its code is loaded when it runs. */
+import { Option, type Command } from 'commander';
+import type { HostAndPort } from '../../client/address.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Terminal } from '../../platform/terminal.js';
+import { addressesWithPort, SERVER_PORT } from '../option-values.js';
+import { Screen } from '../screen.js';
+import { addTargetOptions, type TargetFlags } from '../target-flags.js';
+import { parseMoment } from './moments.js';
+
+export interface RestoreFlags extends TargetFlags {
+  readonly server?: readonly HostAndPort[];
+  readonly from: string;
+  readonly until?: number;
+  readonly toFile?: string;
+  readonly match?: string;
+  readonly replace?: true;
+  readonly dryRun?: true;
+  readonly json?: true;
+}
+
+/** @param onStatus gets the exit status */
+export function addRestoreCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const restoreCommand = program
+    .command('restore')
+    .description('bring a backup into running servers, or into a file')
+    .requiredOption('--from <place>', 'a folder, s3://bucket/prefix or an RDB file')
+    .option('--until <time>', 'the moment to go back to; else the newest one', parseMoment)
+    .option('--match <pattern>', 'only the keys of this pattern')
+    .option('--replace', "delete the target's data first")
+    .option('--dry-run', 'check everything and change nothing')
+    .option('--json', 'print one JSON object')
+    .addOption(
+      new Option('--to-file <file>', 'write an RDB file').conflicts(['server', 'sentinel', 'cluster']),
+    )
+    .addOption(
+      new Option('--server <host:port>', 'a single server')
+        .argParser((text) => addressesWithPort(SERVER_PORT)(text))
+        .conflicts(['sentinel', 'cluster', 'name']),
+    );
+  addTargetOptions(restoreCommand).action(async (_member: unknown, flags: RestoreFlags, command: Command) => {
+    const { restore } = await import('./restore.js');
+    onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+  });
+}

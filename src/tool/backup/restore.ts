@@ -1,0 +1,127 @@
+/** `vedette restore`: runs a restore, and prints its progress and its result. */
+import type { Command } from 'commander';
+import { MARKER_KEY, type Contents } from '../../backup/restoring/dataset.js';
+import { RestoreError } from '../../backup/restoring/errors.js';
+import { restoreToFile } from '../../backup/restoring/file-restore.js';
+import type { RestoreTarget } from '../../backup/restoring/masters.js';
+import { plainFile } from '../../backup/restoring/plain-file.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from '../../backup/restoring/request.js';
+import { ServerRestore } from '../../backup/restoring/server-restore.js';
+import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import type { Platform } from '../../platform/platform.js';
+import { bytesFromText } from '../../resp/ascii.js';
+import type { Screen } from '../screen.js';
+import { accessFrom } from '../target-flags.js';
+import { formatMoment } from './moments.js';
+import type { RestoreFlags } from './restore-commands.js';
+
+const PROGRESS_INTERVAL_MS = 200;
+
+/** @returns the exit status */
+export async function restore(
+  platform: Platform,
+  screen: Screen,
+  flags: RestoreFlags,
+  command: Command,
+): Promise<number> {
+  const targets = [command.args.at(0), flags.server, flags.sentinel, flags.cluster, flags.toFile];
+  if (targets.filter((target) => target !== undefined).length !== 1)
+    command.error('error: one of a member, --server, --sentinel, --cluster or --to-file must be given');
+  const startMs = platform.clock.monotonicMs();
+  const observer = observerFor(platform, screen);
+  let intoServers: ServerRestore | null = null;
+  try {
+    const request: RestoreRequest = {
+      source: plainFile(platform.disk, flags.from),
+      untilMs: flags.until ?? null,
+      pattern: flags.match === undefined ? null : bytesFromText(flags.match),
+      replaces: flags.replace ?? false,
+      isDryRun: flags.dryRun ?? false,
+    };
+    let result: RestoreResult;
+    if (flags.toFile === undefined) {
+      const { machine, target } = await targetFrom(platform, flags, command);
+      intoServers = new ServerRestore(machine, target, request, observer);
+      result = await intoServers.run();
+    } else result = await restoreToFile(platform, flags.toFile, request, observer);
+    screen.footer('');
+    for (const name of result.contents.skippedModules)
+      observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
+    print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
+    return 0;
+  } catch (error) {
+    screen.footer('');
+    if (!(error instanceof RestoreError)) throw error;
+    const isChanged = intoServers?.hasWritten ?? false;
+    if (screen.isJson)
+      screen.json({ ok: false, error: error.message, code: error.code, targetChanged: isChanged });
+    screen.error(`vedette: ${error.message}`);
+    screen.error(
+      isChanged
+        ? `The restore is incomplete, and the key ${MARKER_KEY} marks it. Run the same command again.`
+        : 'The target is unchanged.',
+    );
+    return 1;
+  }
+}
+
+async function targetFrom(
+  platform: Platform,
+  flags: RestoreFlags,
+  command: Command,
+): Promise<{ machine: Platform; target: RestoreTarget }> {
+  const { machine, target } = await accessFrom(
+    platform,
+    { ...flags, cluster: flags.server ?? flags.cluster },
+    command,
+  );
+  return { machine, target: flags.server === undefined ? target : { ...target, mode: 'server' } };
+}
+
+function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {
+  let shownAtMs = clock.monotonicMs();
+  return {
+    onProgress(done: Contents, total: Contents | null) {
+      if (screen.isJson || clock.monotonicMs() - shownAtMs < PROGRESS_INTERVAL_MS) return;
+      shownAtMs = clock.monotonicMs();
+      const amount = total === null ? `checking: ${done.keys}` : `restoring: ${done.keys} of ${total.keys}`;
+      screen.footer(`${amount} keys, ${formatBytes(done.sizeBytes)}`);
+    },
+    onWarning(text) {
+      screen.footer('');
+      screen.error(`vedette: ${text}`);
+    },
+  };
+}
+
+function print(screen: Screen, result: RestoreResult, isDryRun: boolean, durationMs: number): void {
+  const { contents, targets, replacedKeys, timeMs } = result;
+  const { keys, expiredKeys, sizeBytes } = contents;
+  const time = timeMs === null ? null : formatMoment(timeMs);
+  const databases = [...contents.databases].sort((a, b) => a - b);
+  const libraries = contents.functions.size;
+  if (screen.isJson) {
+    const amounts = { keys, expiredKeys, replacedKeys, databases, libraries, sizeBytes };
+    return screen.json({
+      ok: true,
+      dryRun: isDryRun,
+      time,
+      timeMs,
+      targets,
+      ...amounts,
+      durationMs: Math.round(durationMs),
+    });
+  }
+  const duration = isDryRun ? '' : ` in ${formatDuration(durationMs)}`;
+  screen.line(
+    `${isDryRun ? 'Would restore' : 'Restored'} ${counted(keys, 'key')} (${formatBytes(sizeBytes)})${duration}`,
+  );
+  if (time !== null) screen.field('moment', time);
+  screen.field('into', listed(targets, 6));
+  if (databases.some((index) => index > 0)) screen.field('databases', databases.join(', '));
+  if (libraries > 0) screen.field('functions', libraries === 1 ? '1 library' : `${libraries} libraries`);
+  if (expiredKeys > 0) screen.field('left out', `${counted(expiredKeys, 'key')} whose time has passed`);
+  if (replacedKeys > 0)
+    screen.field(isDryRun ? 'deletes' : 'deleted', `${counted(replacedKeys, 'key')} of the target`);
+  if (result.isRepeated) screen.field('repeats', 'a restore that was interrupted');
+}

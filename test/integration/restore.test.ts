@@ -1,0 +1,279 @@
+/** `vedette restore` from plain RDB files into real servers. backups.test.ts restores from places. */
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { Source } from '../../src/backup/restoring/dataset.js';
+import { plainFile } from '../../src/backup/restoring/plain-file.js';
+import { ServerRestore } from '../../src/backup/restoring/server-restore.js';
+import { createNodePlatform } from '../../src/platform/node/index.js';
+import type { Member } from '../../src/topologies/member.js';
+import type { Engine } from '../../src/topologies/programs.js';
+import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
+import { fill } from '../support/every-type.js';
+import { oracleEngine } from '../support/oracles.js';
+import { sendAll } from '../support/procedures.js';
+import { RealCluster } from '../support/real-cluster.js';
+import { digest, RealServers } from '../support/real-servers.js';
+import { dataOf, differences, nameOf, vedette } from '../support/restores.js';
+import { LATER_MS, writeRound } from '../support/varied-writer.js';
+
+const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
+const PATIENCE = { timeout: 60_000, interval: 200 };
+const platform = createNodePlatform();
+const shared = new RealServers();
+let fileCount = 0;
+
+afterAll(() => shared.close());
+
+function start(engine: Engine = 'vedette', ...directives: string[]): Promise<Member> {
+  const servers = new RealServers();
+  onTestFinished(() => servers.close());
+  return servers.start(engine, directives);
+}
+
+async function saved(server: Member): Promise<string> {
+  await server.call('SAVE');
+  const path = join(shared.directory, `${++fileCount}.rdb`);
+  copyFileSync(join(server.directory, 'dump.rdb'), path);
+  return path;
+}
+
+function restore(file: string, target: Member, ...flags: string[]) {
+  return vedette(['restore', '--from', file, '--server', nameOf(target), ...flags]);
+}
+
+async function fillEveryType(server: Member): Promise<void> {
+  const client = new Redis(server.address);
+  try {
+    await fill(client, 'restore', 4);
+  } finally {
+    client.disconnect();
+  }
+  await server.call('FUNCTION', 'LOAD', LIBRARY);
+  // Stock servers disagree on the listpack of an element of this length.
+  await server.call('RPUSH', 'border list', 'a', 'b'.repeat(16_378), 'c');
+  await server.call('XADD', 'border stream', '1-1', 'field', 'b'.repeat(16_378));
+}
+
+describe('between the servers of all makers', () => {
+  const [redis8, valkey9] = [oracleEngine('redis8'), oracleEngine('valkey9')];
+  const cases: [string, Engine, hasFieldExpiry: boolean, targets: Engine[]][] = [
+    ['Vedette', 'vedette', true, ['vedette', redis8, valkey9]],
+    ['Redis 7.0', 'stock', false, ['vedette', valkey9]],
+    ['Redis 8.8', redis8, true, ['vedette', redis8, valkey9]],
+    ['Redis 8.8 without expiring fields', redis8, false, ['stock']],
+    ['Valkey 9.1', valkey9, true, ['vedette', redis8]],
+    ['Valkey 9.1 without expiring fields', valkey9, false, ['stock']],
+  ];
+  test.each(cases)(
+    'a file of %s gives each target the same data',
+    async (_name, engine, hasFieldExpiry, targets) => {
+      const source = await start(engine);
+      await fillEveryType(source);
+      if (hasFieldExpiry) {
+        await writeRound(source, 1);
+        await expect.poll(() => source.call('HLEN', '{1}expiring'), PATIENCE).toBe(4);
+      }
+      const [file, wanted] = [await saved(source), await dataOf([source])];
+      for (const targetEngine of targets) {
+        const target = await start(targetEngine);
+        expect(await restore(file, target)).toMatchObject({ status: 0, errors: '' });
+        expect(differences(await dataOf([target]), wanted)).toEqual([]);
+      }
+    },
+  );
+
+  test('data that the target cannot hold are named before anything changes', async () => {
+    const [source, old, own, same] = [
+      await start(redis8),
+      await start('stock'),
+      await start(),
+      await start(redis8),
+    ];
+    await sendAll(source, 'HSET h a 1', `HPEXPIREAT h ${LATER_MS} FIELDS 1 a`, 'ARSET sparse 5 a 7 1.5');
+    for (const target of [old, own]) await target.call('SET', 'kept', '1');
+    const file = await saved(source);
+    expect((await restore(file, old, '--replace')).errors).toContain(
+      '"h" of database 0 is a hash with fields that expire',
+    );
+    expect((await restore(file, own, '--replace')).errors).toContain('"sparse" has the type array');
+    for (const target of [old, own]) expect(await target.call('KEYS', '*')).toEqual(['kept']);
+    await source.call('VADD', 'vectors', 'VALUES', '2', '1', '2', 'point');
+    expect((await restore(await saved(source), same)).status).toBe(0);
+    expect([await same.call('ARGET', 'sparse', '6'), await same.call('VCARD', 'vectors')]).toEqual(['7', 1]);
+  });
+});
+
+describe('with a file of plain keys', () => {
+  let source: Member;
+  let file: string;
+  let wanted: string[];
+
+  beforeAll(async () => {
+    source = await shared.start('vedette');
+    await source.call('DEBUG', 'POPULATE', '20000', 'key', '30');
+    await sendAll(source, `SET user:1 ann PXAT ${LATER_MS}`, 'HSET user:2 name bob', 'RPUSH queue a b');
+    await source.call('FUNCTION', 'LOAD', LIBRARY);
+    [file, wanted] = [await saved(source), await dataOf([source])];
+  });
+
+  test('a target with data is refused, shown by a dry run, and replaced on request', async () => {
+    const target = await start();
+    await sendAll(target, 'SELECT 9', 'SET other 1', 'SELECT 0');
+    const refused = await restore(file, target);
+    expect(refused).toMatchObject({
+      status: 1,
+      errors: expect.stringMatching(/has 1 key\. With --replace.*\n.*unchanged/),
+    });
+    const dry = await restore(file, target, '--replace', '--dry-run', '--json');
+    expect(JSON.parse(dry.output)).toMatchObject({
+      dryRun: true,
+      keys: 20_003,
+      replacedKeys: 1,
+      libraries: 1,
+    });
+    expect(await target.call('INFO', 'keyspace')).toMatch(/Keyspace\s+db9:keys=1,\S+\s*$/);
+    expect((await restore(file, target, '--replace')).output).toMatch(/^Restored 20003 keys/);
+    expect(differences(await dataOf([target]), wanted)).toEqual([]);
+  });
+
+  test('a pattern limits the restore, the refusal and the deletion to its keys', async () => {
+    const target = await start();
+    await target.call('SET', 'queue', 'newer');
+    expect((await restore(file, target, '--match', 'user:*')).status).toBe(0);
+    await sendAll(target, 'SET user:1 changed', 'SET user:3 added');
+    expect((await restore(file, target, '--match', 'user:*')).errors).toContain('3 keys of this pattern');
+    expect((await restore(file, target, '--match', 'user:*', '--replace')).status).toBe(0);
+    expect(await target.call('MGET', 'user:1', 'user:3', 'queue')).toEqual(['ann', null, 'newer']);
+    expect([await target.call('DBSIZE'), await target.call('FUNCTION', 'LIST')]).toEqual([3, []]);
+  });
+
+  test('damaged, cut, foreign and missing files leave the target unchanged', async () => {
+    const target = await start();
+    await target.call('SET', 'kept', '1');
+    const [before, bytes] = [await dataOf([target]), readFileSync(file)];
+    const flipped = Buffer.from(bytes);
+    flipped[bytes.lastIndexOf('value:') + 2] ^= 1;
+    const files: [Buffer | null, RegExp][] = [
+      [flipped, /is damaged: RDB CRC error/],
+      [bytes.subarray(0, bytes.length - 3000), /is damaged: Unexpected end/],
+      [Buffer.from('This is a text file.'), /cannot be read: Wrong signature/],
+      [null, /bad-3\.rdb/],
+    ];
+    for (const [index, [content, message]] of files.entries()) {
+      const path = join(shared.directory, `bad-${index}.rdb`);
+      if (content !== null) writeFileSync(path, content);
+      expect(await restore(path, target, '--replace')).toMatchObject({
+        status: 1,
+        errors: expect.stringMatching(message),
+      });
+    }
+    expect(await dataOf([target])).toEqual(before);
+  });
+
+  test('an interrupted restore can be repeated, and its remains do not admit another one', async () => {
+    const target = await start();
+    await sendAll(target, 'ACL SETUSER limited on >secret +@all ~key:* ~vedette:*');
+    const interrupted = await restore(file, target, '--user', 'limited', '--password', 'secret');
+    expect(interrupted).toMatchObject({ status: 1, errors: expect.stringMatching(/NOPERM[^]*incomplete/) });
+    expect(await target.call('EXISTS', 'vedette:restore')).toBe(1);
+    expect((await restore(await saved(source), target)).errors).toContain('With --replace');
+    expect((await restore(file, target)).output).toContain('interrupted');
+    expect(differences(await dataOf([target]), wanted)).toEqual([]);
+  });
+
+  test('a target that evicts the restored keys fails the restore', async () => {
+    const target = await start('stock', 'maxmemory 2mb', 'maxmemory-policy allkeys-random');
+    expect(await restore(file, target)).toMatchObject({
+      status: 1,
+      errors: expect.stringContaining('has evicted'),
+    });
+  });
+
+  test('a cluster gets each key at its master and the functions everywhere, and refuses other databases', async () => {
+    const cluster = await RealCluster.start({ engines: ['vedette', 'stock', 'vedette'], password: 'secret' });
+    onTestFinished(() => cluster.close());
+    await cluster.form(3);
+    const into = (from: string, flag: string) =>
+      vedette(['restore', '--from', from, flag, nameOf(cluster.nodes[1]), '--replace'], {
+        VEDETTE_PASSWORD: 'secret',
+      });
+    expect((await into(file, '--server')).errors).toContain('Name it with --cluster');
+    expect(await into(file, '--cluster')).toMatchObject({ status: 0, errors: '' });
+    const other = await start();
+    await sendAll(other, 'SELECT 3', 'SET a 1');
+    expect((await into(await saved(other), '--cluster')).errors).toContain('keys in database 3');
+    expect(differences(await dataOf(cluster.nodes), wanted)).toEqual([]);
+  });
+
+  test('a durable group has all keys although its master dies in the middle', async () => {
+    const group = await startSentinelTopology(platform, {
+      isDurable: true,
+      downAfterMs: 2000,
+      serverDirectives: ['enable-debug-command yes'],
+    });
+    onTestFinished(() => group.close());
+    const plain = plainFile(platform.disk, file);
+    const dataset = await plain.open(null);
+    const [part] = dataset.parts;
+    const first = await group.master();
+    let passes = 0;
+    async function* read(): AsyncIterable<Buffer> {
+      const isFirstWrite = ++passes === 2;
+      for await (const chunk of part.read()) {
+        yield chunk;
+        if (isFirstWrite && first.pid !== null) await first.kill();
+      }
+    }
+    const dying: Source = {
+      ...plain,
+      open: () => Promise.resolve({ ...dataset, parts: [{ ...part, read }] }),
+    };
+    const warnings: string[] = [];
+    await new ServerRestore(
+      platform,
+      {
+        mode: 'sentinel',
+        seeds: group.sentinelAddresses,
+        name: null,
+        serverCredentials: {},
+        sentinelCredentials: {},
+      },
+      { source: dying, untilMs: null, pattern: null, replaces: false, isDryRun: false },
+      { onProgress: () => undefined, onWarning: (text) => warnings.push(text) },
+    ).run();
+    expect(warnings[0]).toContain('The restore begins again');
+    for (const server of group.servers.filter((other) => other !== first))
+      await expect.poll(() => digest(server), PATIENCE).toEqual(await digest(source));
+  });
+
+  test('--to-file writes a file that Redis 7.0 loads, and overwrites only on request', async () => {
+    const directory = join(shared.directory, 'written');
+    mkdirSync(directory);
+    const path = join(directory, 'dump.rdb');
+    const write = (...flags: string[]) => vedette(['restore', '--from', file, '--to-file', path, ...flags]);
+    expect([(await write('--dry-run')).status, existsSync(path)]).toEqual([0, false]);
+    expect((await write('--match', 'user:*')).output).toMatch(/^Restored 2 keys/);
+    expect((await write()).errors).toContain('exists');
+    expect([(await write('--replace')).status, readdirSync(directory)]).toEqual([0, ['dump.rdb']]);
+    const loaded = await start('stock', `dir ${directory}`);
+    await expect.poll(async () => differences(await dataOf([loaded]), wanted), PATIENCE).toEqual([]);
+  });
+});
+
+test('a value that is too large for one command arrives whole, and an expired key is left out', async () => {
+  const [source, target] = [await start('vedette', 'rdbcompression no'), await start()];
+  await source.call(
+    'EVAL',
+    "for i = 1, 2000 do redis.call('rpush', 'large', string.rep(i % 10, 9000)) end",
+    '0',
+  );
+  await sendAll(source, `PEXPIREAT large ${LATER_MS}`, 'DEBUG SET-ACTIVE-EXPIRE 0', 'SET brief 1 PX 1');
+  const { output } = await restore(await saved(source), target, '--json');
+  expect(JSON.parse(output)).toMatchObject({ keys: 1, expiredKeys: 1 });
+  expect(await target.call('DEBUG', 'DIGEST-VALUE', 'large')).toEqual(
+    await source.call('DEBUG', 'DIGEST-VALUE', 'large'),
+  );
+  expect(await target.call('INFO', 'commandstats')).toContain('cmdstat_rpush');
+});
