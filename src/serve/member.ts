@@ -96,6 +96,7 @@ export class Member {
       runId: this.runId,
       list: settings.list,
       zone: settings.zone,
+      shardLabel: settings.shardLabel,
       group: state.group,
       roster: folder.pending === null ? this.roster : null,
       hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,

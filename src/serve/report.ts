@@ -68,6 +68,7 @@ export interface Report {
   readonly runId: string;
   readonly list: MemberList;
   readonly zone: string;
+  readonly shardLabel: string;
   readonly group: Group | null;
   /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
   readonly roster: string | null;
@@ -106,6 +107,7 @@ export const isReport = objectOf<Report>({
   runId: isHex,
   list: objectOf<MemberList>({ names: isNames, witnesses: isNames, isCluster: isFlag }),
   zone: isText,
+  shardLabel: isText,
   group: orNull(isGroup),
   roster: orNull(isHex),
   hasData: isFlag,

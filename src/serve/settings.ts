@@ -24,6 +24,8 @@ export interface MemberSettings extends AccessSettings {
   /** An absolute path. */
   readonly directory: string;
   readonly zone: string;
+  /** The text of `--shard`; empty without it. */
+  readonly shardLabel: string;
   readonly downAfterMs: number;
   readonly maxMemoryBytes: number;
   /** Absolute paths, for the server and the sentinel. */

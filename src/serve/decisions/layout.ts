@@ -10,10 +10,17 @@ export function zonesIn(reports: readonly Report[]): ZoneOf {
   return (name) => reports.find((report) => report.name === name)?.zone || addressOf(name, 'clients').host;
 }
 
+/** Only members with the same `--shard` make a shard. Without the flag the label is empty. */
+export type LabelOf = (name: MemberName) => string;
+
+export function labelsIn(reports: readonly Report[]): LabelOf {
+  return (name) => reports.find((report) => report.name === name)?.shardLabel ?? '';
+}
+
 /** @param reports those of all members, in the order of the list */
 export function firstLayout(reports: readonly Report[]): Layout {
   const names = reports.map(({ name }) => name);
-  const shards = withNewShards([], names, zonesIn(reports));
+  const shards = withNewShards([], names, zonesIn(reports), labelsIn(reports));
   const firstOwners = shards.map(({ members }) => reports[names.indexOf(members[0])].id);
   return { version: 1, shards, firstOwners };
 }
@@ -42,15 +49,16 @@ export function nextLayout(
   layout: Layout,
   names: readonly MemberName[],
   zoneOf: ZoneOf,
+  labelOf: LabelOf,
   isDrained: (shard: Shard) => boolean,
 ): Layout {
   const leaving = leavingShards(layout, names);
   const kept = layout.shards.filter((shard) => !leaving.includes(shard) || !isDrained(shard));
   const free = names.filter((name) => !kept.some(({ members }) => members.includes(name)));
   const filled = kept.map((shard) =>
-    leaving.includes(shard) ? shard : withSuccessors(shard, names, free, zoneOf),
+    leaving.includes(shard) ? shard : withSuccessors(shard, names, free, zoneOf, labelOf),
   );
-  const shards = withNewShards(filled, free, zoneOf);
+  const shards = withNewShards(filled, free, zoneOf, labelOf);
   if (JSON.stringify(shards) === JSON.stringify(layout.shards)) return layout;
   return { ...layout, version: layout.version + 1, shards };
 }
@@ -61,18 +69,38 @@ function withSuccessors(
   names: readonly MemberName[],
   free: MemberName[],
   zoneOf: ZoneOf,
+  labelOf: LabelOf,
 ): Shard {
   const result = [...members];
   members.forEach((name, place) => {
-    if (names.includes(name) || free.length === 0) return;
-    const zones = result.filter((other) => names.includes(other)).map(zoneOf);
-    const index = free.findIndex((other) => !zones.includes(zoneOf(other)));
-    result[place] = free.splice(Math.max(0, index), 1)[0];
+    const mates = result.filter((other) => names.includes(other));
+    const candidates = free.filter((other) => mates.every((mate) => labelOf(mate) === labelOf(other)));
+    if (names.includes(name) || candidates.length === 0) return;
+    const zones = mates.map(zoneOf);
+    result[place] = candidates.find((other) => !zones.includes(zoneOf(other))) ?? candidates[0];
+    free.splice(free.indexOf(result[place]), 1);
   });
   return { members: result };
 }
 
-function withNewShards(present: readonly Shard[], free: readonly MemberName[], zoneOf: ZoneOf): Shard[] {
+function withNewShards(
+  present: readonly Shard[],
+  free: readonly MemberName[],
+  zoneOf: ZoneOf,
+  labelOf: LabelOf,
+): Shard[] {
+  return [...new Set(free.map(labelOf))].reduce(
+    (shards, label) =>
+      withShardsOf(
+        shards,
+        free.filter((name) => labelOf(name) === label),
+        zoneOf,
+      ),
+    [...present],
+  );
+}
+
+function withShardsOf(present: readonly Shard[], free: readonly MemberName[], zoneOf: ZoneOf): Shard[] {
   const shards = [...present];
   const left = [...free];
   const countIn = (names: readonly MemberName[], name: MemberName): number =>

@@ -1,6 +1,6 @@
 /** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
 import type { NodeView } from '../../client/cluster-nodes.js';
-import { firstSlots, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
+import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { longestHistory } from '../decisions/server-start.js';
@@ -87,7 +87,9 @@ export class ClusterKeeper implements Keeper {
       ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
       ...(isSpare && outlook.agreementOn(list) !== null
-        ? [`${own.name} is a spare, because a new shard needs three.`]
+        ? [
+            `${own.name} is a spare, because a new shard needs three${own.shardLabel === '' ? '' : ' with the same --shard'}.`,
+          ]
         : []),
     ];
     return { works, isAcknowledged, notes, mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS) };
@@ -123,7 +125,9 @@ export class ClusterKeeper implements Keeper {
     const agreed = outlook.agreementOn(list);
     const nodes = this.server.view?.nodes;
     if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
-      next = nextLayout(next, list.names, zonesIn(outlook.all), (shard) => isDrained(outlook, shard, nodes));
+      next = nextLayout(next, list.names, zonesIn(outlook.all), labelsIn(outlook.all), (shard) =>
+        isDrained(outlook, shard, nodes),
+      );
     }
     if (next.version > (group.layout?.version ?? 0)) {
       const shards = next.shards.map(({ members }) => members.join(' '));

@@ -224,6 +224,7 @@ export class ServedWorld {
       self: parseMemberName(options.self ?? host),
       directory: DIRECTORY,
       zone: options.zone ?? '',
+      shardLabel: '',
       downAfterMs: options.downAfterMs ?? 1000,
       maxMemoryBytes: 2 ** 30,
       tlsFiles: null,

@@ -49,6 +49,7 @@ export function listOf(flags: ServeFlags): MemberList {
     text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, flags.port)]));
   if (flags.proxyOnly === true && (flags.members === undefined || flags.cluster === true))
     refuse('--proxy-only needs --members, and does not work with --cluster');
+  if (flags.shard !== undefined && flags.cluster !== true) refuse('--shard needs --cluster');
   return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
 }
 
@@ -108,7 +109,8 @@ export function memberSettings(
     ...access,
     self,
     directory: absolute(flags.dir),
-    zone: flags.zone ?? '',
+    zone: flags.zone ?? flags.machine ?? '',
+    shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter,
     maxMemoryBytes: Math.max(
       LEAST_MAX_MEMORY_BYTES,

@@ -1,5 +1,5 @@
 /** `vedette group`: the three decisions that a group of `vedette serve` leaves to its operator. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../../cli/logins.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
@@ -8,10 +8,12 @@ import { addLoginOptions } from '../login-flags.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
 import type { MemberAccess } from './member-access.js';
+import type { Moment } from './rebalancing-plan.js';
 
 interface GroupFlags extends LoginFlags, TlsFlags {
   readonly writersStopped?: true;
   readonly members?: string;
+  readonly only?: Moment;
 }
 
 export function addGroupCommands(
@@ -57,7 +59,14 @@ export function addGroupCommands(
     'move slots to the new shards of a cluster, and away from those that leave',
     async (access, member, flags) => {
       const { rebalance } = await import('./rebalance.js');
-      onStatus(await rebalance(access, terminal, member, flags.members));
+      onStatus(await rebalance(access, terminal, member, flags));
     },
-  ).option('--members <names>', 'the list that the members are going to get (default: that of this member)');
+  )
+    .option('--members <names>', 'the list that the members are going to get (default: that of this member)')
+    .addOption(
+      new Option(
+        '--only <moment>',
+        'for a rollout of that list: before it, only empty the shards that leave; after it, wait for the list first',
+      ).choices(['before', 'after']),
+    );
 }

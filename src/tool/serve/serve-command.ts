@@ -16,6 +16,8 @@ export interface ServeFlags {
   readonly config?: string;
   readonly cluster?: true;
   readonly zone?: string;
+  readonly machine?: string;
+  readonly shard?: string;
   readonly proxyOnly?: true;
   readonly downAfter: number;
   readonly password?: string;
@@ -68,6 +70,8 @@ export function addServeCommand(
     new Option('--witness <names>', 'members with a sentinel only'),
     new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
     new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
+    new Option('--machine <name>', "the machine of this member's container; it stands in for a missing zone"),
+    new Option('--shard <label>', 'make a shard only with members that have the same label'),
     new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
     new Option('--config <file>', 'further directives of redis.conf'),
     new Option('--down-after <ms>', 'the time after which a silent master is replaced')

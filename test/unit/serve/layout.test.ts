@@ -14,7 +14,13 @@ const zoneOf = (name: MemberName): string => name[0];
 const shown = ({ shards }: Pick<Layout, 'shards'>): string[] =>
   shards.map(({ members }) => members.join(' ').replaceAll(':6379', ''));
 const next = (layout: Layout, list: string, isDrained = false): Layout =>
-  nextLayout(layout, names(list), zoneOf, () => isDrained);
+  nextLayout(
+    layout,
+    names(list),
+    zoneOf,
+    () => '',
+    () => isDrained,
+  );
 const NINE = 'a1 a2 a3 b1 b2 b3 c1 c2 c3';
 const first = next({ version: 0, shards: [], firstOwners: [] }, NINE);
 
@@ -35,6 +41,22 @@ describe('the layout of a cluster', () => {
 
   test('gives the place of an unlisted member to a new one of a missing zone', () => {
     expect(shown(next(first, 'a2 a3 b1 b3 c1 c2 c3 b9 a9'))).toEqual(['a9 b1 c1', 'b9 c2 a2', 'c3 a3 b3']);
+  });
+
+  test('makes shards only of members with the same label, also if their zones are the same', () => {
+    const labelled = (layout: Layout, list: string): Layout =>
+      nextLayout(
+        layout,
+        names(list),
+        zoneOf,
+        (name) => name[1],
+        () => false,
+      );
+    const list = 'a1 b1 c1 a2 a2x b2 c3 d3 a3';
+    const layout = labelled({ version: 0, shards: [], firstOwners: [] }, list);
+    expect(shown(layout)).toEqual(['a1 b1 c1', 'b2 a2 a2x', 'c3 d3 a3']);
+    expect(labelled(layout, `${list} a4 b4 c5`)).toBe(layout);
+    expect(shown(labelled(layout, `${list.replace('a1 ', '')} a4 b1x`))[0]).toBe('b1x b1 c1');
   });
 
   test('drops the shard that loses most members when it has no slots, and uses its other member', () => {
