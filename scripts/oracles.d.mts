@@ -4,3 +4,5 @@ export const CURRENT_ORACLES: Readonly<
 >;
 export function oracleProgramPath(oracle: CurrentOracle, tool: string): string;
 export function isOracleInstalled(oracle: CurrentOracle): boolean;
+export const HELM: string;
+export function isHelmInstalled(): boolean;

@@ -1,6 +1,6 @@
 /**
  * `npm run fetch-oracles`: installs the versions of Redis and Valkey that tests compare with, beside the Redis 7.0 of the
- * PATH. They come from conda-forge, so micromamba must be on the PATH.
+ * PATH, and the Helm that checks the chart. They come from conda-forge, so micromamba must be on the PATH.
  */
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
@@ -27,13 +27,28 @@ export function isOracleInstalled(oracle) {
   return stdout?.includes(` v=${series}`) ?? false;
 }
 
+export const HELM = join(DOWNLOADS, 'helm', 'bin', 'helm');
+const HELM_VERSION = '4.2.0';
+
+export function isHelmInstalled() {
+  return spawnSync(HELM, ['version']).status === 0;
+}
+
 /** Returns why the oracle could not be installed, or null. */
 function install(oracle) {
   const { title, prefix, version, variable } = CURRENT_ORACLES[oracle];
   if (isOracleInstalled(oracle)) return null;
   if (process.env[variable] !== undefined) return `${variable} names a directory without ${title}.`;
-  const place = ['--prefix', join(DOWNLOADS, oracle), '--override-channels', '--channel', 'conda-forge'];
-  const words = ['create', '--yes', '--quiet', ...place, `${prefix}-server=${version}`];
+  return installPackage(title, oracle, `${prefix}-server=${version}`);
+}
+
+function installHelm() {
+  return isHelmInstalled() ? null : installPackage('Helm', 'helm', `kubernetes-helm=${HELM_VERSION}`);
+}
+
+function installPackage(title, folder, specification) {
+  const place = ['--prefix', join(DOWNLOADS, folder), '--override-channels', '--channel', 'conda-forge'];
+  const words = ['create', '--yes', '--quiet', ...place, specification];
   const { error, status } = spawnSync('micromamba', words, { stdio: 'inherit' });
   if (error !== undefined)
     return `${title} is installed with micromamba, which does not start: ${error.message}`;
@@ -41,8 +56,7 @@ function install(oracle) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const oracle of Object.keys(CURRENT_ORACLES)) {
-    const problem = install(oracle);
+  for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), installHelm()]) {
     if (problem === null) continue;
     console.error(problem);
     process.exitCode = 1;

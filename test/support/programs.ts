@@ -7,7 +7,12 @@ import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { TestRunner } from 'vitest';
 import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
-import { CURRENT_ORACLES, isOracleInstalled, type CurrentOracle } from '../../scripts/oracles.mjs';
+import {
+  CURRENT_ORACLES,
+  isHelmInstalled,
+  isOracleInstalled,
+  type CurrentOracle,
+} from '../../scripts/oracles.mjs';
 import { oracleOf } from './oracles.js';
 
 interface MissingProgram {
@@ -47,6 +52,7 @@ const PROGRAMS = {
     howToGet: 'apt-get install prometheus',
     isInstalled: () => isOnPath('prometheus') && isOnPath('promtool'),
   },
+  helm: { name: 'Helm', howToGet: 'npm run fetch-oracles (needs micromamba)', isInstalled: isHelmInstalled },
   busybox: { name: 'BusyBox', howToGet: 'apt-get install busybox', isInstalled: () => isOnPath('busybox') },
   'cmd-shim': {
     name: "npm's cmd-shim",

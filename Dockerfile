@@ -1,0 +1,25 @@
+# The base needs Node 20 or later, npm and sh.
+ARG BASE=node:22-slim
+
+FROM ${BASE} AS build
+WORKDIR /source
+COPY . .
+RUN npm ci --no-audit --no-fund \
+ && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
+ && mkdir /package \
+ && cp -R LICENSE package.json bin dist node_modules /package \
+ && cd /package \
+ && rm -rf dist/simulator dist/types dist/bundles/*.cache node_modules/.cache
+
+FROM ${BASE}
+COPY --from=build /package /opt/vedette
+ENV PATH=/opt/vedette/bin:$PATH VEDETTE_DIR=/data VEDETTE_BIND=0.0.0.0
+# The first starts store V8's code, which a read-only container cannot do. That code is tied to the time of its bundle, and a
+# layer keeps only whole seconds.
+RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
+ && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
+ && mkdir -p /data && chown 1000:1000 /data
+USER 1000:1000
+VOLUME /data
+EXPOSE 6379 8379
+CMD ["vedette", "serve"]

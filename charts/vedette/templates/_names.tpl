@@ -1,0 +1,62 @@
+{{/* Short enough for the suffixes, because the name of a StatefulSet may have 52 characters. */}}
+{{- define "vedette.name" -}}
+{{- $name := contains "vedette" .Release.Name | ternary .Release.Name (printf "%s-vedette" .Release.Name) | replace "." "-" -}}
+{{- if gt (len $name) 42 -}}
+{{- printf "%s-%s" (trunc 35 $name) (sha256sum .Release.Name | trunc 6) -}}
+{{- else -}}
+{{- $name -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "vedette.host" -}}
+{{ include "vedette.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "vedette.passwordSecret" -}}
+{{ .Values.password.existingSecret | default (include "vedette.name" .) }}
+{{- end -}}
+
+{{/* The names of the StatefulSets, with commas. Each shard has its own, so that its copies are spread and restarted one by one. */}}
+{{- define "vedette.sets" -}}
+{{- $name := include "vedette.name" . -}}
+{{- if eq .Values.mode "cluster" -}}
+{{- range $shard := until (int .Values.shards) }}{{ if $shard }},{{ end }}{{ $name }}-shard{{ $shard }}{{ end -}}
+{{- else -}}
+{{- $name -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "vedette.setSize" -}}
+{{ eq .Values.mode "cluster" | ternary 3 (int .Values.members) }}
+{{- end -}}
+
+{{/* The list of `vedette serve --members`. */}}
+{{- define "vedette.members" -}}
+{{- $domain := printf "%s-members.%s.svc.%s" (include "vedette.name" .) .Release.Namespace .Values.clusterDomain -}}
+{{- $names := list -}}
+{{- range $set := include "vedette.sets" . | splitList "," -}}
+{{- range $index := include "vedette.setSize" $ | int | until -}}
+{{- $names = append $names (printf "%s-%d.%s" $set $index $domain) -}}
+{{- end -}}
+{{- end -}}
+{{- join "," $names -}}
+{{- end -}}
+
+{{- define "vedette.selector" -}}
+app.kubernetes.io/name: vedette
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* Without the chart's version, which would restart the pods when nothing else has changed. */}}
+{{- define "vedette.podLabels" -}}
+{{ include "vedette.selector" . }}
+{{- with .Values.labels }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{- define "vedette.labels" -}}
+{{ include "vedette.podLabels" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end -}}

@@ -1,0 +1,121 @@
+{{/* The settings of every pod. */}}
+{{- define "vedette.pod" -}}
+automountServiceAccountToken: false
+{{- /* A Service with the name "vedette" would set VEDETTE_PORT. */}}
+enableServiceLinks: false
+{{- /* Node is then not process 1, which has to reap orphans and ignores a SIGTERM while it starts. */}}
+shareProcessNamespace: true
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+securityContext: {{- mergeOverwrite $context .Values.podSecurityContext | toYaml | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- with $value }}
+{{ $key }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The settings of every container. */}}
+{{- define "vedette.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end -}}
+
+{{/* The secrets are files, because those are read again when they change. */}}
+{{- define "vedette.secretsVolume" -}}
+- name: secrets
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret:
+          name: {{ include "vedette.passwordSecret" . | quote }}
+          items: [{ key: {{ quote .Values.password.key }}, path: password }]
+      {{- with .Values.tls.existingSecret }}
+      - secret:
+          name: {{ quote . }}
+          items:
+            - { key: tls.crt, path: tls.crt }
+            - { key: tls.key, path: tls.key }
+            - { key: ca.crt, path: ca.crt }
+      {{- end }}
+{{- end -}}
+
+{{- define "vedette.secretsMount" -}}
+- { name: secrets, mountPath: /secrets, readOnly: true }
+{{- end -}}
+
+{{/* The variables of `vedette serve`. Takes the root, and the sources of further variables by their names. */}}
+{{- define "vedette.env" -}}
+{{- $root := first . -}}
+{{- $texts := dict "VEDETTE_MEMBERS" (include "vedette.members" $root) "VEDETTE_PASSWORD_FILE" "/secrets/password" -}}
+{{- if $root.Values.tls.existingSecret -}}
+{{- $texts = merge $texts (dict "VEDETTE_CERT" "/secrets/tls.crt" "VEDETTE_CERT_KEY" "/secrets/tls.key" "VEDETTE_CACERT" "/secrets/ca.crt") -}}
+{{- end -}}
+{{- $sources := last . -}}
+{{- range $name, $value := merge $texts $root.Values.env -}}
+{{- $_ := set $sources $name (dict "value" (kindIs "string" $value | ternary $value (toJson $value))) -}}
+{{- end -}}
+{{- $variables := list -}}
+{{- range $name, $source := $sources -}}
+{{- $variables = append $variables (merge (dict "name" $name) $source) -}}
+{{- end -}}
+{{- toYaml $variables -}}
+{{- end -}}
+
+{{- define "vedette.probes" -}}
+{{- $scheme := empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS" -}}
+startupProbe:
+  httpGet: { path: /live, port: http, scheme: {{ $scheme }} }
+  periodSeconds: 1
+  timeoutSeconds: 5
+  failureThreshold: 300
+livenessProbe:
+  httpGet: { path: /live, port: http, scheme: {{ $scheme }} }
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+readinessProbe:
+  httpGet: { path: /ready, port: http, scheme: {{ $scheme }} }
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 2
+{{- end -}}
+
+{{/* Takes the labels of the pods. Zones are only preferred, because a strict rule excludes all nodes without a zone. */}}
+{{- define "vedette.spread" -}}
+- topologyKey: kubernetes.io/hostname
+  maxSkew: 1
+  whenUnsatisfiable: DoNotSchedule
+  nodeTaintsPolicy: Honor
+  labelSelector:
+    matchLabels: {{- . | nindent 6 }}
+- topologyKey: topology.kubernetes.io/zone
+  maxSkew: 1
+  whenUnsatisfiable: ScheduleAnyway
+  labelSelector:
+    matchLabels: {{- . | nindent 6 }}
+{{- end -}}
+
+{{/* Takes the root, the name, and the labels of the pods. */}}
+{{- define "vedette.budget" -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ index . 1 }}
+  labels: {{- include "vedette.labels" (first .) | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- last . | nindent 6 }}
+{{- end -}}

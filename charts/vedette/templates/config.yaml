@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "vedette.name" . }}
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+data:
+  redis.conf: {{ quote .Values.config }}

@@ -1,0 +1,72 @@
+{{- $name := include "vedette.name" . }}
+{{- $isCluster := eq .Values.mode "cluster" }}
+{{- range $shard, $set := include "vedette.sets" . | splitList "," }}
+{{- $own := "app.kubernetes.io/component: member" }}
+{{- $env := dict
+  "VEDETTE_DIR" (dict "value" "/data")
+  "VEDETTE_CONFIG" (dict "value" "/config/redis.conf")
+  "VEDETTE_BIND" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.podIP")))
+  "VEDETTE_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
+{{- if $isCluster }}
+{{- $own = printf "%s\nvedette/shard: \"%d\"" $own $shard }}
+{{- $env = merge $env (dict
+  "VEDETTE_CLUSTER" (dict "value" "yes")
+  "VEDETTE_SHARD" (dict "value" (toString $shard))
+  "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))) }}
+{{- end }}
+{{- $selector := printf "%s\n%s" (include "vedette.selector" $) $own }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $set }}
+  labels: {{- include "vedette.labels" $ | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-members
+  replicas: {{ include "vedette.setSize" $ }}
+  # No member becomes ready alone. Updates still go one by one.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "vedette.podLabels" $ | nindent 8 }}
+        {{- $own | nindent 8 }}
+      annotations: {{- merge (dict "checksum/config" (sha256sum $.Values.config)) $.Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      {{- include "vedette.pod" $ | nindent 6 }}
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints: {{- include "vedette.spread" $selector | nindent 8 }}
+      containers:
+        - name: vedette
+          {{- include "vedette.container" $ | nindent 10 }}
+          command: [vedette, serve]
+          env: {{- include "vedette.env" (list $ $env) | nindent 12 }}
+          ports:
+            - { name: redis, containerPort: 6379 }
+            - { name: http, containerPort: 8379 }
+          {{- include "vedette.probes" $ | nindent 10 }}
+          resources: {{- toYaml $.Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /config, readOnly: true }
+            {{- include "vedette.secretsMount" $ | nindent 12 }}
+      volumes:
+        - { name: config, configMap: { name: {{ $name }} } }
+        {{- include "vedette.secretsVolume" $ | nindent 8 }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $.Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ $.Values.storage.size }} }
+---
+{{ include "vedette.budget" (list $ $set $selector) }}
+{{- end }}

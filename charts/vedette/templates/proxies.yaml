@@ -1,0 +1,49 @@
+{{- if eq .Values.mode "group" }}
+{{- $name := printf "%s-proxy" (include "vedette.name" .) }}
+{{- $selector := printf "%s\napp.kubernetes.io/component: proxy" (include "vedette.selector" .) }}
+{{- /* Loopback is included, for `kubectl port-forward`. */}}
+{{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.proxies }}
+  strategy:
+    rollingUpdate: { maxUnavailable: 0, maxSurge: 100% }
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "vedette.podLabels" . | nindent 8 }}
+        app.kubernetes.io/component: proxy
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "vedette.pod" . | nindent 6 }}
+      topologySpreadConstraints:
+        {{- /* The pods of the former revision do not count, because they are about to go. */}}
+        {{- range include "vedette.spread" $selector | fromYamlArray }}
+        - {{ set . "matchLabelKeys" (list "pod-template-hash") | toYaml | indent 10 | trim }}
+        {{- end }}
+      containers:
+        - name: vedette
+          {{- include "vedette.container" . | nindent 10 }}
+          command: [vedette, serve, --proxy-only]
+          env: {{- include "vedette.env" (list . $env) | nindent 12 }}
+          ports:
+            - { name: redis, containerPort: 6379 }
+            - { name: http, containerPort: 8379 }
+          {{- include "vedette.probes" . | nindent 10 }}
+          lifecycle:
+            # New connections arrive until all nodes have taken this pod out of the Service.
+            preStop: { sleep: { seconds: 5 } }
+          resources: {{- toYaml .Values.proxyResources | nindent 12 }}
+          volumeMounts: {{- include "vedette.secretsMount" . | nindent 12 }}
+      volumes: {{- include "vedette.secretsVolume" . | nindent 8 }}
+---
+{{ include "vedette.budget" (list . $name $selector) }}
+{{- end }}

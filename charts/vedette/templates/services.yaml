@@ -1,0 +1,35 @@
+{{- $isGroup := eq .Values.mode "group" }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "vedette.name" . }}
+  labels:
+    {{- include "vedette.labels" . | nindent 4 }}
+    app.kubernetes.io/component: clients
+spec:
+  selector:
+    {{- include "vedette.selector" . | nindent 4 }}
+    app.kubernetes.io/component: {{ ternary "proxy" "member" $isGroup }}
+  ports:
+    - { name: redis, port: 6379, targetPort: redis }
+    - { name: http, port: 8379, targetPort: http }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "vedette.name" . }}-members
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # Members need each other's names to become ready, and to hand over while they stop.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "vedette.selector" . | nindent 4 }}
+    app.kubernetes.io/component: member
+  ports:
+    - { name: redis, port: 6379 }
+    - { name: peers, port: 9379 }
+    - { name: server, port: 16379 }
+    {{- if $isGroup }}
+    - { name: sentinel, port: 26379 }
+    {{- end }}

@@ -1,0 +1,75 @@
+# `group`: one master with replicas, behind proxies, for any client. `cluster`: shards of three, for clients of Redis Cluster.
+# A release keeps its mode.
+mode: group
+
+# The copies of the data in a group. With three one may fail, and with five two.
+members: 3
+# The proxies of a group.
+proxies: 2
+# The shards of a cluster.
+shards: 3
+
+image:
+  # The image that you have built from the Dockerfile.
+  repository: vedette
+  # Empty: the chart's appVersion.
+  tag: ''
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Of each member. `maxmemory` is 55% of the memory limit beyond 220 MB.
+resources:
+  requests: { cpu: 100m }
+  limits: { memory: 1Gi }
+# Of each proxy, and of the pods that test a release or move slots.
+proxyResources:
+  requests: { cpu: 50m, memory: 128Mi }
+  limits: { memory: 512Mi }
+
+# The volume of each member. Kubernetes refuses a later change here; enlarge the claims themselves.
+storage:
+  size: 8Gi
+  # Empty: the default class.
+  className: ''
+
+password:
+  # A Secret with the password of clients. Empty: the chart generates one, and keeps it.
+  existingSecret: ''
+  key: password
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.
+  # The certificate needs the names NAME.NAMESPACE.svc.cluster.local and *.NAME-members.NAMESPACE.svc.cluster.local.
+  existingSecret: ''
+
+# Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
+config: ''
+# Further variables of `vedette serve`, such as VEDETTE_DOWN_AFTER or VEDETTE_LOG_FORMAT. Without IPv4 set VEDETTE_BIND to "::".
+env: {}
+
+networkPolicy:
+  enabled: false
+  # The peers that may use the ports for clients, as in the `from` of a NetworkPolicy.
+  clients: [{ podSelector: {} }]
+  # The peers that may read the metrics and the page.
+  monitors: [{ podSelector: {} }]
+
+metrics:
+  # A ServiceMonitor and a PrometheusRule for the Prometheus Operator, and a ConfigMap with the dashboard for Grafana's sidecar.
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+
+# Placement of all pods. Members and proxies are spread over nodes and zones in any case.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ''
+
+# Of all objects and pods.
+labels: {}
+podAnnotations: {}
+# Set the ids to null where the platform assigns them.
+podSecurityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+clusterDomain: cluster.local

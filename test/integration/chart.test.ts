@@ -1,0 +1,280 @@
+/** The chart as Helm renders it. test/kubernetes/ runs it on a cluster. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, test } from 'vitest';
+import { HELM } from '../../scripts/oracles.mjs';
+import { needs } from '../support/programs.js';
+
+needs('helm');
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const CHART = join(ROOT, 'charts', 'vedette');
+const yaml = createRequire(import.meta.url)('js-yaml') as { safeLoadAll(text: string): unknown[] };
+
+type Labels = Record<string, string>;
+
+interface Container {
+  command: string[];
+  args?: string[];
+  env?: { name: string; value?: string }[];
+  securityContext: object;
+}
+
+interface Pod {
+  metadata: { labels: Labels; annotations?: Labels };
+  spec: {
+    containers: Container[];
+    initContainers?: Container[];
+    topologySpreadConstraints?: { labelSelector: { matchLabels: Labels } }[];
+  };
+}
+
+interface Manifest {
+  kind: string;
+  metadata: { name: string; labels: Labels; annotations?: Labels };
+  spec: { template?: Pod; replicas?: number; selector?: Labels | { matchLabels: Labels } };
+  data?: Labels;
+}
+
+const CLUSTER = { mode: 'cluster' };
+const EVERYTHING = {
+  image: { repository: 'team/vedette', tag: '1', pullSecrets: ['pull'] },
+  storage: { size: '1Ti', className: 'fast' },
+  password: { existingSecret: 'login', key: 'redis-password' },
+  tls: { existingSecret: 'certificate' },
+  config: 'maxmemory-policy allkeys-lru\nnotify-keyspace-events "Ex"\n',
+  env: { VEDETTE_DOWN_AFTER: 1_000_000, VEDETTE_BIND: '::' },
+  networkPolicy: { enabled: true },
+  metrics: { enabled: true, labels: { release: 'prometheus' } },
+  nodeSelector: { pool: 'data' },
+  tolerations: [{ key: 'data', operator: 'Exists' }],
+  priorityClassName: 'high',
+  labels: { team: 'shop' },
+  podAnnotations: { note: 'yes' },
+};
+const FORMS = [
+  ['a group', {}],
+  ['a cluster', CLUSTER],
+  ['a group with all values', EVERYTHING],
+  ['a cluster with all values', { ...EVERYTHING, ...CLUSTER }],
+] as const;
+
+function helm(values: object, ...args: string[]) {
+  return spawnSync(HELM, [...args, '--values', '-'], { input: JSON.stringify(values), encoding: 'utf8' });
+}
+
+function render(values: object, release = 'shop', ...flags: string[]): Manifest[] {
+  const { status, stdout, stderr } = helm(
+    values,
+    'template',
+    release,
+    CHART,
+    '--namespace',
+    'data',
+    ...flags,
+  );
+  expect(status, stderr).toBe(0);
+  return yaml.safeLoadAll(stdout).filter(Boolean) as Manifest[];
+}
+
+const ofKind = (manifests: Manifest[], kind: string): Manifest[] =>
+  manifests.filter((each) => each.kind === kind);
+const podsIn = (manifests: Manifest[]): Pod[] =>
+  manifests.flatMap((each) => (each.kind === 'Pod' ? [each as unknown as Pod] : (each.spec?.template ?? [])));
+const variablesOf = ({ spec }: Pod) =>
+  Object.fromEntries(spec.containers[0].env?.map(({ name, value }) => [name, value]) ?? []);
+const helpOf = (...command: string[]): string =>
+  spawnSync(process.execPath, [join(ROOT, 'bin', command[0]), ...command.slice(1), '--help'], {
+    encoding: 'utf8',
+  }).stdout;
+
+describe.each(FORMS)('the chart of %s', (_title, values) => {
+  test('passes the linter', () => {
+    const { status, stdout } = helm(values, 'lint', '--strict', CHART);
+    expect(status, stdout).toBe(0);
+  });
+
+  test('has only restricted pods, without a shell or a token', () => {
+    const pods = podsIn(render(values));
+    expect(pods.length).toBeGreaterThanOrEqual(3);
+    for (const { spec } of pods) {
+      expect(spec).toMatchObject({
+        automountServiceAccountToken: false,
+        enableServiceLinks: false,
+        securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
+      });
+      for (const { command, securityContext } of [...spec.containers, ...(spec.initContainers ?? [])]) {
+        expect(command[0]).toMatch(/^vedette(-cli)?$/);
+        expect(securityContext).toEqual({
+          allowPrivilegeEscalation: false,
+          readOnlyRootFilesystem: true,
+          capabilities: { drop: ['ALL'] },
+        });
+      }
+    }
+  });
+
+  test('gives each workload a budget and a spread that select its pods alone', () => {
+    const manifests = render(values);
+    const selectedBy = (labels: Labels): Pod[] =>
+      podsIn(manifests).filter(({ metadata }) =>
+        Object.entries(labels).every(([key, value]) => metadata.labels[key] === value),
+      );
+    for (const { metadata, spec } of [
+      ...ofKind(manifests, 'StatefulSet'),
+      ...ofKind(manifests, 'Deployment'),
+    ]) {
+      const budget = ofKind(manifests, 'PodDisruptionBudget').find(
+        (each) => each.metadata.name === metadata.name,
+      );
+      expect(budget?.spec).toMatchObject({ maxUnavailable: 1, selector: spec.selector });
+      expect(selectedBy(spec.selector!.matchLabels as Labels)).toEqual([spec.template]);
+      expect(
+        spec.template!.spec.topologySpreadConstraints!.map(({ labelSelector }) => labelSelector),
+      ).toEqual([spec.selector, spec.selector]);
+    }
+  });
+});
+
+describe('the chart', () => {
+  test('gives three members, two proxies behind the Service and a password without values', () => {
+    const manifests = render({});
+    const [members] = ofKind(manifests, 'StatefulSet');
+    expect([members.spec.replicas, ofKind(manifests, 'Deployment')[0].spec.replicas]).toEqual([3, 2]);
+    expect(variablesOf(members.spec.template!).VEDETTE_MEMBERS).toBe(
+      [0, 1, 2].map((index) => `shop-vedette-${index}.shop-vedette-members.data.svc.cluster.local`).join(),
+    );
+    expect(ofKind(manifests, 'Service').map(({ spec }) => spec)).toMatchObject([
+      { selector: { 'app.kubernetes.io/component': 'proxy' } },
+      { selector: { 'app.kubernetes.io/component': 'member' }, publishNotReadyAddresses: true },
+    ]);
+    expect(atob(ofKind(manifests, 'Secret')[0].data!.password)).toMatch(/^\w{32}$/);
+  });
+
+  test('has the version of the package', () => {
+    const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Labels;
+    expect(yaml.safeLoadAll(readFileSync(join(CHART, 'Chart.yaml'), 'utf8'))).toMatchObject([
+      { version, appVersion: version },
+    ]);
+  });
+
+  test('uses only flags and variables that the programs have', () => {
+    const manifests = [...render(EVERYTHING), ...render({ ...EVERYTHING, ...CLUSTER })];
+    const serveHelp = helpOf('vedette', 'serve');
+    for (const name of new Set(podsIn(manifests).flatMap((pod) => Object.keys(variablesOf(pod)))))
+      if (name.startsWith('VEDETTE_')) expect(serveHelp).toMatch(new RegExp(`\\b${name}\\b`));
+    const [{ command, args }] = podsIn(ofKind(manifests, 'Job'))[0].spec.containers;
+    const jobHelp = helpOf(...command);
+    for (const flag of args!.slice(1)) expect(jobHelp).toContain(`  ${flag.split('=')[0]} `);
+  });
+
+  test('passes the values on', () => {
+    const manifests = render(EVERYTHING);
+    const { nodeSelector, tolerations, priorityClassName, labels, podAnnotations: annotations } = EVERYTHING;
+    for (const pod of podsIn(manifests)) {
+      expect(pod).toMatchObject({
+        metadata: { labels, annotations },
+        spec: {
+          nodeSelector,
+          tolerations,
+          priorityClassName,
+          imagePullSecrets: [{ name: 'pull' }],
+          containers: [{ image: 'team/vedette:1' }],
+        },
+      });
+    }
+    expect(variablesOf(podsIn(ofKind(manifests, 'StatefulSet'))[0])).toMatchObject({
+      VEDETTE_DOWN_AFTER: '1000000',
+      VEDETTE_BIND: '::',
+      VEDETTE_CACERT: '/secrets/ca.crt',
+    });
+    expect(ofKind(manifests, 'Secret')).toEqual([]);
+    expect(ofKind(manifests, 'NetworkPolicy')).toHaveLength(1);
+    const conf = (name: string): string => readFileSync(join(ROOT, 'conf', name), 'utf8');
+    expect(ofKind(manifests, 'ConfigMap').map(({ data }) => data)).toEqual([
+      { 'redis.conf': EVERYTHING.config },
+      { 'vedette.json': conf('grafana-dashboard.json') },
+    ]);
+    expect(ofKind(manifests, 'PrometheusRule').map(({ spec }) => spec)).toEqual(
+      yaml.safeLoadAll(conf('alerts.yml')),
+    );
+    expect(ofKind(manifests, 'ServiceMonitor')).toMatchObject([
+      {
+        metadata: { labels: { release: 'prometheus' } },
+        spec: {
+          endpoints: [
+            { scheme: 'https', authorization: { credentials: { name: 'login', key: 'redis-password' } } },
+          ],
+        },
+      },
+    ]);
+  });
+
+  test('restarts the members, but not the proxies, for other directives', () => {
+    const [before, after] = [render({}), render({ config: 'appendfsync always' })];
+    expect(ofKind(after, 'StatefulSet')).not.toEqual(ofKind(before, 'StatefulSet'));
+    expect(ofKind(after, 'Deployment')).toEqual(ofKind(before, 'Deployment'));
+  });
+
+  test('moves slots before and after an upgrade or a rollback of a cluster', () => {
+    const manifests = render({ ...CLUSTER, shards: 4 }, 'shop', '--is-upgrade');
+    const members = podsIn(ofKind(manifests, 'StatefulSet')).map(variablesOf);
+    expect(members.map(({ VEDETTE_SHARD }) => VEDETTE_SHARD)).toEqual(['0', '1', '2', '3']);
+    expect(members[0].VEDETTE_MEMBERS!.split(',')).toHaveLength(12);
+    const jobs = ofKind(manifests, 'Job').map(({ metadata, spec }) => [
+      metadata.annotations!['helm.sh/hook'],
+      spec.template!.spec.containers[0].args,
+    ]);
+    const argsFor = (moment: string): unknown =>
+      expect.arrayContaining([`--members=${members[0].VEDETTE_MEMBERS}`, `--only=${moment}`]);
+    expect(Object.fromEntries(jobs)).toEqual({
+      'pre-upgrade,pre-rollback': argsFor('before'),
+      'post-upgrade,post-rollback': argsFor('after'),
+    });
+  });
+
+  test('keeps the names of long releases short and different', () => {
+    const [one, two] = ['a', 'b'].map((end) =>
+      ofKind(render({ ...CLUSTER, shards: 11 }, `${'x'.repeat(52)}${end}`), 'StatefulSet').map(
+        ({ metadata }) => metadata.name,
+      ),
+    );
+    expect(new Set([...one, ...two]).size).toBe(22);
+    expect(Math.max(...one.map((name) => name.length))).toBeLessThanOrEqual(52);
+  });
+
+  test.each([
+    [{ replicas: 3 }, 'replicas'],
+    [{ mode: 'sentinel' }, '/mode'],
+    [{ members: 2 }, '/members'],
+    [{ mode: 'cluster', shards: 2 }, '/shards'],
+    [{ proxies: 0 }, '/proxies'],
+    [{ storage: { size: '8GB' } }, '/storage/size'],
+    [{ tls: { enabled: true } }, '/tls'],
+    [{ resources: { limits: { memory: '128Mi' } } }, '/resources/limits/memory'],
+    [{ resources: { limits: { memory: null } } }, '/resources/limits'],
+    [{ env: { VEDETTE_DIR: '/tmp' } }, 'VEDETTE_DIR'],
+    [{ labels: { 'app.kubernetes.io/name': 'redis' } }, 'app.kubernetes.io/name'],
+    [{ networkPolicy: { clients: [] } }, '/networkPolicy/clients'],
+  ])('refuses %j', (values, place) => {
+    const { status, stderr } = helm(values, 'template', 'shop', CHART);
+    expect(status).toBe(1);
+    expect(stderr).toContain(place);
+  });
+});
+
+test('the test on a cluster does not start without the name of a context', () => {
+  const options = { encoding: 'utf8', env: { PATH: '' } } as const;
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    [join(ROOT, 'test/kubernetes/run.mjs'), '--image', 'vedette:1'],
+    options,
+  );
+  expect([status, stderr]).toEqual([
+    2,
+    'Name the cluster with --context. The current context is never used.\n',
+  ]);
+});

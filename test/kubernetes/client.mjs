@@ -1,0 +1,76 @@
+/**
+ * The client of `npm run test:kubernetes`, which bundles it and runs it in a pod. It increments counters one after the other
+ * until its input ends, and judges each reply by the one before.
+ *
+ * Its argument is JSON: the host, the mode, and the counters as the last client left them. Its output is one line when the
+ * first write has succeeded, and one with the result.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster, Redis } from 'ioredis';
+
+const REST_MS = 5;
+const RECONNECT_MS = 20;
+
+const { host, mode, counters } = JSON.parse(process.argv[2]);
+const password = process.env.PASSWORD;
+const result = { counters, writes: 0, pauses: [], errors: [], lost: 0, twice: 0, disconnections: 0 };
+
+/** The client of a group never repeats a command. That of a cluster has to, because redirections and failovers reach it. */
+async function connect() {
+  const client =
+    mode === 'group'
+      ? new Redis({ host, password, lazyConnect: true, retryStrategy: null, enableReadyCheck: false })
+      : new Cluster([{ host }], {
+          lazyConnect: true,
+          redisOptions: { password, commandTimeout: 2000, connectTimeout: 2000 },
+        });
+  // A failure also rejects the connection or the command, and is counted there.
+  client.on('error', () => undefined);
+  await client.connect().catch((error) => {
+    client.disconnect();
+    throw error;
+  });
+  return client;
+}
+
+function judge(index, value, expected) {
+  result.lost += Math.max(0, expected - value);
+  result.twice += Math.max(0, value - expected);
+  counters[index] = value;
+}
+
+async function main() {
+  let isOver = false;
+  process.stdin.on('end', () => (isOver = true)).resume();
+  let client = await connect();
+  let repliedAtMs = null;
+  while (!isOver) {
+    const index = result.writes % counters.length;
+    try {
+      if (client.status === 'end') {
+        client = await connect();
+        result.disconnections++;
+      }
+      judge(index, await client.incr(`counter:${index}`), counters[index] + 1);
+    } catch (error) {
+      // A command that meets the end of its connection must not have run. The next reply shows that.
+      if (error.message !== 'Connection is closed.' || mode !== 'group') result.errors.push(error.message);
+      await sleep(RECONNECT_MS);
+      continue;
+    }
+    const nowMs = Date.now();
+    if (repliedAtMs === null) console.log('writing');
+    else result.pauses.push({ ms: nowMs - repliedAtMs, endMs: nowMs });
+    result.writes++;
+    await sleep(REST_MS);
+    repliedAtMs = Date.now();
+  }
+  if (client.status === 'end') client = await connect();
+  for (const [index, count] of counters.entries())
+    judge(index, Number(await client.get(`counter:${index}`)), count);
+  client.disconnect();
+  result.pauses = result.pauses.sort((a, b) => b.ms - a.ms).slice(0, 3);
+  console.log(JSON.stringify(result));
+}
+
+void main();

@@ -1,0 +1,221 @@
+/**
+ * The events of `npm run test:kubernetes`, in their order. Each one gets a whole release, leaves it whole, and resolves to the
+ * result of its client.
+ */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LIMIT_SECONDS, run, until } from './namespace.mjs';
+
+/** Longer than a member's timeout and the election after it. */
+const CUT_MS = 15_000;
+/** The kubelet needs this time to notice that a member is not ready. */
+const PROBE_MS = 6000;
+
+const nameOf = (pod) => pod.metadata.name;
+const nodeOf = (pod) => pod.spec.nodeName;
+
+/** Runs `action` under writes, until the release is whole again. */
+function disturb(release, copies, action) {
+  return release.whileWriting(nodeOf(copies.master), async () => {
+    await action();
+    await release.untilWhole();
+  });
+}
+
+function deletePods({ namespace }, pods) {
+  return namespace.kubectl('delete', 'pods', ...pods.map(nameOf));
+}
+
+/** A claim goes when its pod has gone, and the StatefulSet then makes both anew. */
+async function deleteVolumes(release, pods) {
+  await release.namespace.kubectl(
+    'delete',
+    'pvc',
+    '--wait=false',
+    ...pods.map((pod) => `data-${nameOf(pod)}`),
+  );
+  await deletePods(release, pods);
+}
+
+async function whileCordoned({ namespace }, node, action) {
+  await namespace.kubectl('cordon', node);
+  try {
+    return await action();
+  } finally {
+    await namespace.kubectl('uncordon', node);
+  }
+}
+
+async function expectShards(release, count) {
+  const pods = await release.pods('member');
+  assert.equal(pods.length, 3 * count);
+  assert.match(
+    await release.ask(pods[0], 'CLUSTER', 'INFO'),
+    new RegExp(`cluster_state:ok[^]*cluster_size:${count}\\b`),
+  );
+}
+
+export const EVENTS = {
+  kill: {
+    title: "the master's process is killed",
+    target: '0.5 s',
+    run: (release, copies) =>
+      disturb(release, copies, async () => {
+        await release.exec(copies.master, 'sh', '-c', `kill -9 ${copies.pid}`);
+        await sleep(PROBE_MS);
+      }),
+  },
+  delete: {
+    title: 'its pod is deleted',
+    target: '0.3 s',
+    run: (release, copies) => disturb(release, copies, () => deletePods(release, [copies.master])),
+  },
+  drain: {
+    title: 'its node is drained',
+    target: '0.3 s',
+    replacesProxies: true,
+    run(release, copies) {
+      const node = nodeOf(copies.master);
+      // Pods of others stay on the node.
+      const selector = `${release.selector},test-run=${release.namespace.name}`;
+      const drain = () =>
+        release.namespace.kubectl('drain', node, '--pod-selector', selector, `--timeout=${LIMIT_SECONDS}s`);
+      return disturb(release, copies, () => whileCordoned(release, node, drain));
+    },
+  },
+  upgrade: {
+    title: 'helm upgrade restarts every pod',
+    target: '0.3 s each',
+    replacesProxies: true,
+    async run(release, copies) {
+      const password = await release.password();
+      const result = await disturb(release, copies, () =>
+        release.upgrade('--set-string', `podAnnotations.restarted=${Date.now()}`),
+      );
+      assert.equal(await release.password(), password);
+      return result;
+    },
+  },
+  cut: {
+    title: 'its node is cut off',
+    target: '3.7 s',
+    skipReason: ({ cut }) => (cut === '' ? 'needs --cut and --mend' : null),
+    async run(release, copies, { cut, mend }) {
+      const node = nodeOf(copies.master);
+      const shell = (command) => run('sh', ['-c', command], '', { NODE: node });
+      // A client whose proxy is cut off waits for its own timeout, whatever the group does.
+      const proxies = (await release.pods('proxy')).filter((pod) => nodeOf(pod) === node);
+      if (proxies.length > 0)
+        await whileCordoned(release, node, () =>
+          deletePods(release, proxies).then(() => release.untilWhole()),
+        );
+      return disturb(release, copies, async () => {
+        try {
+          await shell(cut);
+          await sleep(CUT_MS);
+        } finally {
+          await shell(mend);
+        }
+        await sleep(PROBE_MS);
+      });
+    },
+  },
+  all: {
+    title: 'all data pods are deleted',
+    target: '5 s after the start',
+    async run(release, copies) {
+      const pods = await release.pods('member');
+      const result = await disturb(release, copies, () => deletePods(release, pods));
+      // Kubernetes rounds these times down to seconds.
+      const starts = (await release.pods('member')).map(({ status }) =>
+        Date.parse(status.containerStatuses[0].state.running.startedAt),
+      );
+      const ms = result.pauses[0].endMs - Math.max(...starts);
+      return { ...result, remark: `ended ${ms} ms after the last container's start` };
+    },
+  },
+  volume: {
+    title: 'one pod returns with an empty volume',
+    target: 'no pause',
+    run: (release, copies) => disturb(release, copies, () => deleteVolumes(release, [copies.replicas[0]])),
+  },
+  volumes: {
+    title: 'two pods return with empty volumes',
+    target: 'the data are kept',
+    async run(release, { master, replicas: [other, third] }) {
+      await deleteVolumes(release, [master, other]);
+      // The master may have handed over to the third member. Otherwise only the operator can let that one lead.
+      const remark = await until('a master, or the advice to accept the loss', async () => {
+        if ((await release.ask(third, 'INFO')).includes('role:master')) return 'without an operator';
+        // The status of this command is 2 while there is no master.
+        const status = await release.order(third, 'status').catch(({ message }) => message);
+        if (!status.includes('accept-loss')) return null;
+        await release.order(third, 'group', 'accept-loss');
+        return 'after accept-loss';
+      });
+      await release.untilWhole();
+      return { ...(await release.whileWriting(null, () => undefined)), pauses: [], remark };
+    },
+  },
+  grow: {
+    title: 'helm upgrade adds a shard, or two members',
+    replacesProxies: true,
+    async run(release, copies) {
+      const isCluster = release.mode === 'cluster';
+      const result = await disturb(release, copies, () =>
+        release.upgrade('--set', isCluster ? 'shards=4' : 'members=5'),
+      );
+      if (isCluster) await expectShards(release, 4);
+      return result;
+    },
+  },
+  refusal: {
+    title: 'an upgrade that cannot shrink safely fails',
+    run: (release, copies) =>
+      disturb(release, copies, async () => {
+        const before = await release.pods('member');
+        if (release.mode === 'group') {
+          await assert.rejects(release.upgrade('--set', 'members=3'), /Remove one in each upgrade/);
+        } else {
+          // The job that moves the slots is refused by the members.
+          const stringData = { password: 'wrong' };
+          await release.namespace.create({
+            apiVersion: 'v1',
+            kind: 'Secret',
+            metadata: { name: 'wrong' },
+            stringData,
+          });
+          await assert.rejects(
+            release.upgrade('--set', 'shards=3,password.existingSecret=wrong'),
+            /pre-upgrade hooks failed/,
+          );
+          await expectShards(release, 4);
+        }
+        const ids = (pods) => pods.map(({ metadata }) => metadata.uid);
+        assert.deepEqual(ids(await release.pods('member')), ids(before));
+      }),
+  },
+  shrink: {
+    title: 'helm upgrade removes them again',
+    replacesProxies: true,
+    async run(release, copies) {
+      const result = await disturb(release, copies, async () => {
+        if (release.mode === 'cluster') return release.upgrade('--set', 'shards=3');
+        await release.upgrade('--set', 'members=4');
+        await release.untilWhole();
+        return release.upgrade('--set', 'members=3');
+      });
+      if (release.mode === 'cluster') await expectShards(release, 3);
+      return result;
+    },
+  },
+  reinstall: {
+    title: 'helm uninstall, then helm install',
+    target: 'the data are kept',
+    async run(release) {
+      await release.uninstall();
+      await release.install();
+      return { ...(await release.whileWriting(null, () => undefined)), pauses: [] };
+    },
+  },
+};

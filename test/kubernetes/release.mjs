@@ -1,0 +1,205 @@
+/** A release of the chart, and the clients that write to it. */
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
+import { isReady, until } from './namespace.mjs';
+
+const CHART = fileURLToPath(new URL('../../charts/vedette', import.meta.url));
+/** Enough for each shard to have some. */
+const CLUSTER_COUNTERS = 64;
+
+export class Release {
+  /** @param values as for `helm --set` */
+  constructor(namespace, mode, image, values) {
+    const [, repository, tag] = /^(.+):([^:/]+)$/.exec(image);
+    Object.assign(this, { namespace, mode, image, name: `vedette-${mode}` });
+    this.values = [`mode=${mode}`, `image.repository=${repository}`, ...values].flatMap((value) => [
+      '--set',
+      value,
+    ]);
+    this.values.push('--set-string', `image.tag=${tag}`);
+    this.selector = `app.kubernetes.io/instance=${this.name}`;
+    this.counters = new Array(mode === 'group' ? 1 : CLUSTER_COUNTERS).fill(0);
+  }
+
+  async install() {
+    await this.namespace.helm('install', this.name, CHART, ...this.values);
+    await this.untilWhole();
+  }
+
+  upgrade(...flags) {
+    return this.namespace.helm('upgrade', this.name, CHART, '--reuse-values', ...flags);
+  }
+
+  async uninstall() {
+    await this.namespace.helm('uninstall', this.name);
+    await until(
+      'the pods to end',
+      async () => (await this.namespace.list('pods', this.selector)).length === 0,
+    );
+  }
+
+  pods(component) {
+    return this.namespace.list('pods', `${this.selector},app.kubernetes.io/component=${component}`);
+  }
+
+  /** Waits until all pods have the newest revision and are ready. */
+  untilWhole() {
+    return until(`the pods of ${this.name}`, async () => {
+      const owners = await this.namespace.list('statefulsets,deployments', this.selector);
+      const pods = await this.namespace.list(
+        'pods',
+        `${this.selector},app.kubernetes.io/component in (member,proxy)`,
+      );
+      return (
+        owners.every(
+          ({ metadata, spec, status }) =>
+            status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas,
+        ) &&
+        pods.length === owners.reduce((sum, { spec }) => sum + spec.replicas, 0) &&
+        pods.every(isReady)
+      );
+    });
+  }
+
+  async password() {
+    const text = await this.namespace.kubectl(
+      'get',
+      'secret',
+      this.name,
+      '--output',
+      'jsonpath={.data.password}',
+    );
+    return Buffer.from(text, 'base64').toString();
+  }
+
+  exec(pod, ...command) {
+    return this.namespace.kubectl('exec', pod.metadata.name, '--', ...command);
+  }
+
+  /** Sends a command to the server of a member. */
+  ask(pod, ...command) {
+    const script = 'REDISCLI_AUTH=$(cat /secrets/password) exec vedette-cli -e -t 30 -h "$VEDETTE_BIND" "$@"';
+    return this.exec(
+      pod,
+      'sh',
+      '-c',
+      script,
+      'sh',
+      '-p',
+      this.mode === 'group' ? '16379' : '6379',
+      ...command,
+    );
+  }
+
+  /** Runs a command of `vedette` whose last argument is this member. */
+  order(pod, ...words) {
+    const { name, namespace } = pod.metadata;
+    const host = `${name}.${pod.spec.subdomain}.${namespace}.svc`;
+    return this.exec(pod, 'vedette', ...words, host, '--password-file', '/secrets/password');
+  }
+
+  /** The master of the group or of the first shard, with its process id and its replicas. */
+  copies() {
+    return until('a master', async () => {
+      const pods = (await this.pods('member')).filter(
+        ({ metadata }) => (metadata.labels['vedette/shard'] ?? '0') === '0',
+      );
+      for (const master of pods) {
+        const info = await this.ask(master, 'INFO');
+        if (!info.includes('role:master')) continue;
+        return {
+          master,
+          pid: /process_id:(\d+)/.exec(info)[1],
+          replicas: pods.filter((pod) => pod !== master),
+        };
+      }
+      return null;
+    });
+  }
+
+  /** Two pods on different nodes, so that one is always away from the master. */
+  async createClientPods() {
+    const entryPoints = [fileURLToPath(new URL('client.mjs', import.meta.url))];
+    const [{ text }] = buildSync({
+      entryPoints,
+      bundle: true,
+      minify: true,
+      platform: 'node',
+      write: false,
+    }).outputFiles;
+    const metadata = { name: `${this.name}-client` };
+    const labels = { client: this.name };
+    const container = {
+      name: 'client',
+      image: this.image,
+      imagePullPolicy: 'IfNotPresent',
+      command: ['sleep', '86400'],
+      env: [{ name: 'PASSWORD', valueFrom: { secretKeyRef: { name: this.name, key: 'password' } } }],
+      volumeMounts: [{ name: 'client', mountPath: '/client' }],
+      securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+      // The share of the CPU follows the request, and a starved client would measure itself.
+      resources: { requests: { cpu: '100m' } },
+    };
+    const spec = {
+      containers: [container],
+      volumes: [{ name: 'client', configMap: metadata }],
+      securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: 'RuntimeDefault' } },
+      terminationGracePeriodSeconds: 0,
+      affinity: {
+        podAntiAffinity: {
+          requiredDuringSchedulingIgnoredDuringExecution: [
+            { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: labels } },
+          ],
+        },
+      },
+    };
+    await this.namespace.create({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata,
+      data: { 'client.cjs': text },
+    });
+    await this.namespace.create({
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata,
+      spec: { replicas: 2, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
+  }
+
+  /** Runs `action` under the writes of a client on another node than this one. Resolves to the client's result. */
+  async whileWriting(avoidedNode, action) {
+    const pod = await until('a client', async () =>
+      (await this.namespace.list('pods', `client=${this.name}`)).find(
+        (each) => isReady(each) && each.spec.nodeName !== avoidedNode,
+      ),
+    );
+    const task = JSON.stringify({ host: this.name, mode: this.mode, counters: this.counters });
+    const child = this.namespace.startKubectl(
+      'exec',
+      '--stdin',
+      pod.metadata.name,
+      '--',
+      'node',
+      '/client/client.cjs',
+      task,
+    );
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+    const nextLine = async () => {
+      const { value, done } = await lines.next();
+      if (done) throw new Error('The client has ended without a result.');
+      return value;
+    };
+    try {
+      await nextLine();
+      await action();
+      child.stdin.end();
+      const result = JSON.parse(await nextLine());
+      this.counters = result.counters;
+      return result;
+    } finally {
+      child.kill();
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Installs the chart in a namespace of its own, and writes through its Service while pods, nodes and volumes fail. It needs
+ * kubectl, Helm, and a cluster of three nodes that has the image. It cordons one node at a time, and evicts only its own pods.
+ *
+ *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,cluster]
+ *     [--events kill,delete,...] [--set VALUE=TEXT,...] [--cut COMMAND --mend COMMAND] [--logs FOLDER]
+ *
+ * The commands of `--cut` and `--mend` get a node's name in $NODE. On kind: --cut 'docker pause $NODE' --mend 'docker unpause $NODE'.
+ * The run fails at a lost write. In a group it also fails at an error, a command that ran twice, and a needless disconnection.
+ * Pauses are only reported, because they depend on the machine.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
+import { join } from 'node:path';
+import { printTable, readOptions } from '../bench/support/harness.mjs';
+import { EVENTS } from './events.mjs';
+import { Namespace } from './namespace.mjs';
+import { Release } from './release.mjs';
+
+const MODES = ['group', 'cluster'];
+const options = readOptions({
+  context: '',
+  kubeconfig: '',
+  image: '',
+  modes: MODES,
+  events: Object.keys(EVENTS),
+  set: '',
+  cut: '',
+  mend: '',
+  logs: '',
+});
+
+function mistakeIn({ context, image, modes, events, cut, mend }) {
+  if (context === '') return 'Name the cluster with --context. The current context is never used.';
+  if (!/^.+:[^:/]+$/.test(image)) return 'Name the image with --image REPOSITORY:TAG.';
+  if (modes.some((mode) => !MODES.includes(mode))) return `The modes are ${MODES.join()}.`;
+  if (events.some((name) => !Object.hasOwn(EVENTS, name)))
+    return `The events are ${Object.keys(EVENTS).join()}.`;
+  return (cut === '') === (mend === '') ? null : '--cut and --mend need each other.';
+}
+
+function hasFailed(mode, event, { lost, twice, errors, disconnections }) {
+  if (mode === 'cluster') return lost > 0;
+  return lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true);
+}
+
+async function saveLogs(release, label) {
+  if (options.logs === '') return;
+  mkdirSync(options.logs, { recursive: true });
+  const flags = ['--selector', release.selector, '--prefix', '--tail=-1', '--ignore-errors'];
+  writeFileSync(
+    join(options.logs, `${release.mode}-${label}.log`),
+    await release.namespace.kubectl('logs', ...flags),
+  );
+}
+
+async function rowOf(release, event) {
+  const skipReason = event.skipReason?.(options) ?? null;
+  if (skipReason !== null) return { event: event.title, verdict: `skipped: ${skipReason}` };
+  const result = await event.run(release, await release.copies(), options);
+  const isFailed = hasFailed(release.mode, event, result);
+  if (isFailed) process.exitCode = 1;
+  return {
+    event: event.title,
+    verdict: isFailed ? 'FAILED' : 'ok',
+    'longest pauses, ms': result.pauses.map(({ ms }) => ms).join(' '),
+    ...(release.mode === 'group' ? { target: event.target } : {}),
+    writes: result.writes,
+    errors: result.errors.length,
+    lost: result.lost,
+    twice: result.twice,
+    disconnections: result.disconnections,
+    load: loadavg()[0],
+    remark: result.remark ?? result.errors[0],
+  };
+}
+
+async function testMode(namespace, mode) {
+  const values = [`labels.test-run=${namespace.name}`, ...(options.set === '' ? [] : [options.set])];
+  const release = new Release(namespace, mode, options.image, values);
+  const rows = [];
+  try {
+    await release.install();
+    await namespace.helm('test', release.name);
+    await release.createClientPods();
+    for (const name of options.events) {
+      if (isInterrupted) throw new Error('Interrupted.');
+      rows.push(await rowOf(release, EVENTS[name]));
+      console.log(`${mode}: ${Object.values(rows.at(-1)).join(' | ')}`);
+      await saveLogs(release, name);
+    }
+    await release.uninstall();
+  } catch (error) {
+    console.error(await namespace.kubectl('get', 'pods', '--output', 'wide'));
+    await saveLogs(release, 'failure');
+    throw error;
+  } finally {
+    if (rows.length > 0) printTable(`\nmode: ${mode}`, rows);
+  }
+}
+
+const mistake = mistakeIn(options);
+if (mistake !== null) {
+  console.error(mistake);
+  process.exit(2);
+}
+
+// The process goes on, so that no node stays cordoned or cut off.
+let isInterrupted = false;
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.once(signal, () => {
+    isInterrupted = true;
+    console.error('Cleaning up after this event. A second signal ends the run at once.');
+  });
+
+const namespace = new Namespace(options);
+await namespace.open();
+console.log(`Namespace: ${namespace.name}`);
+try {
+  for (const mode of options.modes) await testMode(namespace, mode);
+} finally {
+  await namespace.close();
+}
