@@ -1,7 +1,8 @@
 /** The data of one moment as snapshots, whatever their source, and the walk over their keys. */
 import { RdbError } from '../../rdb/errors.js';
+import { BytesSet } from '../../resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../resp/glob.js';
-import { slotOfRange } from '../../resp/key-slot.js';
+import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { EntryScanner, type EntrySink, type RawEntry } from './entry-scanner.js';
 import { RestoreError } from './errors.js';
 
@@ -14,15 +15,18 @@ export interface Part {
   readonly name: string;
   /** 1 for each slot whose keys count; null: all keys count. */
   readonly slots: Uint8Array | null;
+  /** Whether {@link read} finds damage by itself, so that the snapshot's own checksum is not needed. */
+  readonly isChecked: boolean;
   /** May be called several times. Fails at the latest after the last chunk if the bytes are wrong. */
   read(): AsyncIterable<Buffer>;
 }
 
 export interface Dataset {
-  /** Equal for two datasets of one source only if they have the same data. */
+  /** Equal for two datasets of one source and moment only if they have the same data. */
   readonly identity: string;
   /** The moment of the data; null if it is not known. */
   readonly timeMs: number | null;
+  /** Two parts may share a slot that was moving. If both have a key, the earlier part counts. */
   readonly parts: readonly Part[];
 }
 
@@ -57,7 +61,7 @@ export class Contents {
   readonly functions = new Map<string, string>();
   /** The modules whose data outside of keys were skipped. */
   readonly skippedModules = new Set<string>();
-  /** Whether each snapshot has a checksum of its own. */
+  /** Whether a checksum covers each snapshot. */
   hasChecksums = true;
 }
 
@@ -68,8 +72,12 @@ export async function walk(
   visitor: Visitor,
   contents = new Contents(),
 ): Promise<Contents> {
+  const shared = new SharedSlots(dataset.parts);
   for (const part of dataset.parts) {
-    const scanner = new EntryScanner(new Selector(part.slots, selection, visitor, contents));
+    const scanner = new EntryScanner(
+      new Selector(part.slots, shared, selection, visitor, contents),
+      !part.isChecked,
+    );
     try {
       for await (const chunk of part.read()) {
         scanner.push(chunk);
@@ -83,9 +91,34 @@ export async function walk(
       throw new RestoreError('SOURCE', `${part.name} ${verdict}: ${error.message}`);
     }
     await visitor.afterChunk?.();
-    contents.hasChecksums &&= scanner.hasChecksum;
+    contents.hasChecksums &&= part.isChecked || scanner.hasChecksum;
   }
   return contents;
+}
+
+/** 1 for each slot of the ranges, whose ends are included. */
+export function slotMask(ranges: readonly (readonly [first: number, last: number])[]): Uint8Array {
+  const mask = new Uint8Array(SLOT_COUNT);
+  for (const [first, last] of ranges) mask.fill(1, first, last + 1);
+  return mask;
+}
+
+/** Remembers the keys of the slots that are in several parts. */
+class SharedSlots {
+  private readonly partCounts = new Uint16Array(SLOT_COUNT);
+  private readonly seen = new BytesSet();
+
+  constructor(parts: readonly Part[]) {
+    for (const { slots } of parts) slots?.forEach((count, slot) => (this.partCounts[slot] += count));
+  }
+
+  isRepeated(slot: number, entry: RawEntry): boolean {
+    if (this.partCounts[slot] < 2) return false;
+    const key = `${entry.database} ${entry.keyText}`;
+    if (this.seen.has(key)) return true;
+    this.seen.add(key);
+    return false;
+  }
 }
 
 class Selector implements EntrySink {
@@ -93,6 +126,7 @@ class Selector implements EntrySink {
 
   constructor(
     private readonly slots: Uint8Array | null,
+    private readonly shared: SharedSlots,
     private readonly selection: Selection,
     private readonly visitor: Visitor,
     private readonly contents: Contents,
@@ -102,7 +136,10 @@ class Selector implements EntrySink {
     const { slots, contents } = this;
     const { pattern, nowMs } = this.selection;
     const { bytes, start, end } = entry.key;
-    if (slots !== null && slots[slotOfRange(bytes, start, end)] === 0) return;
+    if (slots !== null) {
+      const slot = slotOfRange(bytes, start, end);
+      if (slots[slot] === 0 || this.shared.isRepeated(slot, entry)) return;
+    }
     if (pattern !== null && !rangeMatchesGlob(pattern, bytes, start, end)) return;
     if (isMarker(bytes, start, end)) return;
     if (entry.expiresAtMs !== -1 && entry.expiresAtMs <= nowMs) {

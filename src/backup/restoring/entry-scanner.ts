@@ -58,7 +58,10 @@ export class EntryScanner {
   /** An incomplete entry is scanned again from its start. Waiting for more bytes each time keeps that work linear. */
   private awaitedBytes = 0;
 
-  constructor(private readonly sink: EntrySink) {}
+  constructor(
+    private readonly sink: EntrySink,
+    private readonly verifiesChecksum = true,
+  ) {}
 
   /** The chunk may be reused after the call. @throws RdbError */
   push(chunk: Buffer): void {
@@ -174,7 +177,7 @@ export class EntryScanner {
     const start = input.mark;
     input.skip(CHECKSUM_BYTES);
     this.hasChecksum = input.bytes.readBigUInt64LE(start) !== 0n;
-    if (this.hasChecksum && !this.crc.equals(input.bytes, start))
+    if (this.verifiesChecksum && this.hasChecksum && !this.crc.equals(input.bytes, start))
       throw new RdbError('checksum', 'RDB CRC error', input.offset);
     this.state = 'complete';
   }
@@ -184,7 +187,7 @@ export class EntryScanner {
   }
 
   private updateChecksum(): void {
-    this.crc.update(this.input.bytes, this.checksummedTo, this.input.mark);
+    if (this.verifiesChecksum) this.crc.update(this.input.bytes, this.checksummedTo, this.input.mark);
     this.checksummedTo = this.input.mark;
   }
 }

@@ -24,7 +24,7 @@ export function plainFile(disk: Disk, path: string): Source {
         ? Promise.resolve({
             identity: version ?? '',
             timeMs: null,
-            parts: [{ name: path, slots: null, read }],
+            parts: [{ name: path, slots: null, isChecked: false, read }],
           })
         : Promise.reject(new RestoreError('SOURCE', `${path} holds one moment only. Leave out --until.`)),
   };

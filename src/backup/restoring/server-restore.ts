@@ -7,6 +7,7 @@
  */
 import { infoFields } from '../../client/info.js';
 import { counted } from '../../monitoring/format.js';
+import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
 import type { Platform } from '../../platform/platform.js';
 import { Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
@@ -78,11 +79,11 @@ export class ServerRestore {
     return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
   }
 
-  /** The newest moment of a place moves on. A repetition needs the moment of the interrupted restore. */
+  /** The newest moment moves on, and has the half-restored data if the target is backed up to the same place. */
   private interruptedTimeMs(marker: string): number | null {
     const timeMs = Number.parseInt(marker, 10);
     const isOwn = !Number.isNaN(timeMs) && marker.startsWith(this.markerOf({ timeMs, identity: '' }));
-    return isOwn && !this.request.replaces ? timeMs : null;
+    return isOwn ? timeMs : null;
   }
 
   private async presentData(masters: Masters): Promise<PresentData> {
@@ -134,8 +135,10 @@ export class ServerRestore {
     // The functions come first, because only an attempt shows whether a server accepts them. A refusal changes nothing.
     if (pattern === null) for (const { link } of masters.all) await this.replaceFunctions(link, contents);
     this.hasWritten = true;
-    if (replaces) await masters.each((master) => this.deleteKeys(master));
+    // The marker comes as early as possible, but FLUSHALL would delete it.
+    if (replaces && pattern === null) await markerLink.call('FLUSHALL', 'ASYNC');
     await markerLink.call('SET', MARKER_KEY, this.markerOf(dataset));
+    if (replaces) await masters.each((master) => this.deleteKeys(master, master.link === markerLink));
     const sent = new Contents();
     const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
     await walk(dataset, this.selection, sender, sent);
@@ -147,10 +150,10 @@ export class ServerRestore {
     await masters.expectNoFailover();
   }
 
-  private async deleteKeys({ link, info }: Master): Promise<void> {
+  private async deleteKeys({ link, info }: Master, hasMarker: boolean): Promise<void> {
     const { pattern } = this.request;
-    if (pattern === null) await link.call('FLUSHALL', 'ASYNC');
-    else await scanKeys(link, pattern, (key) => link.send(['UNLINK', key]));
+    if (pattern !== null) await scanKeys(link, pattern, (key) => link.send(['UNLINK', key]));
+    else if (!hasMarker) await link.call('FLUSHALL', 'ASYNC');
     // Deleted keys count against maxmemory until they are freed.
     if (!(Number(info.get('maxmemory')) > 0)) return;
     const endMs = this.platform.clock.monotonicMs() + FREEING_LIMIT_MS;
@@ -177,7 +180,7 @@ export class ServerRestore {
   }
 
   private async waitForReplicas({ link, info }: Master): Promise<void> {
-    const replicas = Number(info.get('connected_slaves') ?? 0);
+    const replicas = listedReplicas(info).size;
     if (replicas === 0) return;
     const reply = await link.ask(['WAIT', String(replicas), String(REPLICA_WAIT_MS)]);
     if (reply.type === 'error') return this.observer.onWarning(link.refusal(reply.text, 'WAIT').message);

@@ -1,4 +1,4 @@
-/** Moments on the command line and in the output of `vedette restore` and `vedette backups`. */
+/** The value of `vedette restore --until`. */
 import { InvalidArgumentError } from 'commander';
 
 const DATE_AND_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?) ?(Z|[+-]\d\d:?\d\d)?$/;
@@ -10,12 +10,7 @@ export function parseMoment(text: string): number {
   const [, date = '', time = '', zone = ''] = DATE_AND_TIME.exec(text) ?? [];
   const timeMs = Date.parse(`${date}T${time}${zone}`);
   // The parser takes 31 April for 1 May.
-  if (Number.isNaN(timeMs) || !formatMoment(Date.parse(date)).startsWith(date))
+  if (Number.isNaN(timeMs) || !new Date(date).toISOString().startsWith(date))
     throw new InvalidArgumentError('It must be a time such as 2031-05-17T14:30:00Z, or Unix time.');
   return timeMs;
-}
-
-/** In UTC, in a form that {@link parseMoment} reads. */
-export function formatMoment(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }

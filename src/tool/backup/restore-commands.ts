@@ -1,4 +1,4 @@
-/** The command line of `vedette restore`. Its code is loaded when it runs. */
+/** The command lines of `vedette backups` and `vedette restore`. Their code is loaded when they run. */
 import { Option, type Command } from 'commander';
 import type { HostAndPort } from '../../client/address.js';
 import type { Platform } from '../../platform/platform.js';
@@ -26,6 +26,18 @@ export function addRestoreCommands(
   terminal: Terminal,
   onStatus: (status: number) => void,
 ): void {
+  program
+    .command('backups')
+    .description('list the moments that a place can restore')
+    .argument('<place>', 'a folder or s3://bucket/prefix')
+    .option('--verify', 'read and load everything')
+    .option('--json', 'print one JSON object')
+    .action(async (place: string, flags: { readonly verify?: true; readonly json?: true }) => {
+      const { backups } = await import('./backups.js');
+      const screen = new Screen(terminal, platform, flags.json ?? false);
+      onStatus(await backups(platform, screen, place, flags.verify ?? false));
+    });
+
   const restoreCommand = program
     .command('restore')
     .description('bring a backup into running servers, or into a file')

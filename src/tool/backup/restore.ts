@@ -1,6 +1,10 @@
 /** `vedette restore`: runs a restore, and prints its progress and its result. */
 import type { Command } from 'commander';
-import { MARKER_KEY, type Contents } from '../../backup/restoring/dataset.js';
+import { BackupError } from '../../backup/errors.js';
+import { formatMoment } from '../../backup/listing/overview.js';
+import { openPlace } from '../../backup/places/open-place.js';
+import { archiveSource } from '../../backup/restoring/archive-source.js';
+import { MARKER_KEY, type Contents, type Source } from '../../backup/restoring/dataset.js';
 import { RestoreError } from '../../backup/restoring/errors.js';
 import { restoreToFile } from '../../backup/restoring/file-restore.js';
 import type { RestoreTarget } from '../../backup/restoring/masters.js';
@@ -12,7 +16,6 @@ import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { Screen } from '../screen.js';
 import { accessFrom } from '../target-flags.js';
-import { formatMoment } from './moments.js';
 import type { RestoreFlags } from './restore-commands.js';
 
 const PROGRESS_INTERVAL_MS = 200;
@@ -32,7 +35,7 @@ export async function restore(
   let intoServers: ServerRestore | null = null;
   try {
     const request: RestoreRequest = {
-      source: plainFile(platform.disk, flags.from),
+      source: await sourceAt(platform, flags.from, observer),
       untilMs: flags.until ?? null,
       pattern: flags.match === undefined ? null : bytesFromText(flags.match),
       replaces: flags.replace ?? false,
@@ -51,7 +54,7 @@ export async function restore(
     return 0;
   } catch (error) {
     screen.footer('');
-    if (!(error instanceof RestoreError)) throw error;
+    if (!(error instanceof RestoreError || error instanceof BackupError)) throw error;
     const isChanged = intoServers?.hasWritten ?? false;
     if (screen.isJson)
       screen.json({ ok: false, error: error.message, code: error.code, targetChanged: isChanged });
@@ -63,6 +66,12 @@ export async function restore(
     );
     return 1;
   }
+}
+
+async function sourceAt(platform: Platform, from: string, observer: RestoreObserver): Promise<Source> {
+  const { disk } = platform;
+  if (!from.includes('://') && disk.statusSync(from)?.isDirectory !== true) return plainFile(disk, from);
+  return archiveSource(platform, await openPlace(platform, from), (text) => observer.onWarning(text));
 }
 
 async function targetFrom(

@@ -1,0 +1,102 @@
+/** Reads every object of a place, decodes every snapshot, and replays the stream after each of them. */
+import type { Platform } from '../../platform/platform.js';
+import { BackupError } from '../errors.js';
+import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
+import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/names.js';
+import { planRestore, type PlanPart } from '../format/restore-plan.js';
+import { readPiece, readSegment } from '../format/segments.js';
+import { readSnapshot, type StoredSnapshot } from '../format/snapshots.js';
+import { inParallel } from '../in-parallel.js';
+import type { Place } from '../places/place.js';
+import { replay } from '../restoring/archive-source.js';
+import { walk } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+import { decode } from '../restoring/target-checks.js';
+import type { Overview } from './overview.js';
+
+const ALL_KEYS = { pattern: null, nowMs: -Infinity };
+
+export class Verification {
+  readonly problems = new Set<string>();
+  snapshotCount = 0;
+  segmentCount = 0;
+  replayCount = 0;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly place: Place,
+    private readonly catalog: Catalog,
+    private readonly onProgress: (activity: string) => void,
+  ) {}
+
+  /** @throws BackupError if the storage fails */
+  async run(overview: Overview): Promise<void> {
+    const { place, catalog } = this;
+    for (const snapshot of overview.snapshots) {
+      this.onProgress(`snapshot ${++this.snapshotCount} of ${overview.snapshots.length}`);
+      await this.attempt(
+        () => this.decodeSnapshot(snapshot),
+        () => this.isDeleted(snapshot),
+      );
+    }
+    const names = (await place.list(SEGMENTS)).filter((name) => SEGMENT_NAME.test(name));
+    await inParallel(names, READS_AT_ONCE, (name) =>
+      this.attempt(
+        async () => {
+          this.onProgress(`segment ${++this.segmentCount} of ${names.length}`);
+          for (const piece of (await readSegment(place, catalog.archive, name)).pieces)
+            await readPiece(place, piece);
+        },
+        () => Promise.resolve(true),
+      ),
+    );
+    const parts = await this.longestParts(overview);
+    for (const { part, atMs } of parts) {
+      this.onProgress(`replay ${++this.replayCount} of ${parts.length}`);
+      await this.attempt(
+        async () =>
+          (await replay(this.platform, place, part, atMs, (text) => this.problems.add(text))).close(),
+        () => this.isDeleted(part.snapshot),
+      );
+    }
+  }
+
+  private async decodeSnapshot(snapshot: StoredSnapshot): Promise<void> {
+    const name = snapshotName(snapshot.id, snapshot.name);
+    const part = { name, slots: null, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
+    await walk({ identity: '', timeMs: null, parts: [part] }, ALL_KEYS, { onEntry: decode });
+  }
+
+  /** For each snapshot and history, the plan that goes furthest. It ends with a window, or before the next snapshot. */
+  private async longestParts({ windows, snapshots }: Overview): Promise<{ part: PlanPart; atMs: number }[]> {
+    const ends = [...windows.map(({ toMs }) => toMs), ...snapshots.map(({ atMs }) => atMs - 1)];
+    const longest = new Map<string, { part: PlanPart; atMs: number }>();
+    for (const atMs of [...new Set(ends)].sort((a, b) => a - b)) {
+      if (!windows.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)) continue;
+      await this.attempt(async () => {
+        for (const part of (await planRestore(this.place, this.catalog, atMs)).parts) {
+          const last = part.steps.at(-1);
+          const key = `${snapshotName(part.snapshot.id, part.snapshot.name)} ${last?.range.replid}`;
+          if ((last?.to ?? 0) > (longest.get(key)?.part.steps.at(-1)?.to ?? 0))
+            longest.set(key, { part, atMs });
+        }
+      });
+    }
+    return [...longest.values()];
+  }
+
+  private async isDeleted({ id }: StoredSnapshot): Promise<boolean> {
+    return !(await this.place.list(SNAPSHOTS)).includes(manifestName(id));
+  }
+
+  /** @param wasDeleted whether retention has removed a missing object during this verification */
+  private async attempt(check: () => Promise<void>, wasDeleted?: () => Promise<boolean>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (!(error instanceof RestoreError || error instanceof BackupError) || error.code === 'PLACE')
+        throw error;
+      if (error.code !== 'MISSING' || !(await wasDeleted?.())) this.problems.add(error.message);
+    }
+  }
+}

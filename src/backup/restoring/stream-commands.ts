@@ -1,0 +1,44 @@
+/** The commands of a replication stream that a server without replication and cluster does not have. */
+import { keySlot } from '../../resp/key-slot.js';
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandSpec } from '../../server/dispatch/command.js';
+import { slotMask } from './dataset.js';
+
+function command(name: string, run: (client: Client, request: Request) => void): CommandSpec {
+  return {
+    name,
+    summary: 'A command of a replication stream.',
+    since: '7.0.0',
+    group: 'server',
+    complexity: 'O(N) in the number of keys',
+    arity: -2,
+    flags: ['write'],
+    handler(client, request) {
+      run(client, request);
+      client.reply.ok();
+    },
+  };
+}
+
+export const streamOnlyCommands: readonly CommandSpec[] = [
+  command('replconf', () => undefined),
+  // The other subcommands are about the owners of slots, which the checkpoints of a backup tell.
+  command('cluster', (client, request) => {
+    if (request.isWord(1, 'flushslot')) deleteSlots(client, [[request.integer(2), request.integer(2)]]);
+  }),
+  command('trimslots', (client, request) => {
+    const ranges: [number, number][] = [];
+    for (let i = 3; i + 1 < request.count; i += 2) ranges.push([request.integer(i), request.integer(i + 1)]);
+    deleteSlots(client, ranges);
+  }),
+];
+
+function deleteSlots({ server }: Client, ranges: readonly (readonly [number, number])[]): void {
+  const slots = slotMask(ranges);
+  for (const database of server.keyspace.databases) {
+    database.forEach((entry) => {
+      if (slots[keySlot(entry.key)] === 1) entry.remove();
+    });
+  }
+}

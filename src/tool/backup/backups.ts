@@ -1,0 +1,119 @@
+/** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
+import { readCatalog, type Catalog } from '../../backup/format/catalog.js';
+import type { Gap, Window } from '../../backup/format/timeline.js';
+import type { Mark } from '../../backup/format/types.js';
+import { formatMoment, overviewOf, type Overview } from '../../backup/listing/overview.js';
+import { Verification } from '../../backup/listing/verification.js';
+import { openPlace } from '../../backup/places/open-place.js';
+import { counted, formatBytes, formatDuration } from '../../monitoring/format.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Screen } from '../screen.js';
+
+const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
+  untimed: 'the times of its writes are not known',
+  missing: 'its writes are not archived',
+};
+
+/** @returns the exit status: 1 if there is a problem, or no restorable moment @throws BackupError */
+export async function backups(
+  platform: Platform,
+  screen: Screen,
+  placeText: string,
+  verifies: boolean,
+): Promise<number> {
+  const place = await openPlace(platform, placeText);
+  const catalog = await readCatalog(place);
+  const overview = await overviewOf(place, catalog);
+  if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());
+  const verification = new Verification(platform, place, catalog, (activity) => {
+    if (!screen.isJson) screen.footer(`verifying ${activity}`);
+  });
+  try {
+    if (verifies) await verification.run(overview);
+  } finally {
+    screen.footer('');
+  }
+  const problems = [...new Set([...overview.problems, ...verification.problems])];
+  if (overview.windows.length === 0) problems.push(`${place.description} has no whole backup.`);
+  const ok = problems.length === 0;
+  if (screen.isJson)
+    screen.json({
+      ok,
+      place: place.description,
+      source: catalog.source,
+      ...jsonOf(overview),
+      verified: verifies && ok,
+      problems,
+    });
+  else if (verifies && ok) {
+    const { snapshotCount, segmentCount } = verification;
+    screen.line(
+      `Verified ${counted(snapshotCount, 'snapshot')} and ${counted(segmentCount, 'segment')} of the stream.`,
+    );
+  }
+  for (const problem of problems) screen.error(`vedette: ${problem}`);
+  return ok ? 0 : 1;
+}
+
+function print(screen: Screen, name: string, { source }: Catalog, overview: Overview, nowMs: number): void {
+  const { windows, gaps, marks, snapshots, streamBytes } = overview;
+  const { colors } = screen;
+  const owner = source.name === null ? `a ${source.kind}` : `the group ${source.name}`;
+  const snapshotBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const stream = streamBytes === 0 ? '' : `, ${formatBytes(streamBytes)} of writes`;
+  screen.line(
+    `${name}: backups of ${owner}, ${counted(snapshots.length, 'snapshot')} (${formatBytes(snapshotBytes)})${stream}`,
+  );
+  const rows = [
+    ...windows.map((window) => ({ atMs: window.fromMs, text: windowText(window) })),
+    // The time between two single backups is no gap of a stream.
+    ...gaps
+      .filter((_gap, at) => windows[at].fromMs < windows[at].toMs)
+      .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
+    ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
+  ];
+  for (const { atMs, text } of rows.sort((a, b) => a.atMs - b.atMs))
+    screen.line(`  ${formatMoment(atMs)}  ${text}`);
+  const newest = windows.at(-1);
+  if (newest !== undefined)
+    screen.line(`The newest moment is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
+}
+
+function windowText({ fromMs, toMs }: Window): string {
+  return fromMs === toMs ? 'backup' : `every moment until ${formatMoment(toMs)}`;
+}
+
+function gapText({ fromMs, toMs, kind }: Gap): string {
+  return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
+}
+
+function markText({ command, database, atMs }: Mark): string {
+  return `${command}${database === null ? '' : ` ${database}`}; before it: --until ${formatMoment(atMs - 1)}`;
+}
+
+function jsonOf({ windows, gaps, marks, snapshots, streamBytes }: Overview) {
+  const withTexts = <Span extends Window>(span: Span) => ({
+    from: formatMoment(span.fromMs),
+    to: formatMoment(span.toMs),
+    ...span,
+  });
+  return {
+    windows: windows.map(withTexts),
+    gaps: gaps.map(withTexts),
+    marks: marks.map(({ command, database, atMs }) => ({
+      command,
+      database,
+      at: formatMoment(atMs),
+      atMs,
+      before: formatMoment(atMs - 1),
+    })),
+    snapshots: snapshots.map(({ id, name, atMs, sizeBytes }) => ({
+      id,
+      name,
+      at: formatMoment(atMs),
+      atMs,
+      sizeBytes,
+    })),
+    streamBytes,
+  };
+}
