@@ -6,3 +6,5 @@ export function oracleProgramPath(oracle: CurrentOracle, tool: string): string;
 export function isOracleInstalled(oracle: CurrentOracle): boolean;
 export const HELM: string;
 export function isHelmInstalled(): boolean;
+export const MINIO: string;
+export function isMinioInstalled(): boolean;

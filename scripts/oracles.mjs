@@ -1,6 +1,6 @@
 /**
  * `npm run fetch-oracles`: installs the versions of Redis and Valkey that tests compare with, beside the Redis 7.0 of the
- * PATH, and the Helm that checks the chart. They come from conda-forge, so micromamba must be on the PATH.
+ * PATH, the Helm that checks the chart, and MinIO for backups. They come from conda-forge, so micromamba must be on the PATH.
  */
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
@@ -34,6 +34,13 @@ export function isHelmInstalled() {
   return spawnSync(HELM, ['version']).status === 0;
 }
 
+export const MINIO = join(DOWNLOADS, 'minio', 'bin', 'minio');
+const MINIO_VERSION = '2025.01.20.14.49.07';
+
+export function isMinioInstalled() {
+  return spawnSync(MINIO, ['--version']).status === 0;
+}
+
 /** Returns why the oracle could not be installed, or null. */
 function install(oracle) {
   const { title, prefix, version, variable } = CURRENT_ORACLES[oracle];
@@ -46,6 +53,10 @@ function installHelm() {
   return isHelmInstalled() ? null : installPackage('Helm', 'helm', `kubernetes-helm=${HELM_VERSION}`);
 }
 
+function installMinio() {
+  return isMinioInstalled() ? null : installPackage('MinIO', 'minio', `minio-server=${MINIO_VERSION}`);
+}
+
 function installPackage(title, folder, specification) {
   const place = ['--prefix', join(DOWNLOADS, folder), '--override-channels', '--channel', 'conda-forge'];
   const words = ['create', '--yes', '--quiet', ...place, specification];
@@ -56,7 +67,7 @@ function installPackage(title, folder, specification) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), installHelm()]) {
+  for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), installHelm(), installMinio()]) {
     if (problem === null) continue;
     console.error(problem);
     process.exitCode = 1;

@@ -11,7 +11,7 @@ export function replicationMemory(
   const { backlog } = history.stream;
   if (backlog === null) return { backlogBytes: 0, beyondBacklogBytes: 0 };
   // The backlog is trimmed by whole blocks, so it can exceed its size even if no replica lags.
-  const isForReplicas = replicas.count > 0;
+  const isForReplicas = replicas.receivers.length > 0;
   const backlogBytes = isForReplicas ? Math.min(backlog.memoryBytes, backlog.sizeBytes) : backlog.memoryBytes;
   const allBytes = backlog.memoryBytes + (translated?.stream.backlog?.memoryBytes ?? 0);
   return { backlogBytes, beyondBacklogBytes: allBytes - backlogBytes };

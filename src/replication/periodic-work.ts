@@ -51,7 +51,7 @@ export class PeriodicWork {
     // During a failover the offset must not change, because the new master has to reach it.
     if (failover.isActive || pause.purposes.includes('failover')) return;
     this.lastPingMs = nowMs;
-    if (replicas.count > 0) history.stream.appendPing();
+    if (replicas.receivers.length > 0) history.stream.appendPing();
   }
 
   private freeUnusedBacklog(nowMs: number): void {

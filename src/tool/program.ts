@@ -9,6 +9,7 @@ import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { ServeError } from '../serve/errors.js';
+import { addBackupCommand } from './backup/backup-command.js';
 import { addRestoreCommands } from './backup/restore-commands.js';
 import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
@@ -72,6 +73,7 @@ export async function runVedette(
   addProxyCommand(program, platform);
   addMonitoringCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
+  addBackupCommand(program, platform, terminal, (exitStatus) => (status = exitStatus));
   addRestoreCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const discoverCommand = program

@@ -10,6 +10,7 @@ import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases
 import {
   CURRENT_ORACLES,
   isHelmInstalled,
+  isMinioInstalled,
   isOracleInstalled,
   type CurrentOracle,
 } from '../../scripts/oracles.mjs';
@@ -37,6 +38,11 @@ const PROGRAMS = {
   },
   redis8: currentOracle('redis8'),
   valkey9: currentOracle('valkey9'),
+  minio: {
+    name: 'MinIO',
+    howToGet: 'npm run fetch-oracles (needs micromamba)',
+    isInstalled: isMinioInstalled,
+  },
   'redis-py': {
     name: 'redis-py',
     howToGet: 'apt-get install python3-redis',

@@ -86,8 +86,9 @@ export async function readCatalog(place: Place): Promise<Catalog> {
   );
   const summaries: Summary[] = [...indexes];
   // The segments of a lost index are read one by one.
-  const firstHole = indexes.findIndex(({ after }, at) => after > (indexes[at - 1]?.through ?? ''));
-  const listFrom = (firstHole === -1 ? indexes.at(-1) : indexes[firstHole - 1])?.through ?? '';
+  const hasHole =
+    problems.length > 0 || indexes.some(({ after }, at) => at > 0 && after > indexes[at - 1].through);
+  const listFrom = hasHole ? '' : indexes.at(-1)?.through;
   const names = withoutIndexed(await list(SEGMENTS, SEGMENT_NAME, listFrom), indexes);
   const loose = await readAll(names, async (name) =>
     summaryOf(name, justBefore(name), await readSegment(place, archive, name)),
@@ -100,7 +101,7 @@ export async function readCatalog(place: Place): Promise<Catalog> {
 }
 
 /** A text that sorts between a segment's name and all smaller names. */
-export function justBefore(name: string): string {
+function justBefore(name: string): string {
   return name.slice(0, -1);
 }
 

@@ -9,7 +9,7 @@ const ID = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)/;
 const named = (before: string, after: string): RegExp => new RegExp(`^${before}${ID.source}${after}$`);
 
 export const MANIFEST_NAME = named(SNAPSHOTS, '/manifest\\.json');
-export const SEGMENT_NAME = named(SEGMENTS, '\\.segment');
+export const SEGMENT_NAME = named(`${SEGMENTS}\\d{8}T\\d\\d/`, '\\.segment');
 export const INDEX_NAME = named(INDEXES, '\\.json');
 
 /** `20261226T155344.123Z-9f3a61c2`. @param writer hexadecimal, and different for each process */
@@ -33,11 +33,12 @@ export function manifestName(id: string): string {
   return snapshotName(id, 'manifest.json');
 }
 
+/** Each hour has a folder, so that no folder grows large. */
 export function segmentName(id: string): string {
-  return `${SEGMENTS}${id}.segment`;
+  return `${SEGMENTS}${id.slice(0, 'YYYYMMDDTHH'.length)}/${id}.segment`;
 }
 
 /** An index has the id of its last segment. */
 export function indexName(lastSegmentName: string): string {
-  return `${INDEXES}${lastSegmentName.slice(SEGMENTS.length, -'.segment'.length)}.json`;
+  return `${INDEXES}${lastSegmentName.slice(lastSegmentName.lastIndexOf('/') + 1, -'.segment'.length)}.json`;
 }

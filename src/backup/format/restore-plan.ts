@@ -126,7 +126,7 @@ function brackets({ checkpoints }: Segment, period: string, atMs: number): boole
 class SegmentReader {
   private readonly known = new Map<string, Segment | null>();
   private readonly problems: Problem[] = [];
-  private listing: Promise<string[]> | null = null;
+  private readonly listings = new Map<Summary, string[]>();
 
   constructor(
     private readonly place: Place,
@@ -156,8 +156,9 @@ class SegmentReader {
     );
   }
 
-  private async namesIn({ after, through }: Summary): Promise<string[]> {
-    this.listing ??= this.place.list(SEGMENTS);
-    return (await this.listing).filter((name) => name > after && name <= through && SEGMENT_NAME.test(name));
+  private async namesIn(index: Summary): Promise<string[]> {
+    const names = this.listings.get(index) ?? (await this.place.list(SEGMENTS, index.after, index.through));
+    this.listings.set(index, names);
+    return names.filter((name) => SEGMENT_NAME.test(name));
   }
 }

@@ -20,7 +20,7 @@ export async function writeSnapshot(
   place: Place,
   id: string,
   name: string,
-  bytes: AsyncIterable<Buffer>,
+  bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
 ): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256'>> {
   const digest = new Sha256();
   let sizeBytes = 0;

@@ -37,7 +37,7 @@ export interface SnapshotFile {
   readonly sha256: string;
   /** The stream continues the file from here; null if no stream can. */
   readonly position: Position | null;
-  /** The slots of which the file has all keys, and no others; null if the file is as its server sent it. */
+  /** The file has keys of these slots only; null if the file is as its server sent it. */
   readonly slots: SlotRanges | null;
 }
 

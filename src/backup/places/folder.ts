@@ -7,6 +7,7 @@ import { BackupError } from '../errors.js';
 import type { ByteRange, Place } from './place.js';
 
 const UNFINISHED = 'unfinished';
+const LAST_NAME = '\uffff';
 const READ_BYTES = 1024 * 1024;
 /** A backup has all data of the servers, so other users may not read it. */
 const FILE_MODE = 0o600;
@@ -17,9 +18,9 @@ export class FolderPlace implements Place {
     private readonly random: Randomness,
   ) {}
 
-  async list(folder: string, after = ''): Promise<string[]> {
+  async list(folder: string, after = '', through = LAST_NAME): Promise<string[]> {
     try {
-      return (await this.namesIn(folder)).filter((name) => name > after).sort();
+      return (await this.namesIn(folder, after, through)).sort();
     } catch (error) {
       throw this.failure(folder, error);
     }
@@ -58,7 +59,7 @@ export class FolderPlace implements Place {
   async remove(name: string): Promise<void> {
     try {
       await unlink(this.pathOf(name)).catch(unless('ENOENT'));
-      // The folder of a snapshot goes with its last file.
+      // The folder of a snapshot or of an hour goes with its last file.
       if (name.split('/').length > 2)
         await rmdir(dirname(this.pathOf(name))).catch(unless('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     } catch (error) {
@@ -66,7 +67,7 @@ export class FolderPlace implements Place {
     }
   }
 
-  async removeAbandoned(beforeMs: number): Promise<void> {
+  async removeAbandoned(_folder: string, beforeMs: number): Promise<void> {
     for (const name of await this.list(`${UNFINISHED}/`)) {
       try {
         const status = await stat(this.pathOf(name)).catch(unless('ENOENT'));
@@ -77,12 +78,14 @@ export class FolderPlace implements Place {
     }
   }
 
-  private async namesIn(folder: string): Promise<string[]> {
+  private async namesIn(folder: string, after: string, through: string): Promise<string[]> {
     const entries = await readdir(this.pathOf(folder), { withFileTypes: true }).catch(unless('ENOENT'));
     const names: string[][] = [];
     for (const entry of entries ?? []) {
       const name = folder + entry.name;
-      names.push(entry.isDirectory() ? await this.namesIn(`${name}/`) : [name]);
+      if (name > through) continue;
+      if (!entry.isDirectory()) names.push(name > after ? [name] : []);
+      else if (`${name}/${LAST_NAME}` > after) names.push(await this.namesIn(`${name}/`, after, through));
     }
     return names.flat();
   }

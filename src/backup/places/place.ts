@@ -9,8 +9,9 @@ export interface Place {
    * The names below a folder at any depth, in ascending order.
    * @param folder ends with `/`
    * @param after only greater names
+   * @param through no greater names
    */
-  list(folder: string, after?: string): Promise<string[]>;
+  list(folder: string, after?: string, through?: string): Promise<string[]>;
   /** The caller may keep the buffers. A range ends early at the end of the object. */
   read(name: string, range?: ByteRange): AsyncIterable<Buffer>;
   /** Stores a small object durably. Resolves to false, and changes nothing, if the name exists. */
@@ -19,8 +20,8 @@ export interface Place {
   upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void>;
   /** Does nothing if the object is absent. */
   remove(name: string): Promise<void>;
-  /** Frees the space of uploads that got no bytes since a time, because their process has ended. */
-  removeAbandoned(beforeMs: number): Promise<void>;
+  /** Frees the space of unfinished uploads into a folder that are older than a time. */
+  removeAbandoned(folder: string, beforeMs: number): Promise<void>;
 }
 
 export interface ByteRange {

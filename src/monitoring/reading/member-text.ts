@@ -61,7 +61,8 @@ export function listedReplicas(info: Fields): Map<string, Fields> {
   const listed = new Map<string, Fields>();
   for (let index = 0; info.has(`slave${index}`); index++) {
     const fields = fieldsOfValue(info.get(`slave${index}`)!);
-    listed.set(addressIn(fields), fields);
+    // The follower of a backup announces the port -1 at a stock server.
+    if (fields.get('port') !== '-1') listed.set(addressIn(fields), fields);
   }
   return listed;
 }

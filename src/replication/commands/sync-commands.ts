@@ -192,6 +192,12 @@ function setOption(
       options.snapshotOnly = flag === 1;
       return true;
     }
+    case 'follower': {
+      const flag = integerInRange(client, value, 0, 1);
+      if (Number.isNaN(flag)) return false;
+      options.isFollower = flag === 1;
+      return true;
+    }
     case 'rdb-filter-only': {
       const filter = parseFilter(value);
       if (typeof filter === 'string') {

@@ -118,7 +118,7 @@ export class FullSync {
   everySecond(nowMs: number): void {
     const { server, replicas } = this.context;
     const timeoutMs = server.config.values['repl-timeout'] * 1000;
-    for (const session of [...replicas.all()]) {
+    for (const session of replicas.receivers) {
       const { state } = session;
       if (state.kind !== 'snapshot' || (state.sender?.stalledMs(nowMs) ?? 0) <= timeoutMs) continue;
       server.log.warning(`Disconnecting timedout replica (full sync): ${session.name}`);
@@ -163,7 +163,7 @@ export class FullSync {
   /** The plans for the replicas that wait. A replica that cannot hold the dataset is refused, and so keeps its own. */
   private planWaiting(): Map<ReplicaSession, SnapshotPlan> {
     const plans = new Map<ReplicaSession, SnapshotPlan>();
-    for (const session of this.context.replicas.list) {
+    for (const session of this.context.replicas.receivers) {
       if (session.state.kind !== 'waiting' || session.isStopped) continue;
       const plan = this.planFor(session);
       if (!(plan instanceof UnwritableData)) {
@@ -293,7 +293,7 @@ export class FullSync {
 
   /** The replicas that the present snapshot is for. */
   private receivers(): ReplicaSession[] {
-    return [...this.context.replicas.all()].filter((session) => session.state.kind === 'snapshot');
+    return this.context.replicas.receivers.filter((session) => session.state.kind === 'snapshot');
   }
 
   private onSaved(snapshot: CurrentSnapshot, error: Error | null): void {
@@ -390,7 +390,7 @@ export class FullSync {
   private removeFileIfUnused(): void {
     const { server, replicas, source } = this.context;
     const { values } = server.config;
-    if (this.snapshot?.kind === 'file' || [...replicas.all()].some(({ state }) => state.kind === 'bulk'))
+    if (this.snapshot?.kind === 'file' || replicas.receivers.some(({ state }) => state.kind === 'bulk'))
       return;
     this.removesFile = false;
     if (values.save.length > 0 || values.appendonly) return;

@@ -34,6 +34,8 @@ export class ReplconfOptions implements Announcements {
   memberId: MemberId | null = null;
   /** `rdb-only`: the connection is closed after the snapshot. */
   snapshotOnly = false;
+  /** `follower`: the client is a backup, and no replica. */
+  isFollower = false;
   /** The parts of the dataset that the snapshot is to contain. */
   filter: SnapshotContents = { data: true, functions: true };
 }

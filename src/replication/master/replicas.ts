@@ -17,7 +17,9 @@ const KEEPALIVE = Buffer.from('\n', 'latin1');
 
 export class Replicas {
   private readonly sessions = new Map<Client, ReplicaSession>();
-  /** The same sessions, for what runs in every turn. */
+  /** Everything that gets a snapshot or the stream: the replicas, and the followers of backups. */
+  receivers: readonly ReplicaSession[] = [];
+  /** The replicas alone. A follower is never listed, counted or waited for. */
   list: readonly ReplicaSession[] = [];
   /** Since when no replica has been connected, for `repl-backlog-ttl`. */
   private emptySinceMs: number;
@@ -31,11 +33,11 @@ export class Replicas {
   }
 
   get count(): number {
-    return this.sessions.size;
+    return this.list.length;
   }
 
   all(): IterableIterator<ReplicaSession> {
-    return this.sessions.values();
+    return this.list.values();
   }
 
   of(client: Client): ReplicaSession | undefined {
@@ -45,7 +47,7 @@ export class Replicas {
   /** Finds a replica by its announced address. */
   find(host: string, port: number): ReplicaSession | null {
     const wanted = toLowerAscii(host);
-    for (const session of this.sessions.values()) {
+    for (const session of this.list) {
       if (toLowerAscii(session.address) === wanted && session.port === port) return session;
     }
     return null;
@@ -53,13 +55,13 @@ export class Replicas {
 
   add(session: ReplicaSession): void {
     this.sessions.set(session.client, session);
-    this.list = [...this.sessions.values()];
+    this.makeLists();
   }
 
   /** Removes a replica after its client was closed. */
   remove(session: ReplicaSession): void {
     this.sessions.delete(session.client);
-    this.list = [...this.sessions.values()];
+    this.makeLists();
     session.release();
     if (this.sessions.size === 0) this.emptySinceMs = this.server.steadyNowMs;
   }
@@ -82,7 +84,7 @@ export class Replicas {
   /** Stops the replicas of a history before a command that they cannot execute. {@link feed} disconnects them. */
   guard(history: History): void {
     history.stream.barriers.onBarrier = (kind, { description }) => {
-      for (const session of this.list) {
+      for (const session of this.receivers) {
         if (session.kind !== kind || session.history !== history || session.isStopped) continue;
         session.isStopped = true;
         this.server.log.warning(
@@ -124,7 +126,7 @@ export class Replicas {
   /** How many online replicas have applied everything up to `offset`. */
   countAcknowledged(offset: number): number {
     let count = 0;
-    for (const session of this.sessions.values()) {
+    for (const session of this.list) {
       if (session.isOnline && session.hasApplied(offset)) count++;
     }
     return count;
@@ -133,7 +135,7 @@ export class Replicas {
   /** How many online replicas have everything up to `offset` on disk. */
   countOnDisk(offset: number): number {
     let count = 0;
-    for (const session of this.sessions.values()) {
+    for (const session of this.list) {
       if (session.isOnline && session.hasOnDisk(offset)) count++;
     }
     return count;
@@ -142,10 +144,15 @@ export class Replicas {
   /** How many online replicas sent something within the last `maxLagSeconds` (`min-replicas-max-lag`). */
   countGood(maxLagSeconds: number, nowMs: number): number {
     let count = 0;
-    for (const session of this.sessions.values()) {
+    for (const session of this.list) {
       if (session.isOnline && lagSeconds(session, nowMs) <= maxLagSeconds) count++;
     }
     return count;
+  }
+
+  private makeLists(): void {
+    this.receivers = [...this.sessions.values()];
+    this.list = this.receivers.filter(({ options }) => !options.isFollower);
   }
 
   private disconnectForReply(client: Client): void {

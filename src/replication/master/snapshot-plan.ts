@@ -18,7 +18,7 @@ export function planSnapshot(
   source: ReplicaSnapshots,
   followed: History | null,
 ): SnapshotPlan | UnwritableData {
-  const backLengths = backLengthsFor(options, source);
+  const backLengths = options.isFollower ? source.backLengths() : backLengthsFor(options, source);
   if (kind === 'any') return { version: source.ownVersion, backLengths, isTranslated: false };
   const reader = readerOfKind(kind);
   const version = source.versionFor(reader);

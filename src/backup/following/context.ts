@@ -1,0 +1,32 @@
+import type { Platform } from '../../platform/platform.js';
+import type { Place } from '../places/place.js';
+import type { Masters } from '../taking/masters.js';
+import type { Notes } from './notes.js';
+
+export interface FollowerSettings {
+  /** Every restorable moment of this last time stays restorable. */
+  readonly keepMs: number;
+  readonly snapshotIntervalMs: number;
+  /** The stream stops while more than this waits for the storage. */
+  readonly bufferBytes: number;
+}
+
+/** The things that all parts of a follower share. */
+export interface FollowerContext extends FollowerSettings {
+  readonly machine: Pick<Platform, 'clock' | 'timers' | 'random'>;
+  readonly masters: Masters;
+  readonly place: Place;
+  readonly archive: string;
+  readonly notes: Notes;
+}
+
+const HOUR_MS = 3_600_000;
+export const DEFAULT_KEEP_MS = 7 * 24 * HOUR_MS;
+
+export function followerSettings(keepMs = DEFAULT_KEEP_MS, snapshotIntervalMs?: number): FollowerSettings {
+  return {
+    keepMs,
+    snapshotIntervalMs: snapshotIntervalMs ?? Math.min(6 * HOUR_MS, keepMs / 2),
+    bufferBytes: 128 * 1024 * 1024,
+  };
+}

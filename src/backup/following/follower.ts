@@ -1,0 +1,177 @@
+/**
+ * Keeps an archive current for as long as it runs.
+ *
+ * Two followers may write to one place without harm, because their objects have different names. They need no lock. The
+ * younger one stands by while the segments of the older one appear, and takes over when they stop.
+ */
+import { BackupError } from '../errors.js';
+import { readCatalog, type Catalog } from '../format/catalog.js';
+import { Histories } from '../format/histories.js';
+import { idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { timelineOf } from '../format/timeline.js';
+import { delay } from '../waiting.js';
+import type { FollowerContext } from './context.js';
+import { Recorder } from './recorder.js';
+import { deleteExpired, writeIndexes } from './upkeep.js';
+
+const LOOK_INTERVAL_MS = 2000;
+/** A recorder looks for an older one often at first, and then seldom, because S3 charges for each listing. */
+const FIRST_LOOKS = 10;
+const LATER_LOOK_INTERVAL_MS = 30_000;
+const LOOK_BACK_MS = 120_000;
+const TAKE_OVER_AFTER_MS = 6000;
+const UPKEEP_INTERVAL_MS = 10 * 60_000;
+const FIRST_UPKEEP_MS = 30_000;
+
+export class Follower {
+  /** The recent segments at the last look; null before the first one. */
+  private seen: ReadonlySet<string> | null = null;
+
+  /** @param standbyMs stands by at the start, and waits this much longer than others before it takes over; null: begins at once */
+  constructor(
+    private readonly context: FollowerContext,
+    private readonly standbyMs: number | null = null,
+  ) {}
+
+  /**
+   * Runs until the signal is aborted. Resolves to whether everything that has arrived is stored.
+   * @throws BackupError if another system is backed up to the place
+   */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const { machine, place, notes } = this.context;
+    let isStored = true;
+    if (this.standbyMs !== null) await this.standBy(signal);
+    while (!signal.aborted) {
+      const catalog = await this.attempt('catalog', () => readCatalog(place));
+      if (catalog === null) {
+        await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+        continue;
+      }
+      await this.expectNoOtherSystem(catalog, signal);
+      notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
+      if (signal.aborted) break;
+      isStored = await this.record(catalog, signal);
+      await this.standBy(signal);
+    }
+    return isStored;
+  }
+
+  private async record(catalog: Catalog, signal: AbortSignal): Promise<boolean> {
+    const recorder = new Recorder(this.context, catalog);
+    const ending = new AbortController();
+    const end = (): void => ending.abort();
+    signal.addEventListener('abort', end);
+    const [isStored] = await Promise.all([
+      recorder.run(ending.signal),
+      this.untilOlderWriter(recorder.writer, ending.signal).then(end),
+      this.keepUp(recorder, ending.signal),
+    ]);
+    signal.removeEventListener('abort', end);
+    return isStored;
+  }
+
+  private async untilOlderWriter(writer: string, signal: AbortSignal): Promise<void> {
+    this.seen = null;
+    for (let looks = 0; !signal.aborted; looks++) {
+      if ((await this.activeWriters())?.some((other) => other < writer)) return;
+      await delay(
+        this.context.machine.timers,
+        looks < FIRST_LOOKS ? LOOK_INTERVAL_MS : LATER_LOOK_INTERVAL_MS,
+        signal,
+      );
+    }
+  }
+
+  private async standBy(signal: AbortSignal): Promise<void> {
+    const { machine, notes } = this.context;
+    if (signal.aborted) return;
+    notes.clearAll();
+    notes.newestMs = null;
+    let hasTold = false;
+    const limitMs = TAKE_OVER_AFTER_MS + (this.standbyMs ?? 0);
+    for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {
+      const writers = await this.activeWriters();
+      // An outage of the storage says nothing about the other follower.
+      if (writers === null || writers.length > 0) heardAtMs = machine.clock.monotonicMs();
+      else if (machine.clock.monotonicMs() - heardAtMs >= limitMs) return;
+      if (!hasTold && (writers?.length ?? 0) > 0) {
+        notes.tell({ event: 'standby' });
+        hasTold = true;
+      }
+      await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+    }
+  }
+
+  /** The writers of the segments that have appeared since the last look; null if the storage fails. */
+  private async activeWriters(): Promise<string[] | null> {
+    const { machine, place } = this.context;
+    const after = segmentName(idOf(machine.clock.nowMs() - LOOK_BACK_MS, '0'));
+    const names = await this.attempt('listing', () => place.list(SEGMENTS, after));
+    if (names === null) return null;
+    const { seen } = this;
+    this.seen = new Set(names);
+    return names.flatMap((name) => (seen === null || seen.has(name) ? [] : (idIn(name)?.writer ?? [])));
+  }
+
+  /** A system that has lost all data has unrelated histories too. But only another system goes on writing them. */
+  private async expectNoOtherSystem(catalog: Catalog, signal: AbortSignal): Promise<void> {
+    const { machine, place } = this.context;
+    const beforeMs = await this.newestForeignMs(catalog);
+    if (beforeMs === null || machine.clock.nowMs() - beforeMs > TAKE_OVER_AFTER_MS) return;
+    await delay(machine.timers, TAKE_OVER_AFTER_MS, signal);
+    const later = await this.attempt('catalog', () => readCatalog(place));
+    if (later !== null && ((await this.newestForeignMs(later)) ?? 0) > beforeMs)
+      throw new BackupError(
+        'FOREIGN',
+        `Another system is being backed up to ${place.description}. Each system needs its own place.`,
+      );
+  }
+
+  /** The newest time in the archive, if the histories of that time are not related to those of the masters. */
+  private async newestForeignMs(catalog: Catalog): Promise<number | null> {
+    const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
+    const masters = await this.attempt('masters', () => this.context.masters.read());
+    if (span === undefined || masters === null) return null;
+    const histories = new Histories(catalog);
+    const own = masters.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
+    return span.ends.some(({ replid }) => own.some((id) => histories.sharedUntil(replid, id) >= 0))
+      ? null
+      : span.toMs;
+  }
+
+  private async keepUp(recorder: Recorder, signal: AbortSignal): Promise<void> {
+    const { machine, place, keepMs, notes } = this.context;
+    const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
+    const tidy = async (): Promise<Catalog> => {
+      const nowMs = machine.clock.nowMs();
+      const { catalog, snapshots, segments } = await deleteExpired(
+        place,
+        await readCatalog(place),
+        nowMs,
+        keepMs,
+      );
+      if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
+      await writeIndexes(place, catalog, nowMs);
+      return catalog;
+    };
+    await delay(machine.timers, Math.min(FIRST_UPKEEP_MS, intervalMs), signal);
+    while (!signal.aborted) {
+      await this.attempt('upkeep', () => recorder.refresh(tidy));
+      await delay(machine.timers, intervalMs, signal);
+    }
+  }
+
+  /** Null after a failure, which is noted as a problem. */
+  private async attempt<Result>(subject: string, step: () => Promise<Result>): Promise<Result | null> {
+    const { notes } = this.context;
+    try {
+      const result = await step();
+      notes.clear(subject);
+      return result;
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      notes.problem(subject, error.message);
+      return null;
+    }
+  }
+}

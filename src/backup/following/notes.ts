@@ -1,0 +1,39 @@
+/** The events and the present problems of a follower. */
+
+export type FollowerEvent =
+  | { readonly event: 'following'; readonly server: string; readonly isMaster: boolean }
+  | { readonly event: 'snapshot'; readonly server: string; readonly id: string; readonly sizeBytes: number }
+  /** The archive has become current: at the start, and after a gap. */
+  | { readonly event: 'restorable'; readonly fromMs: number }
+  | { readonly event: 'gap'; readonly server: string }
+  | { readonly event: 'deleted'; readonly snapshots: number; readonly segments: number }
+  | { readonly event: 'standby' }
+  | { readonly event: 'problem'; readonly text: string };
+
+export class Notes {
+  /** The newest restorable moment, as far as this process knows. */
+  newestMs: number | null = null;
+  private readonly problems = new Map<string, string>();
+
+  constructor(readonly tell: (event: FollowerEvent) => void) {}
+
+  /** The oldest problem that lasts. */
+  get lastingProblem(): string | null {
+    return [...this.problems.values()].at(0) ?? null;
+  }
+
+  /** Tells a problem once, however often an attempt fails. The names of objects differ between attempts. */
+  problem(subject: string, text: string): void {
+    const reasonOf = (whole: string | undefined): string | undefined => whole?.split(': ').at(-1);
+    if (reasonOf(this.problems.get(subject)) !== reasonOf(text)) this.tell({ event: 'problem', text });
+    this.problems.set(subject, text);
+  }
+
+  clear(subject: string): void {
+    this.problems.delete(subject);
+  }
+
+  clearAll(): void {
+    this.problems.clear();
+  }
+}

@@ -1,0 +1,246 @@
+/** Archives all shards: asks the masters for checkpoints, keeps a stream and a snapshot for each, and seals segments. */
+import { formatAddress } from '../../client/address.js';
+import { BackupError } from '../errors.js';
+import { Histories, type Contents } from '../format/histories.js';
+import { idOf, segmentName } from '../format/names.js';
+import { encodeSegment } from '../format/segments.js';
+import { summaryOf } from '../format/summaries.js';
+import { restorableSpans } from '../format/timeline.js';
+import type { Fork, Manifest, Summary } from '../format/types.js';
+import type { ServerState } from '../taking/server-state.js';
+import { delay } from '../waiting.js';
+import { CheckpointLog } from './checkpoint-log.js';
+import type { FollowerContext } from './context.js';
+import { SegmentQueue } from './segment-queue.js';
+import { ShardSnapshots } from './shard-snapshots.js';
+import { shardStates } from './shard-states.js';
+import { ShardStream } from './shard-stream.js';
+import type { Collected } from './stream-scanner.js';
+
+const CHECKPOINT_INTERVAL_MS = 250;
+const SEGMENT_INTERVAL_MS = 2000;
+const SEAL_CHECK_MS = 50;
+/** While the storage is behind, a segment grows up to these limits. */
+const SEGMENT_BYTES = 4 * 1024 * 1024;
+const SEGMENT_CHECKPOINTS = 240;
+/** A long stream makes a restore slow. So it leads to an early snapshot, once it is this many times as large as the last one. */
+const STREAM_PER_SNAPSHOT = 8;
+const LEAST_STREAM_BYTES = 256 * 1024 * 1024;
+const LEAST_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
+const LAST_BYTES_WAIT_MS = 2000;
+
+export class Recorder {
+  /** Begins with the time of the start, so the smaller id of two is that of the older recorder. */
+  readonly writer: string;
+  private manifests: readonly Manifest[];
+  /** Those of the queue included. */
+  private summaries: Summary[];
+  /** By history. */
+  private readonly streams = new Map<string, ShardStream>();
+  /** The streams whose base was looked up since the last change of the snapshots. */
+  private lookedUp = new WeakSet<ShardStream>();
+  private forks: readonly Fork[] = [];
+  private readonly checkpoints: CheckpointLog;
+  private readonly queue: SegmentQueue;
+  private readonly snapshots: ShardSnapshots;
+  private sealedAtMs = -Infinity;
+  private nameMs = 0;
+  private restorablePeriod = '';
+
+  constructor(
+    private readonly context: FollowerContext,
+    contents: Contents,
+  ) {
+    const { machine, place, notes } = context;
+    this.writer = machine.clock.nowMs().toString(16).padStart(11, '0') + machine.random.hex(5);
+    this.manifests = contents.manifests;
+    this.summaries = [...contents.summaries];
+    this.checkpoints = new CheckpointLog(this.writer);
+    this.queue = new SegmentQueue(machine.timers, place, notes, (summary) => this.onStored(summary));
+    this.snapshots = new ShardSnapshots(context, (manifest) => {
+      this.manifests = [...this.manifests, manifest];
+      this.lookedUp = new WeakSet();
+    });
+  }
+
+  /** Records until the signal is aborted. Resolves to whether everything that has arrived is stored. */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const { timers } = this.context.machine;
+    // A look at masters that hang takes long, and the segments must not wait for it.
+    const sealing = timers.every(SEAL_CHECK_MS, () => this.sealIfDue());
+    try {
+      while (!signal.aborted) await Promise.all([this.look(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
+      await this.snapshots.end();
+      await this.look(false);
+      for (
+        let waitedMs = 0;
+        this.checkpoints.isWaiting && waitedMs < LAST_BYTES_WAIT_MS;
+        waitedMs += SEAL_CHECK_MS
+      )
+        await delay(timers, SEAL_CHECK_MS);
+    } finally {
+      sealing.cancel();
+      for (const stream of this.streams.values()) stream.close();
+    }
+    this.seal();
+    return await this.queue.end();
+  }
+
+  /** Replaces this recorder's picture of the archive by a new reading. Its own later additions stay. */
+  async refresh(read: () => Promise<Contents>): Promise<void> {
+    const [manifestCount, storedCount] = [
+      this.manifests.length,
+      this.summaries.length - this.queue.summaries.length,
+    ];
+    const { manifests, summaries } = await read();
+    this.manifests = [...manifests, ...this.manifests.slice(manifestCount)];
+    this.summaries = [...summaries, ...this.summaries.slice(storedCount)];
+    this.lookedUp = new WeakSet();
+  }
+
+  private get isFull(): boolean {
+    return this.queue.waitingBytes >= this.context.bufferBytes;
+  }
+
+  private async look(takesSnapshots = true): Promise<void> {
+    const { masters, machine, notes } = this.context;
+    if (this.isFull) return;
+    try {
+      const states = await masters.read();
+      const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
+      this.follow(states);
+      this.settle();
+      // The time is taken last, so a checkpoint has no write of a later time.
+      if (shards !== null) this.checkpoints.observe(machine.clock.nowMs(), shards);
+      if (takesSnapshots)
+        for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master);
+      notes.clear('masters');
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      notes.problem('masters', error.message);
+    }
+  }
+
+  private follow(masters: readonly ServerState[]): void {
+    const { streams, context } = this;
+    const ended = [...streams.values()].filter(
+      (stream) => stream.isBroken || !masters.some(({ replid }) => replid === stream.replid),
+    );
+    if (ended.length > 0) this.seal();
+    for (const stream of ended) {
+      stream.close();
+      streams.delete(stream.replid);
+    }
+    this.noteForks(masters);
+    for (const master of masters) {
+      const { replid } = master;
+      let stream = streams.get(replid);
+      if (stream === undefined) {
+        const isBroken = ended.some((other) => other.replid === replid);
+        const archived = isBroken ? null : this.histories().endOf(replid);
+        if (isBroken) context.notes.tell({ event: 'gap', server: formatAddress(master.address) });
+        const first = archived ?? (isBroken ? null : this.snapshots.offsetIn(replid));
+        stream = new ShardStream(
+          { ...context.machine, servers: context.masters.servers, notes: context.notes },
+          replid,
+          first,
+        );
+        streams.set(replid, stream);
+      }
+      stream.tend(master);
+    }
+  }
+
+  private noteForks(masters: readonly ServerState[]): void {
+    const atMs = this.context.machine.clock.nowMs();
+    this.forks = masters.flatMap(({ replid, parent, address }) => {
+      if (parent === null) return [];
+      const seen = {
+        replid,
+        offset: parent.offset,
+        parent: parent.replid,
+        master: formatAddress(address),
+        atMs,
+      };
+      return [this.forks.find((fork) => fork.replid === replid) ?? seen];
+    });
+  }
+
+  private needsSnapshot(master: ServerState): boolean {
+    const stream = this.streams.get(master.replid);
+    // A master without a backlog has no stream until its first snapshot begins.
+    if (master.backlogFrom === null) return true;
+    if (stream === undefined || stream.scanner === null) return false;
+    const { base } = stream;
+    if (base === null) return true;
+    const ageMs = this.context.machine.clock.nowMs() - base.atMs;
+    const isLong =
+      master.offset - base.position.offset >
+      Math.max(LEAST_STREAM_BYTES, STREAM_PER_SNAPSHOT * base.sizeBytes);
+    const isDue = ageMs >= this.context.snapshotIntervalMs || (isLong && ageMs >= LEAST_SNAPSHOT_INTERVAL_MS);
+    return isDue && this.snapshots.isIdle && this.queue.waitingBytes < SEGMENT_BYTES * 2;
+  }
+
+  private settle(): void {
+    for (const stream of this.streams.values()) {
+      const { replid, scanner } = stream;
+      if (scanner === null || this.lookedUp.has(stream)) continue;
+      const toCome = { replid, from: scanner.offset - scanner.collectedBytes, to: Number.MAX_SAFE_INTEGER };
+      stream.base = this.histories([toCome]).basesOf({ replid, offset: toCome.to }).at(-1) ?? null;
+      this.lookedUp.add(stream);
+    }
+    this.checkpoints.settle(this.streams);
+  }
+
+  /** @param ranges bytes that count as archived too */
+  private histories(ranges: Summary['ranges'] = []): Histories {
+    const unsealed = { after: '', through: '', ranges, spans: [], forks: this.forks, marks: [] };
+    return new Histories({ manifests: this.manifests, summaries: [...this.summaries, unsealed] });
+  }
+
+  private sealIfDue(): void {
+    const { checkpoints, streams, queue } = this;
+    this.settle();
+    const bytes = [...streams.values()].reduce((sum, { scanner }) => sum + (scanner?.collectedBytes ?? 0), 0);
+    const isDue =
+      queue.waitingBytes === 0 &&
+      this.context.machine.clock.monotonicMs() - this.sealedAtMs >= SEGMENT_INTERVAL_MS;
+    if (isDue || bytes >= SEGMENT_BYTES || checkpoints.count >= SEGMENT_CHECKPOINTS) this.seal();
+    // A paused link would make the server buffer the stream. Its backlog may still have the bytes later.
+    if (this.isFull) for (const stream of streams.values()) stream.unlink();
+  }
+
+  private seal(): void {
+    const { machine, archive } = this.context;
+    this.settle();
+    const collected = [...this.streams.values()].flatMap(
+      ({ scanner }): Collected | [] => scanner?.take() ?? [],
+    );
+    const checkpoints = this.checkpoints.take();
+    if (collected.length === 0 && checkpoints.length === 0) return;
+    const pieces = collected.map(({ piece }) => piece);
+    const header = { pieces, checkpoints, forks: this.forks, marks: collected.flatMap(({ marks }) => marks) };
+    this.sealedAtMs = machine.clock.monotonicMs();
+    this.nameMs = Math.max(this.nameMs + 1, machine.clock.nowMs());
+    const name = segmentName(idOf(this.nameMs, this.writer));
+    const summary = summaryOf(name, name, header);
+    this.summaries.push(summary);
+    this.queue.add(
+      summary,
+      encodeSegment(
+        archive,
+        header,
+        collected.map(({ bytes }) => bytes),
+      ),
+    );
+  }
+
+  private onStored(summary: Summary): void {
+    const { notes } = this.context;
+    const span = restorableSpans({ manifests: [], summaries: [summary] }, this.histories()).at(-1);
+    if (span === undefined) return;
+    notes.newestMs = span.toMs;
+    if (span.period !== this.restorablePeriod) notes.tell({ event: 'restorable', fromMs: span.fromMs });
+    this.restorablePeriod = span.period;
+  }
+}

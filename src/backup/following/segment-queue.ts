@@ -1,0 +1,60 @@
+/** Stores segments in their order, and keeps them while the storage fails. */
+import type { Timers } from '../../platform/platform.js';
+import { BackupError } from '../errors.js';
+import type { Summary } from '../format/types.js';
+import type { Place } from '../places/place.js';
+import { delay } from '../waiting.js';
+import type { Notes } from './notes.js';
+
+const RETRY_DELAY_MS = 1000;
+
+export class SegmentQueue {
+  waitingBytes = 0;
+  private readonly waiting: { readonly summary: Summary; readonly bytes: Buffer }[] = [];
+  private storing: Promise<void> = Promise.resolve();
+  private readonly ending = new AbortController();
+
+  constructor(
+    private readonly timers: Timers,
+    private readonly place: Place,
+    private readonly notes: Notes,
+    private readonly onStored: (summary: Summary) => void,
+  ) {}
+
+  get summaries(): Summary[] {
+    return this.waiting.map(({ summary }) => summary);
+  }
+
+  add(summary: Summary, bytes: Buffer): void {
+    this.waitingBytes += bytes.length;
+    if (this.waiting.push({ summary, bytes }) === 1) this.storing = this.storeAll();
+  }
+
+  /** Stores the rest, but gives up at the next failure. Resolves to whether everything is stored. */
+  async end(): Promise<boolean> {
+    this.ending.abort();
+    await this.storing;
+    return this.waiting.length === 0;
+  }
+
+  private async storeAll(): Promise<void> {
+    while (this.waiting.length > 0) {
+      const [{ summary, bytes }] = this.waiting;
+      const isLastAttempt = this.ending.signal.aborted;
+      try {
+        // The name is this process's own, so an existing object is from an attempt whose reply was lost.
+        await this.place.create(summary.through, bytes);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        this.notes.problem('storage', error.message);
+        if (isLastAttempt) return;
+        await delay(this.timers, RETRY_DELAY_MS, this.ending.signal);
+        continue;
+      }
+      this.waiting.shift();
+      this.waitingBytes -= bytes.length;
+      this.notes.clear('storage');
+      this.onStored(summary);
+    }
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Opens a connection on which a server sends its snapshot or its stream to a backup.
+ *
+ * Vedette does not count such a follower as a replica. Redis and Valkey do, so the follower announces the port -1. Sentinels
+ * ignore a replica with an invalid port, and so never list or promote it.
+ */
+import { CliConnection, ConnectionLost } from '../../cli/cli-connection.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { ALL_DIALECTS_CAPABILITY } from '../../replication/master/replica-kind.js';
+import type { ServerState } from './server-state.js';
+import { sourceError, type Servers } from './servers.js';
+
+/** A server sends a line feed each second while it prepares a snapshot, and PING every ten seconds in its stream. */
+const SILENCE_LIMIT_MS = 60_000;
+
+export interface FollowerLink {
+  readonly connection: CliConnection;
+  /** The server does not count this link as a replica. */
+  readonly isHidden: boolean;
+}
+
+/** The caller sends PSYNC next. @throws BackupError */
+export async function openFollowerLink(
+  { platform, credentials, timeoutMs }: Servers,
+  { address, info }: ServerState,
+  purpose: 'snapshot' | 'stream',
+): Promise<FollowerLink> {
+  const connection = await CliConnection.open(platform, address, SILENCE_LIMIT_MS).catch((error: unknown) => {
+    throw sourceError(address, systemErrorText(error));
+  });
+  const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
+  const accepts = async (...words: string[]): Promise<boolean> =>
+    (await connection.ask(words)).type !== 'error';
+  const demand = async (...words: string[]): Promise<void> => {
+    const reply = await connection.ask(words);
+    if (reply.type === 'error') throw sourceError(address, reply.text);
+  };
+  try {
+    // If the server needs a login and refuses both, the next command says so.
+    for (const password of [credentials.password, credentials.formerPassword]) {
+      const { username } = credentials;
+      if (
+        password !== undefined &&
+        (await accepts('AUTH', ...(username === undefined ? [] : [username]), password))
+      )
+        break;
+    }
+    await demand(
+      'REPLCONF',
+      'listening-port',
+      '-1',
+      'capa',
+      'eof',
+      'capa',
+      'psync2',
+      'capa',
+      ALL_DIALECTS_CAPABILITY,
+    );
+    const isHidden = info.has('vedette_version') && (await accepts('REPLCONF', 'follower', '1'));
+    if (purpose === 'snapshot') {
+      await demand('REPLCONF', 'rdb-only', '1');
+      // Valkey needs the version to send its newest format. On a stream it would make CLUSTER SETSLOT wait for this link.
+      const version = info.get('valkey_version');
+      if (version !== undefined) await accepts('REPLCONF', 'version', version);
+    }
+    return { connection, isHidden };
+  } catch (error) {
+    connection.close();
+    throw error instanceof ConnectionLost ? sourceError(address, error.message) : error;
+  } finally {
+    limit.cancel();
+  }
+}

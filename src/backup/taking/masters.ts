@@ -1,0 +1,212 @@
+/** Reads the masters of a server, a Sentinel group or a cluster, wherever they are at the moment. */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import type { ClientPlatform } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
+import { DiscoveryError } from '../../client/discovery.js';
+import { MasterDiscovery } from '../../client/master-discovery.js';
+import { fieldsOf } from '../../client/reply.js';
+import type { Platform } from '../../platform/platform.js';
+import { textFromBytes } from '../../resp/ascii.js';
+import { BackupError } from '../errors.js';
+import type { SourceDescription } from '../format/types.js';
+import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
+import { Servers, sourceError } from './servers.js';
+import { unownedSlot } from './slot-owners.js';
+
+/** A system to back up, and how to get into its members. */
+export interface Source {
+  readonly mode: SourceDescription['kind'];
+  readonly seeds: readonly HostAndPort[];
+  /** The master's name at the sentinels; null for their only master. */
+  readonly name: string | null;
+  readonly serverCredentials: Credentials;
+  readonly sentinelCredentials: Credentials;
+  readonly timeoutMs: number;
+}
+
+export interface Masters {
+  readonly description: SourceDescription;
+  readonly servers: Servers;
+  /** In a cluster also masters without slots. @throws BackupError if a master with data is missing */
+  read(): Promise<ServerState[]>;
+  close(): void;
+}
+
+const UNREACHABLE_FOR_MS = 30_000;
+
+/** @throws BackupError */
+export async function findMasters(
+  platform: ClientPlatform & Pick<Platform, 'clock'>,
+  source: Source,
+): Promise<Masters> {
+  const servers = new Servers(platform, source.serverCredentials, source.timeoutMs);
+  if (source.mode === 'server') return new NamedServer(servers, platform.clock, source.seeds[0]);
+  if (source.mode === 'cluster') return new ClusterMasters(servers, source.seeds);
+  return new GroupMaster(servers, source, source.name ?? (await onlyName(platform, source)));
+}
+
+/** A named replica stands for its master. */
+class NamedServer implements Masters {
+  readonly description = { kind: 'server', name: null } as const;
+  private masterUnreachableUntilMs = -Infinity;
+
+  constructor(
+    readonly servers: Servers,
+    private readonly clock: Platform['clock'],
+    private readonly address: HostAndPort,
+  ) {}
+
+  async read(): Promise<ServerState[]> {
+    const named = await readServer(this.servers, this.address);
+    if (modeOf(named) === 'cluster')
+      throw sourceError(this.address, 'it is a node of a cluster. Name it with --cluster.');
+    if (named.isMaster) return [named];
+    if (!hasLink(named))
+      throw sourceError(this.address, 'it is a replica without a link to its master, so its data may be old');
+    if (this.clock.monotonicMs() < this.masterUnreachableUntilMs) return [named];
+    const address = {
+      host: named.info.get('master_host') ?? '',
+      port: Number(named.info.get('master_port')),
+    };
+    const [master] = await answersOf([readServer(this.servers, address)]);
+    if (master?.replid === named.replid) return [{ ...master, replicas: [this.address] }];
+    // The master's address may work only in its own network. Then the replica's link has to suffice.
+    this.masterUnreachableUntilMs = this.clock.monotonicMs() + UNREACHABLE_FOR_MS;
+    return [named];
+  }
+
+  close(): void {
+    this.servers.close();
+  }
+}
+
+class GroupMaster implements Masters {
+  readonly description: SourceDescription;
+  private readonly discovery: MasterDiscovery;
+
+  constructor(
+    readonly servers: Servers,
+    { seeds, serverCredentials, sentinelCredentials, timeoutMs }: Source,
+    name: string,
+  ) {
+    const text = (bytes: string | undefined): string | undefined =>
+      bytes === undefined ? undefined : textFromBytes(bytes);
+    const password = (login: Credentials) =>
+      login.password === undefined ? undefined : () => text(login.password);
+    this.description = { kind: 'sentinel', name };
+    this.discovery = new MasterDiscovery(servers.platform, {
+      sentinels: seeds,
+      name,
+      sentinelTimeoutMs: timeoutMs,
+      masterUsername: text(serverCredentials.username),
+      masterPassword: password(serverCredentials),
+      sentinelUsername: text(sentinelCredentials.username),
+      sentinelPassword: password(sentinelCredentials),
+      optionalLogin: true,
+    });
+    this.discovery.start();
+  }
+
+  async read(): Promise<ServerState[]> {
+    const { discovery } = this;
+    try {
+      const { address } = discovery.master ?? (await discovery.resolve());
+      const master = await readServer(this.servers, address);
+      if (!master.isMaster) throw sourceError(address, 'it is no master any more');
+      return [master];
+    } catch (error) {
+      throw error instanceof DiscoveryError ? new BackupError('SOURCE', error.message) : error;
+    }
+  }
+
+  close(): void {
+    this.discovery.stop();
+    this.servers.close();
+  }
+}
+
+class ClusterMasters implements Masters {
+  readonly description = { kind: 'cluster', name: null } as const;
+  /** The nodes that answered last. Their views name the masters. */
+  private views: readonly NodeState[] = [];
+
+  constructor(
+    readonly servers: Servers,
+    private readonly seeds: readonly HostAndPort[],
+  ) {}
+
+  async read(): Promise<NodeState[]> {
+    if (this.views.length > 0) {
+      const [masters] = await answersOf([this.readMasters()]);
+      if (masters !== undefined) return masters;
+    }
+    const known = this.addressesOf(() => true);
+    const attempts = distinct([...this.seeds, ...known]).map((address) => readNode(this.servers, address));
+    const views = await answersOf(attempts);
+    this.views = views.length > 0 ? views : await Promise.all(attempts);
+    return await this.readMasters();
+  }
+
+  close(): void {
+    this.servers.close();
+  }
+
+  private async readMasters(): Promise<NodeState[]> {
+    const addresses = this.addressesOf(
+      ({ flags, slots }) =>
+        flags.has('master') && (slots.length > 0 || !(flags.has('fail') || flags.has('fail?'))),
+    );
+    const attempts = addresses.map((address) => readNode(this.servers, address));
+    const answers = await answersOf(attempts);
+    const masters = [...new Map(answers.map((node) => [node.myself.id, node])).values()].filter(
+      ({ isMaster }) => isMaster,
+    );
+    const slot = unownedSlot(masters);
+    if (slot !== null) {
+      await Promise.all(attempts);
+      throw new BackupError('SOURCE', `No master answers for slot ${slot}.`);
+    }
+    this.views = masters;
+    return masters.sort((a, b) => (a.myself.id < b.myself.id ? -1 : 1));
+  }
+
+  /** A node may not know its own address, so the address at which it has answered counts. */
+  private addressesOf(isWanted: (node: NodeState['myself']) => boolean): HostAndPort[] {
+    const answered = new Map(this.views.map(({ myself, address }) => [myself.id, address]));
+    const nodes = this.views.flatMap((view) => view.nodes).filter(isWanted);
+    return distinct(nodes.flatMap(({ id, address }) => answered.get(id) ?? address ?? []));
+  }
+}
+
+/** The results of the attempts that have reached their server. */
+export async function answersOf<Answer>(attempts: readonly Promise<Answer>[]): Promise<Answer[]> {
+  return (await Promise.allSettled(attempts)).flatMap((outcome) => {
+    if (outcome.status === 'fulfilled') return [outcome.value];
+    if (outcome.reason instanceof BackupError) return [];
+    throw outcome.reason;
+  });
+}
+
+function distinct(addresses: readonly HostAndPort[]): HostAndPort[] {
+  return [...new Map(addresses.map((address) => [formatAddress(address), address])).values()];
+}
+
+async function onlyName(
+  platform: ClientPlatform,
+  { seeds, sentinelCredentials, timeoutMs }: Source,
+): Promise<string> {
+  const network = platform.sentinelNetwork ?? platform.network;
+  const sentinels = new Servers({ timers: platform.timers, network }, sentinelCredentials, timeoutMs);
+  try {
+    const attempts = seeds.map((seed) => sentinels.call(seed, ['SENTINEL', 'MASTERS']));
+    const [masters] = (await answersOf(attempts)).at(0) ?? (await attempts[0]);
+    const names = (Array.isArray(masters) ? masters : []).map((master) =>
+      textFromBytes(fieldsOf(master)?.get('name') ?? ''),
+    );
+    if (names.length === 1) return names[0];
+    const reason = names.length === 0 ? 'no master.' : `${names.join(', ')}. Choose one with --name.`;
+    throw new BackupError('SOURCE', `The sentinels monitor ${reason}`);
+  } finally {
+    sentinels.close();
+  }
+}

@@ -1,0 +1,75 @@
+/** Tells from the masters' own lines of CLUSTER NODES where the keys of each slot are. Pure. */
+import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
+import type { SlotRanges } from '../format/types.js';
+
+/** One byte for each slot; 1 for a member. */
+export type SlotMask = Uint8Array;
+
+export interface SlotClaim {
+  readonly myself: NodeView;
+}
+
+export const NO_OWNER = -1;
+
+/** For each slot the index of the master that claims it. Of two claims that with the greater epoch counts. */
+export function ownersOf(masters: readonly SlotClaim[]): Int16Array {
+  const owners = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
+  const byEpoch = [...masters.entries()].sort(([, a], [, b]) => a.myself.configEpoch - b.myself.configEpoch);
+  for (const [index, { myself }] of byEpoch) {
+    for (const { first, last } of rangesOf(myself)) owners.fill(index, first, last + 1);
+  }
+  return owners;
+}
+
+/** The slots of which a node has all keys: it owns them, and sends none away. */
+export function settledSlots({ myself }: SlotClaim): SlotMask {
+  const mask = new Uint8Array(SLOT_COUNT);
+  for (const { first, last } of rangesOf(myself)) mask.fill(1, first, last + 1);
+  for (const slot of myself.migrating.keys()) mask[slot] = 0;
+  return mask;
+}
+
+/** The slots that have an owner in the view of any master. */
+export function assignedSlots(masters: readonly { readonly nodes: readonly NodeView[] }[]): SlotMask {
+  const mask = new Uint8Array(SLOT_COUNT);
+  for (const { first, last } of masters.flatMap(({ nodes }) => nodes.flatMap(rangesOf)))
+    mask.fill(1, first, last + 1);
+  return mask;
+}
+
+/** A slot whose owner is not among the masters; null if they are complete. */
+export function unownedSlot(
+  masters: readonly (SlotClaim & { readonly nodes: readonly NodeView[] })[],
+): number | null {
+  const [owners, assigned] = [ownersOf(masters), assignedSlots(masters)];
+  if (!assigned.includes(1)) return 0;
+  const ids = new Set(masters.map(({ myself }) => myself.id));
+  // A slot that changes its owner between two answers has no claim for that moment, but both nodes are here.
+  const absent = masters.flatMap(({ nodes }) => nodes.filter(({ id }) => !ids.has(id)).flatMap(rangesOf));
+  for (const { first, last } of absent) {
+    const at = owners.subarray(first, last + 1).indexOf(NO_OWNER);
+    if (at !== -1) return first + at;
+  }
+  return null;
+}
+
+/** The index of the master to which the owner sends the keys of a slot; {@link NO_OWNER} if there is none. */
+export function targetOf(masters: readonly SlotClaim[], owner: NodeView, slot: number): number {
+  const named = masters.findIndex(({ myself }) => myself.id === owner.migrating.get(slot));
+  // After a failover of the target the owner may still name the former master.
+  return named !== -1
+    ? named
+    : masters.findIndex(({ myself }) => myself.id !== owner.id && myself.importing.has(slot));
+}
+
+export function rangesIn(isMember: (slot: number) => boolean): SlotRanges {
+  const ranges: [number, number][] = [];
+  for (let slot = 0; slot < SLOT_COUNT; slot++) {
+    if (!isMember(slot)) continue;
+    const last = ranges.at(-1);
+    if (last?.[1] === slot - 1) last[1] = slot;
+    else ranges.push([slot, slot]);
+  }
+  return ranges;
+}

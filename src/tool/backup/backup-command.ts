@@ -1,0 +1,38 @@
+/** The command line of `vedette backup`. Its code is loaded when it runs. */
+import type { Command } from 'commander';
+import type { Platform } from '../../platform/platform.js';
+import type { Terminal } from '../../platform/terminal.js';
+import { Screen } from '../screen.js';
+import { parseDuration } from './durations.js';
+import { addServerOptions, type ServerFlags } from './server-flags.js';
+
+export interface BackupFlags extends ServerFlags {
+  readonly to: string;
+  readonly follow?: true;
+  readonly keep?: number;
+  readonly snapshotEvery?: number;
+  readonly json?: true;
+}
+
+/** @param onStatus gets the exit status */
+export function addBackupCommand(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const backupCommand = program
+    .command('backup')
+    .description('back up a server, a group or a cluster, once or continuously')
+    .requiredOption('--to <place>', 'a folder or s3://bucket/prefix')
+    .option('--follow', 'go on, and archive every write')
+    .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
+    .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)
+    .option('--json', 'print JSON, one object a line');
+  addServerOptions(backupCommand).action(async (_member: unknown, flags: BackupFlags, command: Command) => {
+    if (flags.snapshotEvery !== undefined && flags.follow === undefined)
+      command.error('error: --snapshot-every needs --follow');
+    const { backup } = await import('./backup.js');
+    onStatus(await backup(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+  });
+}

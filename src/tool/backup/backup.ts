@@ -1,0 +1,139 @@
+/** Runs `vedette backup` and prints its course. */
+import type { Command } from 'commander';
+import { BackupError } from '../../backup/errors.js';
+import { openArchive, readCatalog } from '../../backup/format/catalog.js';
+import { snapshotName } from '../../backup/format/names.js';
+import { formatMoment } from '../../backup/listing/overview.js';
+import { openPlace } from '../../backup/places/open-place.js';
+import type { Place } from '../../backup/places/place.js';
+import { findMasters, type Masters } from '../../backup/taking/masters.js';
+import { takeBackup } from '../../backup/taking/take-backup.js';
+import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Screen } from '../screen.js';
+import { onAskedToEnd, statusOfSignal } from '../signals.js';
+import type { BackupFlags } from './backup-command.js';
+import { serversFrom } from './server-flags.js';
+
+const PROGRESS_INTERVAL_MS = 200;
+
+interface Run {
+  readonly machine: Platform;
+  readonly masters: Masters;
+  readonly place: Place;
+  readonly screen: Screen;
+  readonly flags: BackupFlags;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves to the exit status. */
+export async function backup(
+  platform: Platform,
+  screen: Screen,
+  flags: BackupFlags,
+  command: Command,
+): Promise<number> {
+  const { machine, servers } = await serversFrom(platform, flags, command);
+  const ending = new AbortController();
+  let failure = 1;
+  const stopListening = onAskedToEnd(platform, (signal) => {
+    failure = statusOfSignal(signal);
+    // A second signal does not wait for a storage that hangs.
+    if (ending.signal.aborted) platform.processes.exit(failure);
+    ending.abort();
+  });
+  let masters: Masters | null = null;
+  try {
+    const place = await openPlace(platform, flags.to);
+    masters = await findMasters(machine, servers);
+    const run = { machine, masters, place, screen, flags, signal: ending.signal };
+    await (flags.follow ? follow(run) : once(run));
+    return 0;
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    screen.footer('');
+    if (screen.isJson) screen.json({ error: error.message, code: error.code });
+    screen.error(`vedette: ${error.message}`);
+    return failure;
+  } finally {
+    masters?.close();
+    stopListening();
+  }
+}
+
+async function once({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
+  const { clock } = machine;
+  const startedAtMs = clock.monotonicMs();
+  let shownAtMs = -Infinity;
+  const show = (text: string): void => screen.footer(screen.isJson ? '' : text);
+  const onProgress = (bytes: number): void => {
+    if (clock.monotonicMs() - shownAtMs < PROGRESS_INTERVAL_MS) return;
+    shownAtMs = clock.monotonicMs();
+    show(`Copying: ${formatBytes(bytes)}`);
+  };
+  const onWarning = (text: string): void => {
+    show('');
+    screen.error(`vedette: ${text}`);
+  };
+  show('Waiting for the snapshot');
+  const { manifest, servers } = await takeBackup(machine, masters, place, { onProgress, onWarning }, signal);
+  show('');
+  const { id, atMs } = manifest;
+  const durationMs = Math.round(clock.monotonicMs() - startedAtMs);
+  const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
+  if (screen.isJson) {
+    const files = manifest.files.map(({ name, sizeBytes, sha256 }) => ({
+      name: snapshotName(id, name),
+      sizeBytes,
+      sha256,
+    }));
+    screen.json({
+      place: place.description,
+      id,
+      time: formatMoment(atMs),
+      atMs,
+      sizeBytes,
+      durationMs,
+      servers,
+      files,
+    });
+  } else {
+    screen.line(
+      `Backed up the data of ${formatMoment(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
+    );
+    screen.line(
+      `  ${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${place.description}/${snapshotName(id, '')}`,
+    );
+  }
+  if (flags.keep === undefined) return;
+  const { deleteExpired } = await import('../../backup/following/upkeep.js');
+  const { snapshots } = await deleteExpired(place, await readCatalog(place), clock.nowMs(), flags.keep);
+  if (snapshots > 0 && !screen.isJson) screen.line(`Deleted ${counted(snapshots, 'older backup')}.`);
+}
+
+async function follow({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
+  const { Follower, followerSettings, Notes, eventText, isWarning } =
+    await import('../../backup/following/index.js');
+  const { clock, timers } = machine;
+  // A wrong address or login ends the command. Later faults are waited out.
+  await masters.read();
+  const { archive } = await openArchive(machine, place, masters.description);
+  const notes = new Notes((event) => {
+    const line = `${screen.timeOfDay(clock.nowMs())}  ${eventText(event)}`;
+    if (screen.isJson) screen.json({ time: formatMoment(clock.nowMs()), ...event });
+    else screen.line(isWarning(event) ? screen.colors.yellow(line) : line);
+  });
+  const progress = timers.every(PROGRESS_INTERVAL_MS, () => {
+    const { newestMs } = notes;
+    screen.footer(newestMs === null || screen.isJson ? '' : `Restorable up to ${formatMoment(newestMs)}`);
+  });
+  try {
+    const settings = followerSettings(flags.keep, flags.snapshotEvery);
+    const isStored = await new Follower({ ...settings, machine, masters, place, archive, notes }).run(signal);
+    if (!isStored)
+      throw new BackupError('PLACE', `The last writes could not be stored in ${place.description}.`);
+  } finally {
+    progress.cancel();
+    screen.footer('');
+  }
+}
