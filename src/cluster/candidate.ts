@@ -263,13 +263,14 @@ export class Candidate {
   }
 
   private win(step: CandidateStep & { kind: 'won' }, master: KnownNode): void {
-    const { context, election, manualFailover, events } = this.parts;
+    const { context, election, manualFailover, fitness, events } = this.parts;
     const { view, log } = context;
     events.publish({
       kind: 'elected',
       master: peerReference(master),
       electedEpoch: step.epoch,
-      forced: this.isForced(master),
+      forced: manualFailover.isReady,
+      ...(fitness.isUnable(master) && { masterIsUnable: true }),
     });
     if (view.myself.configEpoch < step.epoch) {
       view.myself.configEpoch = step.epoch;

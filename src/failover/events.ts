@@ -133,7 +133,10 @@ export type FailoverOccurrence =
       readonly kind: 'elected';
       readonly master: PeerReference;
       readonly electedEpoch: Epoch;
+      /** An operator has ordered the failover. */
       readonly forced: boolean;
+      /** The master of the shard runs, but cannot serve. The voters did not hold it to have failed. */
+      readonly masterIsUnable?: true;
     }
   | {
       readonly kind: 'stage-entered';

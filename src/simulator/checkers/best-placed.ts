@@ -28,7 +28,7 @@ export function checkBestPlaced(scene: Scene): void {
         better === null ? null : `asked for votes after ${forMs} ms; ${better} has more data`,
       );
     }
-    if (event.kind !== 'elected' || event.forced || !scene.isBuilt) return;
+    if (event.kind !== 'elected' || event.forced || event.masterIsUnable === true || !scene.isBuilt) return;
     const objection = objections.get(name) ?? null;
     if (objection !== null) scene.violate('best-placed', `${name} ${objection}`);
   });

@@ -17,7 +17,14 @@ export function checkShardData(scene: Scene): void {
   });
   scene.on('failover-event', ({ name, dataService }, event) => {
     const view = dataService?.cluster?.view;
-    if (event.kind !== 'elected' || event.forced || view === undefined || !scene.isBuilt) return;
+    if (
+      event.kind !== 'elected' ||
+      event.forced ||
+      event.masterIsUnable === true ||
+      view === undefined ||
+      !scene.isBuilt
+    )
+      return;
     const { shardId } = view.myself;
     if (shards.get(name) === shardId) return;
     for (const node of view.nodes) {

@@ -72,7 +72,7 @@ class Imports {
       for (const [slot, source] of importingFrom) this.sources.set(`${myself.id}/${slot}`, source.id);
     });
     scene.on('failover-event', (_member, event) => {
-      if (event.kind === 'elected' && !event.forced)
+      if (event.kind === 'elected' && !event.forced && event.masterIsUnable !== true)
         this.elections.add(`${event.node}/${event.electedEpoch}`);
     });
   }
