@@ -12,6 +12,7 @@ import type { Probe, ProbePlatform } from '../reading/probe.js';
 import type { Reading } from '../reading/reading.js';
 import { Survey, type Target } from '../reading/survey.js';
 import { Observer } from './observer.js';
+import { releasedKind } from './released-names.js';
 import type { LiveStep } from './signs.js';
 
 const SHORTEST_ROUND_MS = 1000;
@@ -90,9 +91,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
           'told' in STEPS[step.event] &&
           !this.tellsHistory(step.observer);
     if (!isKept) return;
-    // Readers of /history.json know the end of a fault as `cleared`.
-    const event = step.event === 'repaired' ? 'cleared' : step.event;
-    this.chronicle.add({ ...step, event, timeMs: Math.round(step.timeMs) });
+    this.chronicle.add({ ...step, event: releasedKind(step.event), timeMs: Math.round(step.timeMs) });
     this.showFailovers();
   }
 

@@ -4,15 +4,10 @@
  */
 import { STEPS } from '../../failover/steps.js';
 import type { LocalObserver, Sighting } from '../../monitoring/live/local-observer.js';
+import { releasedSign } from '../../monitoring/live/released-names.js';
 import { wordsOf, type LiveStep } from '../../monitoring/live/signs.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
-
-/** Readers of `--json` know a cut link by the names of a frozen member; the detail tells them apart. */
-const JSON_EVENTS = new Map([
-  ['cut', 'paused'],
-  ['healed', 'resumed'],
-]);
 
 const COLORS = { good: 'green', bad: 'red', doubtful: 'yellow', plain: 'cyan' } as const;
 const TIME_WIDTH = 9;
@@ -47,8 +42,7 @@ export class EventPrinter {
       this.faultMs = step.timeMs;
       this.shownSteps.clear();
     }
-    if (this.screen.isJson)
-      return this.screen.json({ ...sighting, event: JSON_EVENTS.get(sighting.event) ?? sighting.event });
+    if (this.screen.isJson) return this.screen.json({ ...sighting, event: releasedSign(sighting.event) });
     if (this.isVerbose) return this.print(step, sighting, sighting.detail);
     const words = wordsOf(
       step,
