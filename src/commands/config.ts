@@ -107,7 +107,7 @@ function help(client: Client): void {
   writeHelp(client, 'CONFIG', [
     ['GET <pattern> [<pattern> ...]', 'Return directives that match the patterns, and their values.'],
     ['SET <directive> <value> [<directive> <value> ...]', 'Change directives: all of them or none.'],
-    ['CKFILES [<timeout>]', 'Check whether the server could save a vote or a new role.'],
+    ['CKFAILOVER [<timeout>]', 'Check whether the server could save a vote, and ask its durable group.'],
     ['RESETSTAT', 'Reset the statistics that INFO reports.'],
     ['REWRITE', 'Write the configuration into the file the server was started with.'],
   ]);
@@ -155,16 +155,19 @@ export const configCommand: CommandSpec = {
       handler: help,
     },
     {
-      name: 'ckfiles',
+      name: 'ckfailover',
       syntax: '[timeout:integer]',
-      summary: 'Checks whether the server could save a vote or a new role.',
+      summary: 'Checks whether the server could save a vote, and ask its durable group.',
       since: '7.2.0',
       group: 'server',
       complexity: 'O(1)',
       arity: -2,
       flags: ['admin', 'noscript', 'loading', 'stale'],
       handler: (client, request) =>
-        answerWithChecks(client, request.texts(2), stateFileTrials(client.server)),
+        answerWithChecks(client, request.texts(2), [
+          ...stateFileTrials(client.server),
+          ...client.server.memberTrials(),
+        ]),
     },
     {
       name: 'resetstat',

@@ -1,5 +1,5 @@
-/** The common parts of SENTINEL CKFAILOVER and CONFIG CKFILES: the time limit, the check of a file, and the reply. */
-import { PASSED, type Check, type CheckResult } from '../failover/checks.js';
+/** The common parts of SENTINEL CKFAILOVER and CONFIG CKFAILOVER: the time limit, the check of a file, and the reply. */
+import { PASSED, type CheckResult, type Trial } from '../failover/checks.js';
 import type { Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../platform/temporary-paths.js';
@@ -13,11 +13,6 @@ const LONGEST_LIMIT_MS = 60_000;
 /** A file that is mounted alone is replaced in place, although its directory takes no new file. */
 const CLOSED_DIRECTORY: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS']);
 const BLOCK_BYTES = 4096;
-
-export interface Trial extends Pick<Check, 'subject' | 'name'> {
-  /** Calls back once, at once or later. May return a function that ends the work. */
-  begin(done: (result: CheckResult) => void): (() => void) | void;
-}
 
 /**
  * Runs all trials at once, and replies with one map for each. The client is blocked until then.

@@ -1,4 +1,4 @@
-/** The results of SENTINEL CKFAILOVER and CONFIG CKFILES: a member tries the steps of a failover without their effect. */
+/** The results of SENTINEL CKFAILOVER and CONFIG CKFAILOVER: a member tries the steps of a failover without their effect. */
 
 export const CHECK_CODES = [
   'ok',
@@ -26,8 +26,13 @@ export interface CheckResult {
 
 export interface Check extends CheckResult {
   readonly subject: 'file' | 'replica';
-  /** The path of the file, or the address of the replica. */
+  /** The path of the file. A sentinel names a replica by its address, and a server by its id in the durable group. */
   readonly name: string;
+}
+
+export interface Trial extends Pick<Check, 'subject' | 'name'> {
+  /** Calls back once, at once or later. May return a function that ends the work. */
+  begin(done: (result: CheckResult) => void): (() => void) | void;
 }
 
 export const PASSED: CheckResult = { code: 'ok', reason: '' };

@@ -27,6 +27,7 @@ import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DurableGroup } from './group/durable-group.js';
 import { Announcement, announceChange } from './hand-over/announcement.js';
+import { memberTrials } from './group/member-trials.js';
 import { saveRole } from './group/saved-role.js';
 import { GroupHandOver } from './hand-over/group-hand-over.js';
 import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-over.js';
@@ -163,6 +164,7 @@ export class Replication {
     });
     this.group = this.createGroup(persistence);
     this.acknowledged.group = this.group;
+    server.memberTrials = () => memberTrials(server, this.group);
     persistence.snapshots.streamPosition = () => this.streamPosition;
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.

@@ -6,6 +6,7 @@
  * hold many servers.
  */
 import type { ServerConfig } from '../config/server-config.js';
+import type { Trial } from '../failover/checks.js';
 import { AccessFrequency } from '../keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../keyspace/keyspace.js';
 import type { Logger } from '../log/logger.js';
@@ -146,6 +147,8 @@ export class Server {
   role: 'master' | 'replica' = 'master';
   /** Set by replication, shown by INFO. */
   replicationMemory: () => ReplicationMemory = () => NO_REPLICATION_MEMORY;
+  /** Set by replication, run by CONFIG CKFAILOVER. */
+  memberTrials: () => readonly Trial[] = () => [];
   /** Set in cluster mode, shown by INFO. */
   clusterUsage: () => ClusterUsage = () => NO_CLUSTER_USAGE;
   /** Set by migration, shown by INFO: idle connections to targets of MIGRATE that are cached for the next call. */

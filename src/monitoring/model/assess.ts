@@ -18,7 +18,7 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
     readings,
     topology,
     groups: judged,
-    shell: new Shell(cli, mode, readings.isServed),
+    shell: new Shell(cli, mode, readings.served),
   });
   const groups = judged.map(({ name, master, replicas, limits, votes, verdict }) => ({
     name,

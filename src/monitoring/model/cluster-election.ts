@@ -88,7 +88,7 @@ export function whyNodeIsAbsent(node: Peer): string | null {
   return fileProblem(node);
 }
 
-/** How a replica that cannot win may stop the others. Those that know `CONFIG CKFILES` do not ask for votes then. */
+/** How a replica that cannot win may stop the others. Those that know `CONFIG CKFAILOVER` do not ask for votes then. */
 function harmOfCutOff(replica: Candidate, { limits }: Group): string | null {
   if (fileCheck(replica) === null) return 'its attempts may keep the others from winning';
   return limits.membersOnly ? 'it keeps the others from winning if it alone has the last write' : null;

@@ -62,9 +62,18 @@ export function reaches({ answer }: Peer, other: Peer): boolean {
   return line !== undefined && line.isConnected && !isSuspected(line);
 }
 
+/** The result of a durable replica's trial question to another one; null if it has made none. */
+export function linkCheck({ answer }: Server, other: Server): CheckResult | null {
+  const id = other.info.get('durable_member');
+  return (
+    answer?.checks.own.get('')?.find(({ subject, name }) => subject === 'replica' && name === id) ?? null
+  );
+}
+
 /** False if the one server is known to be unable to replicate from the other. */
 function canFollow(replica: Server, master: Server): boolean {
   const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
+  if (linkCheck(replica, master)?.code === 'no-answer') return false;
   return canLogIn(replica, master) && !(isSameUser && master.answer?.checks.rights?.servesReplicas === false);
 }
 
@@ -100,12 +109,15 @@ export function missingConsent(candidate: Candidate, group: Group, lost: Readonl
       fileProblem(replica) === null,
   );
   const { master } = group;
-  // A master that runs and has stopped leading answers too.
-  const isAsked = master.answer !== null && master.isSuspected;
+  // A master that runs and has stopped leading answers too, if it can save its promise.
+  const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
   const causes = members.flatMap((member) => {
     if (member === candidate) return [];
-    if (!reaches(candidate, member)) return `it does not reach ${member.address}`;
-    return canLogIn(candidate, member) ? [] : `${member.address} refuses its masteruser or masterauth`;
+    const code = linkCheck(candidate, member)?.code ?? 'ok';
+    if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;
+    return canLogIn(candidate, member) && code === 'ok'
+      ? []
+      : `${member.address} refuses its masteruser or masterauth`;
   });
   const answers = members.length - causes.length + Number(isAsked);
   const needed = numberIn(candidate.info, 'durable_answers_needed') ?? 1;

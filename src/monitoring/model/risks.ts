@@ -2,7 +2,7 @@
 import { formatDuration, listed } from '../format.js';
 import { numberIn } from '../reading/member-text.js';
 import { certificateEnds } from './certificates.js';
-import { followersOf, type Doubt, type Election } from './election.js';
+import { followersOf, linkCheck, type Doubt, type Election } from './election.js';
 import type { Shell } from './findings/shell.js';
 import type { FindingCode } from './status.js';
 import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
@@ -107,7 +107,7 @@ function* risksAt(
       users.map((user) =>
         user === 'default'
           ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : 'PASSWORD')
-          : shell.at(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
+          : shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
       ),
   };
 }
@@ -158,6 +158,15 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
   const unheard = members.filter((member) => member.answer === null);
   if (unheard.length > 0 && members.length - unheard.length < (numberIn(info, 'durable_answers_needed') ?? 0))
     yield { text: `whether enough members would answer ${address}`, members: unheard, isDecisive: true };
+  const untried = members.filter((member) => member !== winner && linkCheck(winner, member) === null);
+  if (
+    answer?.cluster === null &&
+    members.length - untried.length < (numberIn(info, 'durable_answers_needed') ?? 0)
+  ) {
+    // That release has no such trial, so no right or repair could end the doubt.
+    const isDecisive = info.get('vedette_version') !== '0.1.0';
+    yield { text: `whether ${address} reaches the other replicas`, members: [winner], isDecisive };
+  }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
   if (answer === null || (answer.settings.size === 0 && dependsOnSettings))

@@ -73,7 +73,7 @@ export interface Rights {
 
 /** The checks that cost too much for each reading. */
 export interface Checks {
-  /** The replies to SENTINEL CKFAILOVER by the name of the master, or that to CONFIG CKFILES by the empty name. Stock members have none. */
+  /** The replies to SENTINEL CKFAILOVER by the name of the master, or that to CONFIG CKFAILOVER by the empty name. Stock members have none. */
   readonly own: ReadonlyMap<string, readonly Check[]>;
   /** Null for a sentinel. */
   readonly rights: Rights | null;
@@ -110,8 +110,8 @@ export interface Reading {
 
 export interface Readings {
   readonly mode: Mode;
-  /** Members of `vedette serve` run the servers and sentinels. */
-  readonly isServed?: boolean;
+  /** Present if members of `vedette serve` run the servers and sentinels. */
+  readonly served?: Served;
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The addresses that the user has given. */
@@ -119,4 +119,9 @@ export interface Readings {
   /** The names of the masters of interest. Empty for a cluster. */
   readonly names: readonly string[];
   readonly byAddress: ReadonlyMap<string, Reading>;
+}
+
+export interface Served {
+  /** The directives that a member sets itself, each with the flag or other means that decides it. */
+  readonly reservedDirectives: Readonly<Record<string, string>>;
 }

@@ -4,7 +4,7 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { addressIn, listedReplicas } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type { Answer, MemberKind, Mode, Reading, Readings } from './reading.js';
+import type { Answer, MemberKind, Mode, Reading, Readings, Served } from './reading.js';
 
 /** A topology, and how to get into its members. */
 export interface Target {
@@ -17,8 +17,8 @@ export interface Target {
   readonly sentinelCredentials: Credentials;
   /** Limit for each reply. */
   readonly timeoutMs: number;
-  /** Members of `vedette serve` run the servers and sentinels. */
-  readonly isServed?: boolean;
+  /** Present if members of `vedette serve` run the servers and sentinels. */
+  readonly served?: Served;
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -51,8 +51,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const byAddress = new Map<string, Reading>();
     for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
     const { seeds, names } = this;
-    const { mode, isServed } = this.target;
-    return { mode, isServed, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+    const { mode, served } = this.target;
+    return { mode, served, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
   }
 
   /**

@@ -138,7 +138,7 @@ export class Trials implements Trier {
     const { kind, masterName, timeoutMs } = this.options;
     const limit = String(Math.min(Math.ceil(timeoutMs * SHARE_OF_TIMEOUT), LONGEST_CHECK_MS));
     const hasStateFile = kind === 'node' || info.has('durable_state');
-    const commands = new Map(hasStateFile ? [['', ['CONFIG', 'CKFILES']]] : []);
+    const commands = new Map(hasStateFile ? [['', ['CONFIG', 'CKFAILOVER']]] : []);
     for (const { name } of masters)
       if ((masterName ?? name) === name) commands.set(name, ['SENTINEL', 'CKFAILOVER', bytesFromText(name)]);
     const endMs = this.nowMs + timeoutMs * SHARE_OF_TIMEOUT;

@@ -6,8 +6,8 @@
  */
 import { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { fileTrial, type Trial } from '../../commands/failover-checks.js';
-import { PASSED, type CheckResult } from '../../failover/checks.js';
+import { fileTrial } from '../../commands/failover-checks.js';
+import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { joinHostPort } from '../instances/address.js';
 import { serverAuth } from '../instances/links.js';

@@ -2,6 +2,7 @@
 import type { Credentials } from '../../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
+import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
 
 export function targetOfMembers({ names, isCluster }: MemberList, credentials: Credentials): Target {
   return {
@@ -11,6 +12,6 @@ export function targetOfMembers({ names, isCluster }: MemberList, credentials: C
     serverCredentials: credentials,
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
-    isServed: true,
+    served: { reservedDirectives: RESERVED_DIRECTIVES },
   };
 }

@@ -3,6 +3,7 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
+import type { Served } from '../../../src/monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/monitoring/reading/survey.js';
 import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
@@ -145,7 +146,7 @@ export class Bench {
     return this.call(name, 'EXISTS', TAG + key) === 1;
   }
 
-  async status(): Promise<Status> {
+  async status(served?: Served): Promise<Status> {
     const { mode } = this.layout;
     const seeds = (mode === 'sentinel' ? this.voters : this.names).map((name) => ({
       host: this.hostOf(name).address,
@@ -158,6 +159,7 @@ export class Bench {
       serverCredentials: this.observerLogin,
       sentinelCredentials: {},
       timeoutMs: DEFAULT_TIMEOUT_MS,
+      served,
     });
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));

@@ -141,6 +141,11 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
 
   'the priority is 0': { at: 'replicas', fits: withSentinels, make: run('CONFIG SET replica-priority 0') },
   'the priority is 1': { at: 'replicas', fits: withSentinels, make: run('CONFIG SET replica-priority 1') },
+  'a replica is cut off from the other replicas': {
+    at: 'replicas',
+    fits: (layout) => withSentinels(layout) && layout.isDurable,
+    make: cutFrom(({ servers }) => servers.slice(1)),
+  },
   'a replica is not announced': { at: 'replicas', fits: withSentinels, lines: ['replica-announced no'] },
   'SLAVEOF is renamed': {
     at: 'replicas',

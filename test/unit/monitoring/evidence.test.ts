@@ -2,7 +2,10 @@
 import { expect, test } from 'vitest';
 import { ReplyError } from '../../../src/client/reply.js';
 import { Shell } from '../../../src/monitoring/model/findings/shell.js';
-import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
+import { RESERVED_DIRECTIVES } from '../../../src/serve/parts/configuration.js';
+import { Bench, NAME, TIMEOUT_MS, type Layout } from '../../simulation/verdict/bench.js';
+
+const SERVED = { reservedDirectives: RESERVED_DIRECTIVES };
 
 function started(layout: Partial<Layout> = {}): Bench {
   const usual = { mode: 'sentinel', isDurable: false, isFast: false, replicas: 2, voters: 3 } as const;
@@ -81,10 +84,28 @@ test('a host name with blanks stays one word of a command', () => {
 });
 
 test('the commands for members of vedette serve start no part by hand', () => {
-  const shell = new Shell(['vedette-cli'], 'sentinel', true);
+  const shell = new Shell(['vedette-cli'], 'sentinel', SERVED);
   const peer = { address: 'a:16379', lastAnswer: null } as Parameters<Shell['addReplica']>[0];
   for (const command of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
     expect(command).toMatch(/^vedette serve /);
+});
+
+test('members of vedette serve get advice that lasts beyond their next start', async () => {
+  const bench = started({ voters: 5 });
+  for (const name of bench.voters) bench.call(name, 'SENTINEL', 'SET', NAME, 'quorum', 2);
+  bench.call('sentinel-1', 'SENTINEL', 'SET', NAME, 'down-after-milliseconds', 2000, 'parallel-syncs', 7);
+  bench.call('server-2', 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru');
+  bench.world.kill('sentinel-5');
+  bench.world.advance(3000);
+  const commands = (await bench.status(SERVED)).findings.flatMap((finding) => finding.commands);
+  expect(commands.filter((command) => /RESET|SET /.test(command))).toEqual([]);
+  expect(commands).toEqual(
+    expect.arrayContaining([
+      'vedette serve ITS_FLAGS --members NEW_LIST',
+      `vedette serve ITS_FLAGS --down-after ${TIMEOUT_MS}`,
+      "echo 'maxmemory-policy noeviction' >> ITS_CONFIG && vedette serve ITS_FLAGS --config ITS_CONFIG",
+    ]),
+  );
 });
 
 test.each([
@@ -110,15 +131,38 @@ test.each([
   expect(bench.asClient('SET', 'after', '1')).toBe('OK');
 });
 
-test('replicas of a durable shard that do not reach each other cannot take over', async () => {
+test.each(['cluster', 'sentinel'] as const)(
+  'durable replicas that do not reach each other cannot take over: %s',
+  async (mode) => {
+    const bench = started({ mode, isDurable: true });
+    expect((await bench.status()).groups[0].verdict).toMatchObject({ health: 'healthy', unchecked: [] });
+    bench.network.partition(['server-2'], ['server-3']);
+    bench.world.advance(3000);
+    const { obstacle } = (await bench.status()).groups[0].verdict;
+    expect(obstacle).toContain(`it does not reach ${bench.addressOf('server-3')}`);
+    bench.world.kill('server-1');
+    bench.world.advance(5000);
+    expect(bench.asClient('SET', 'after', '1')).not.toBe('OK');
+    for (const name of ['server-2', 'server-3']) expect(bench.call(name, 'INFO')).toContain('role:slave');
+  },
+);
+
+test('a durable group is not healthy if the links between its replicas may not be tried', async () => {
+  const bench = started({ isDurable: true });
+  for (const name of bench.servers) bench.call(name, 'ACL', 'SETUSER', 'default', '-config|ckfailover');
+  expect((await bench.status()).groups[0].verdict).toMatchObject({
+    health: 'at-risk',
+    unchecked: [expect.stringContaining('reaches the other replicas')],
+  });
+});
+
+test('the election of a replica whose durable master cannot acknowledge is not told as an order', () => {
   const bench = started({ mode: 'cluster', isDurable: true });
-  bench.network.partition(['server-2'], ['server-3']);
-  bench.world.advance(3000);
-  const { obstacle } = (await bench.status()).groups[0].verdict;
-  expect(obstacle).toContain(`it does not reach ${bench.addressOf('server-3')}`);
-  bench.world.kill('server-1');
-  bench.world.advance(5000);
-  expect(bench.master).toBeNull();
+  const history = (): string => JSON.stringify(bench.call(bench.master!, 'CLUSTER', 'HISTORY'));
+  bench.network.partition(['server-1'], ['server-2', 'server-3']);
+  bench.world.untilHolds(() => bench.master !== null && bench.master !== 'server-1');
+  expect(history()).toContain('wins epoch');
+  expect(history()).not.toContain('order of an operator');
 });
 
 test('a stale masterauth is named as the cause why a durable group has no successor', async () => {

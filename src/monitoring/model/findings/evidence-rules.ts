@@ -20,7 +20,7 @@ export const EVIDENCE_RULES: readonly Rule[] = [
 const RIGHTS_OF_THIS_PROGRAM = [
   '+info',
   '+config|get',
-  '+config|ckfiles',
+  '+config|ckfailover',
   '+multi',
   '+discard',
   '+acl|list',
@@ -80,11 +80,13 @@ function mendOrder(
   replica: Peer,
   shell: Shell,
 ): string[] {
-  if (code === 'denied') return [shell.at(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS)];
-  if (code === 'login-refused') return [shell.at(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', 'PASSWORD')];
+  if (code === 'denied')
+    return [shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS)];
+  if (code === 'login-refused')
+    return [shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', 'PASSWORD')];
   if (code !== 'unknown-command') return [];
   const command = isVedette(sentinel) ? 'SLAVEOF' : 'COMMAND';
-  return [shell.at(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME')];
+  return [shell.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME')];
 }
 
 function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Finding> {
@@ -127,7 +129,7 @@ function* refusedLogins({ groups, shell }: Scene): Iterable<Finding> {
         title: 'Passwords differ',
         members: [sentinel.address],
         reason: 'Servers refuse this sentinel, as they do if its auth-pass or auth-user is wrong.',
-        commands: [shell.at(sentinel, 'SENTINEL', 'SET', group.name, 'auth-pass', 'PASSWORD')],
+        commands: [shell.change(sentinel, 'SENTINEL', 'SET', group.name, 'auth-pass', 'PASSWORD')],
       };
     }
   }
@@ -135,7 +137,11 @@ function* refusedLogins({ groups, shell }: Scene): Iterable<Finding> {
 
 function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Finding> {
   const checked = [
-    ...allServers(topology).map((node) => ({ member: node as Peer, name: '', words: ['CONFIG', 'CKFILES'] })),
+    ...allServers(topology).map((node) => ({
+      member: node as Peer,
+      name: '',
+      words: ['CONFIG', 'CKFAILOVER'],
+    })),
     ...groups.flatMap(({ name, voters }) =>
       voters.map((member) => ({ member, name, words: ['SENTINEL', 'CKFAILOVER', name] })),
     ),

@@ -1,6 +1,6 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { listed } from '../../format.js';
-import { canLogIn } from '../election.js';
+import { canLogIn, linkCheck } from '../election.js';
 import type { Finding } from '../status.js';
 import type { Candidate, Group } from '../topology.js';
 import { mendOrders } from './evidence-rules.js';
@@ -35,7 +35,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
     title: `No sentinel monitors ${unknown.length === 0 ? 'a master' : listed(unknown)}`,
     members: [sentinel.address],
     reason: 'Clients that ask the sentinels find no master.',
-    commands: [shell.at(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM')],
+    commands: [shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM')],
   };
 }
 
@@ -114,6 +114,8 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
   }
   if (limits.membersOnly && group.replicas.some((other) => other !== replica && !canLogIn(replica, other)))
     return [shell.set(replica, 'masterauth', 'PASSWORD')];
+  if (group.replicas.some((other) => other.isAlive && linkCheck(replica, other)?.code === 'no-answer'))
+    return [shell.at(replica, 'CONFIG', 'CKFAILOVER')];
   const forOrders = mendOrders(group, replica, shell);
   if (forOrders.length > 0) return forOrders;
   return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];

@@ -34,7 +34,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         reason: `They reply "${problem.text}" Give the password with ${option}. If theirs differs from the others, set it.`,
         commands: [
           isSentinel
-            ? shell.at(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')
+            ? shell.change(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')
             : shell.set(member, 'requirepass', 'PASSWORD'),
         ],
       };
@@ -45,7 +45,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         code: 'passwords-differ',
         title: 'Passwords differ',
         reason: 'This sentinel refuses the others, as it does if its password is not their sentinel-pass.',
-        commands: [shell.at(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')],
+        commands: [shell.change(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')],
       };
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
       const from =
@@ -56,7 +56,9 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         title: 'An announced address cannot be reached',
         reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
         commands: [
-          answer === null || problem !== null ? shell.atUnknownAddress(announce) : shell.at(member, announce),
+          answer === null || problem !== null
+            ? shell.changeAtUnknownAddress(announce)
+            : shell.change(member, announce),
         ],
       };
     } else if (!isAlive && !told.has(member.id)) {
@@ -117,7 +119,8 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
   for (const { master, replicas } of groups) {
     const { host, port } = partsOf(master.address);
     for (const replica of replicas) {
-      if (replica.disagreement !== null) yield finding(replica, shell.at(replica, 'REPLICAOF', host, port));
+      if (replica.disagreement !== null)
+        yield finding(replica, shell.change(replica, 'REPLICAOF', host, port));
     }
   }
 }

@@ -47,7 +47,7 @@ function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable
         return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
       };
       yield* differing(group.voters, name, valueOf, (sentinel, value) =>
-        shell.at(sentinel, 'SENTINEL', 'SET', group.name, name, value),
+        shell.setAtSentinel(sentinel, group.name, name, value),
       );
     }
   }

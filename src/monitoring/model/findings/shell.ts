@@ -1,18 +1,23 @@
 /** Writes the commands that mend findings. Words from members are quoted, so a command is safe to paste. Pure. */
 import { partsOf } from '../../reading/member-text.js';
-import type { Mode } from '../../reading/reading.js';
+import type { Mode, Served } from '../../reading/reading.js';
 import type { Peer } from '../topology.js';
 
-/** A part that is started by hand would hold the port of its member. */
+/** A part that is started by hand would hold the port of its member. The member writes the files of its parts at each start. */
 const START_MEMBER = 'vedette serve ITS_FLAGS';
 const ADD_MEMBER = 'vedette serve --members NEW_LIST --dir NEW_FOLDER';
+const CHANGE_LIST = 'vedette serve ITS_FLAGS --members NEW_LIST';
 
 export class Shell {
   constructor(
     private readonly cliWords: readonly string[],
     private readonly mode: Mode,
-    private readonly isServed = false,
+    private readonly served?: Served,
   ) {}
+
+  get isServed(): boolean {
+    return this.served !== undefined;
+  }
 
   /** Sends a command to a member. */
   at({ address }: Pick<Peer, 'address'>, ...words: readonly (string | number | readonly string[])[]): string {
@@ -20,13 +25,35 @@ export class Shell {
     return line([...this.cliWords, '-h', host, '-p', port, ...words.flat()]);
   }
 
-  /** Sends a command to a member whose announced address is of no use. */
-  atUnknownAddress(words: readonly string[]): string {
+  /** Changes a member whose announced address is of no use. */
+  changeAtUnknownAddress(words: readonly string[]): string {
+    if (this.isServed) return CHANGE_LIST;
     return line([...this.cliWords, '-h', 'ITS_HOST', '-p', 'ITS_PORT', ...words]);
   }
 
+  /** Sends a command that changes a member. `vedette serve` would undo it, and mends its parts when it starts. */
+  change(member: Peer, ...words: readonly (string | number | readonly string[])[]): string {
+    return this.isServed ? START_MEMBER : this.at(member, ...words);
+  }
+
   set(server: Peer, name: string, value: string | number): string {
-    return this.at(server, 'CONFIG', 'SET', name, value);
+    if (this.served === undefined) return this.at(server, 'CONFIG', 'SET', name, value);
+    const means = this.served.reservedDirectives[name] as string | undefined;
+    if (means === undefined)
+      return `echo ${quoted(line([name, value]))} >> ITS_CONFIG && ${START_MEMBER} --config ITS_CONFIG`;
+    return means.startsWith('--') ? `${START_MEMBER} ${means} NEW_VALUE` : START_MEMBER;
+  }
+
+  /** Changes a sentinel's setting for a master. */
+  setAtSentinel(sentinel: Peer, master: string, name: string, value: string | number): string {
+    if (this.isServed && name === 'down-after-milliseconds')
+      return `${START_MEMBER} ${line(['--down-after', value])}`;
+    return this.change(sentinel, 'SENTINEL', 'SET', master, name, value);
+  }
+
+  /** Lets a sentinel forget the sentinels that are gone. */
+  forgetSentinels(sentinel: Peer, master: string): string {
+    return this.isServed ? CHANGE_LIST : this.at(sentinel, 'SENTINEL', 'RESET', master);
   }
 
   /** A command of the cluster manager. */

@@ -52,7 +52,7 @@ function absentSentinels(
   const mend = (voter: Peer): string => {
     if (!voter.isAlive) return shell.start(voter, 'sentinel');
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
-    return shell.at(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
+    return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
   };
   const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
   return {
@@ -61,7 +61,7 @@ function absentSentinels(
       absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
     commands: [
       ...absent.map(mend),
-      ...demanding.map((voter) => shell.at(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)),
+      ...demanding.map((voter) => shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)),
     ],
   };
 }
@@ -113,8 +113,10 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Finding> {
       members: addressesOf(leftOver),
       reason:
         'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +
-        'reset the others, one every 30 seconds.',
-      commands: monitoring.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'RESET', group.name)),
+        (shell.isServed
+          ? 'restart the others one by one, with a list without them.'
+          : 'reset the others, one every 30 seconds.'),
+      commands: monitoring.map((sentinel) => shell.forgetSentinels(sentinel, group.name)),
     };
   }
 }

@@ -1,0 +1,47 @@
+/**
+ * Finds out whether this replica would get answers from the other replicas of its durable group. Replicas have no links to
+ * each other before an election, so it sends the question of a pre-vote, which promises nothing.
+ */
+import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
+import { addressesOf, localAddressesOf } from '../../failover/durable/addresses.js';
+import { answersFor } from '../../failover/durable/answer.js';
+import { allMembers, type GroupMember, type GroupRecord } from '../../failover/durable/group-record.js';
+import { NO_TERM } from '../../failover/durable/term.js';
+import type { Server } from '../../server/server.js';
+import type { DurableGroup } from './durable-group.js';
+import { MemberLinks } from './member-links.js';
+
+/** The nodes of a cluster need no trials, because their bus shows which of them reach each other. */
+export function memberTrials(server: Server, { isEnabled, record, memberId }: DurableGroup): Trial[] {
+  if (!isEnabled || record === null || server.mode !== 'standalone' || server.role === 'master') return [];
+  return allMembers(record)
+    .filter(({ id }) => id !== memberId && id !== record.master)
+    .map((member) => ({
+      subject: 'replica',
+      name: member.id,
+      begin: (done) => ask(server, record, member, done),
+    }));
+}
+
+/** Tries all addresses of the member, as a candidate does. */
+function ask(
+  server: Server,
+  record: GroupRecord,
+  member: GroupMember,
+  done: (result: CheckResult) => void,
+): () => void {
+  const links = new MemberLinks(server);
+  const addresses = [...addressesOf(record, [member], null), ...localAddressesOf([member])];
+  let awaited = addresses.length;
+  let failure: CheckResult = { code: 'no-answer', reason: 'it cannot be reached' };
+  for (const address of addresses) {
+    links.ask(address, NO_TERM, (result) => {
+      if (awaited === 0) return;
+      const isAnswer = typeof result !== 'string' && answersFor(result, member.id);
+      if (result === 'refused') failure = { code: 'refused', reason: 'it refuses the question' };
+      awaited = isAnswer ? 0 : awaited - 1;
+      if (awaited === 0) done(isAnswer ? PASSED : failure);
+    });
+  }
+  return () => links.close();
+}
