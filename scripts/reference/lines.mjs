@@ -8,7 +8,7 @@ export const LINES = {
     'min-replicas-to-acknowledge':
       'replicas that must have a write before its reply; above 0 is [durable mode](durability.md)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
-    'durable-group-file': 'the [state of a member](durability.md#the-group-file), in `dir`',
+    'durable-group-file': 'the [state of a counted server](durability.md#the-group-file), in `dir`',
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
@@ -29,7 +29,7 @@ export const LINES = {
     'rdb-version':
       '10 (Redis 7.0) or 11 (7.2): the [format](compatibility.md#which-format-is-written) of snapshots',
     'rdb-back-lengths':
-      'the form of stream elements of exactly 16 378, 2 097 146 or 268 435 450 bytes: `short` for Redis 8.8 and Valkey 9.1, `long` for older servers',
+      '`short` or `long`: the [form](compatibility.md#which-format-is-written) of stream elements of three rare lengths',
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {
@@ -67,7 +67,7 @@ export const LINES = {
       'the timeout applies, to stop a [chain of failovers](failover.md#replace-a-dead-master-at-once)',
     '+empty-master': 'a replica refuses a master that has returned empty',
     '-failover-refused': 'no failover begins; the reason follows `#`',
-    '-slave -sentinel -master': 'a lost member was forgotten',
+    '-slave -sentinel -master': 'a lost instance was forgotten',
     '+pfail +fail -fail': 'cluster: a node is suspected, has failed, or is back',
     '+election-delayed +elected -failover-abort': 'cluster: a replica waits, has won, or gives up',
     '-node': 'cluster: a lost node was forgotten',
@@ -86,8 +86,8 @@ export const LINES = {
     durable_members: 'the servers that count, with absent ones that are still needed',
     durable_replicas: 'the addresses of the replicas among them',
     durable_members_connected: 'the replicas that count and respond',
-    durable_members_changing: '1: a change of members is under way',
-    durable_answers_needed: 'the members that must answer in an election',
+    durable_members_changing: '1: a server is joining or leaving',
+    durable_answers_needed: 'the servers that must answer in an election',
     durable_replicas_without_mode: 'replicas that are not in durable mode',
     durable_isolated: '1: the master reaches too few replicas',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',

@@ -4,6 +4,7 @@
  * - No dataset ever has a write twice, or after a later one. No read sees a later write.
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
+ * - The proxy disconnects no client.
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
  */
