@@ -341,12 +341,13 @@ export class Replication {
       },
       whenAnnounced: (master, then) => {
         // The members of a durable group tell the sentinels themselves.
-        if (this.group.isEnabled) saveRole(server);
+        if (this.group.isEnabled) server.pause.letStreamPass();
         else announceChange(server.pubsub);
         const holdsClients = this.group.isEnabled || server.shutdown.isInProgress;
+        if (holdsClients) this.ownRole.formerClients.refuseWaitingProxies();
         const finish = (): void => {
-          // Writing the file blocks this server, so it comes after the sentinels' questions.
-          if (!this.group.isEnabled) saveRole(server);
+          // Writing the file blocks this server, so it comes after the sentinels' questions and the first acknowledgements.
+          saveRole(server);
           if (holdsClients) this.ownRole.formerClients.refuseWaiting();
           then();
           this.turnEnd.noteProgress();

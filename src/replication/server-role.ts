@@ -293,7 +293,7 @@ export class ServerRole {
         onPartlyApplied: () => this.notePartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,
         countsInMemory: () => group().isEnabled && !persistence.aof.syncsEveryWrite,
-        group: (localHost) => groupIntroduction(group(), server, localHost),
+        group: (localHost) => groupIntroduction(group(), server, localHost, failover().isHandingOver),
         onAcknowledge: () => group().onAcknowledge(),
         check: () => guard.check,
         judgeNode: this.context.clusterNode()?.judgeMaster,

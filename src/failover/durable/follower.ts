@@ -94,7 +94,11 @@ export class Follower {
     const { member, master } = this;
     member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null);
     // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
-    const isIgnored = master !== null && compareTerms(master.promised, member.promised) < 0;
+    // The successor of a hand-over is elected between its introduction and its stream, and has that promise itself.
+    const isIgnored =
+      master !== null &&
+      compareTerms(master.promised, member.promised) < 0 &&
+      member.promised.owner !== master.id;
     if (isIgnored || this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 

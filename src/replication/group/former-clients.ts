@@ -66,6 +66,13 @@ export class FormerClients {
     }
   }
 
+  /** The same for the links of proxies. They find the new master without a sentinel, so they need not wait for one. */
+  refuseWaitingProxies(): void {
+    for (const client of this.clientsOfMaster()) {
+      if (client.postponed !== null && client.session !== null) client.closeWithError(READONLY);
+    }
+  }
+
   private clientsOfMaster(): readonly Client[] {
     const { mode, clients } = this.server;
     if (mode !== 'standalone') return [];

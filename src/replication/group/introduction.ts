@@ -14,11 +14,13 @@ import type { DurableGroup } from './durable-group.js';
 /**
  * This replica's introduction for a handshake that begins; null without durable mode.
  * @param localHost this server's address in the connection to the master
+ * @param isHandingOver the other server leads only after this one has asked it to, so nothing that it says before counts against it
  */
 export function groupIntroduction(
   group: DurableGroup,
   server: Server,
   localHost: string,
+  isHandingOver: boolean,
 ): GroupIntroduction | null {
   group.onHandshake();
   if (!group.isEnabled) return null;
@@ -27,7 +29,13 @@ export function groupIntroduction(
   return {
     text: formatAnswer({ ...group.answer, local, masterAddress }),
     refusal: (reply) => {
-      const refusal = group.onMasterIntroduced(reply === null ? null : parseAnswer(reply));
+      const master = reply === null ? null : parseAnswer(reply);
+      if (isHandingOver) {
+        // With the introduction this server can acknowledge the successor's first write, without a second handshake.
+        if (master !== null) group.onMasterIntroduced({ ...master, isFollowing: true });
+        return null;
+      }
+      const refusal = group.onMasterIntroduced(master);
       return refusal === null ? null : describeFollowingRefusal(refusal);
     },
   };

@@ -158,7 +158,6 @@ export class ReplicaRole implements LinkOwner {
     const { server, history, isHandingOver } = this.context;
     const { values } = server.config;
     const announcedPort = values['replica-announce-port'];
-    const group = this.context.group(localHost);
     return {
       password: nullIfEmpty(values.masterauth),
       user: nullIfEmpty(values.masteruser),
@@ -168,8 +167,7 @@ export class ReplicaRole implements LinkOwner {
         this.resumePoint === null || this.needsSnapshot
           ? null
           : { replid: history.identity.replid, offset: history.offset },
-      // The new master leads only after this server has asked it to take over, so what it says before is no reason against it.
-      group: group !== null && isHandingOver() ? { ...group, refusal: () => null } : group,
+      group: this.context.group(localHost),
       check: isHandingOver() ? null : this.context.check(),
       judgeNode: this.context.judgeNode,
       failover: isHandingOver(),

@@ -65,7 +65,7 @@ export class StreamApplier {
     this.unpersisted = new UnpersistedWrites(server);
     // The stream continues in a separate turn, because its commands must not join the unit of the command that ends the pause.
     this.stopWaiting = server.pause.onRelease(() => {
-      if (!server.pause.isActive) server.platform.timers.after(0, () => this.resume());
+      if (!server.pause.holdsStream) server.platform.timers.after(0, () => this.resume());
     });
   }
 
@@ -100,7 +100,7 @@ export class StreamApplier {
     const appliedBefore = this.applied;
     client.decoder.feed(chunk);
     // CLIENT PAUSE also stops the stream from changing the dataset. The bytes are kept until the end of the pause.
-    if (!server.pause.isActive) this.execute();
+    if (!server.pause.holdsStream) this.execute();
     client.decoder.retain();
     // Executed commands belong to the history, even if one of them has closed this stream.
     this.forward(chunk, this.applied - appliedBefore);
@@ -109,7 +109,7 @@ export class StreamApplier {
 
   /** Applies the bytes that arrived while clients were paused or while a large value was read. */
   private resume(): void {
-    if (this.closed || this.server.pause.isActive) return;
+    if (this.closed || this.server.pause.holdsStream) return;
     this.server.beginTurn();
     const appliedBefore = this.applied;
     this.execute();

@@ -17,6 +17,8 @@ interface ActivePause {
   readonly writesOnly: boolean;
   /** Besides writes it holds all commands whose replies tell of data. */
   readonly holdsReads: boolean;
+  /** The master's stream is applied in spite of this pause, and of a shutdown that waits for its end. */
+  readonly passesStream: boolean;
   readonly untilMs: number;
 }
 
@@ -39,6 +41,13 @@ export class Pause {
     return !this.idle;
   }
 
+  /** Whether a replica must keep the bytes of its master's stream until the end of the pause. */
+  get holdsStream(): boolean {
+    if (this.idle) return false;
+    if (this.active.get('failover')?.passesStream !== true) return true;
+    return this.purposes.some((purpose) => purpose !== 'failover' && purpose !== 'shutdown');
+  }
+
   /** The reasons that INFO shows. */
   get purposes(): readonly PausePurpose[] {
     return [...this.active.keys()];
@@ -55,6 +64,7 @@ export class Pause {
       untilMs: Math.max(untilMs, existing?.untilMs ?? 0),
       writesOnly: writesOnly && (existing?.writesOnly ?? true),
       holdsReads: existing?.holdsReads ?? false,
+      passesStream: false,
     });
     this.update();
   }
@@ -63,6 +73,12 @@ export class Pause {
   extendToReads(purpose: PausePurpose): void {
     const pause = this.active.get(purpose);
     if (pause !== undefined) this.active.set(purpose, { ...pause, holdsReads: true });
+  }
+
+  /** The hand-over is done, and the new master needs this server's acknowledgements while clients still wait here. */
+  letStreamPass(): void {
+    const pause = this.active.get('failover');
+    if (pause !== undefined) this.active.set('failover', { ...pause, passesStream: true });
   }
 
   end(purpose: PausePurpose): void {

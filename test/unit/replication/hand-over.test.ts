@@ -152,6 +152,20 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
   });
 });
 
+describe('the successor of a durable master', () => {
+  it.each([['FAILOVER'], ['SHUTDOWN', 'FAILOVER']])(
+    'acknowledges writes before a sentinel has acted: %s',
+    (...command) => {
+      const group = startGroup(MODES.durable, { 'server-3': ['replica-priority 0'] });
+      for (const name of [...SENTINELS, 'server-3']) group.pause(name);
+      group.send('server-1', command, () => undefined);
+      group.until(() => group.role('server-2') === 'master');
+      expect(keepWriting(group, 'server-2').slice(0, 3)).toEqual([1, 2, 3]);
+      expect(group.call('server-2', 'INFO', 'stats')).toContain('sync_partial_ok:1\r');
+    },
+  );
+});
+
 describe('a plain master', () => {
   it('does not hand over without the option', () => {
     const group = startGroup(['shutdown-on-sigterm default']);
