@@ -6,11 +6,12 @@
  * of its replicas.
  *
  * A failover ends by disconnecting the clients of the old master, so that the outcome of their writes in flight would be unknown.
- * Therefore clients hold their new commands from the moment when a sentinel begins one.
+ * Therefore clients hold their new commands from the moment when a sentinel begins one. A durable master needs no such care.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
+import { infoFields } from '../../client/info.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
 import type { Timer } from '../../platform/platform.js';
 import type { ProxyContext } from '../context.js';
@@ -22,6 +23,9 @@ import { WatchedServer, type ServerWatcher } from './watched-server.js';
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
 const LONGEST_HOLD_MS = 3000;
+/** The successor of a hand-over is a replica for a moment longer. It is asked this often, for at most this time. */
+const PROMOTION_POLL_MS = 4;
+const PROMOTION_MS = 200;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const RETIREMENT_MS = 2000;
 /** Members that get a new address at each start must not fill the memory. */
@@ -44,8 +48,9 @@ export class MasterRoute implements Route, ServerWatcher {
   /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
   private readonly retired = new Map<WatchedServer, Timer>();
-  /** How often {@link server} has reported that it is a replica. */
-  private replicaReports = 0;
+  /** When {@link server} first reported that it is a replica. */
+  private replicaSinceMs: number | null = null;
+  private promotionPoll: Timer | null = null;
   private hold: Timer | null = null;
   private discoveryProblem = 'No sentinel has answered yet.';
   /** The last server that clients could use, and since when they cannot. */
@@ -117,6 +122,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.discovery.stop();
     this.notices.stop();
     this.hold?.cancel();
+    this.promotionPoll?.cancel();
     this.server?.close();
     for (const [server, timer] of this.retired) {
       timer.cancel();
@@ -142,7 +148,12 @@ export class MasterRoute implements Route, ServerWatcher {
     if (report.role === 'master') {
       for (const replica of report.replicas) this.noteMember(this.toReachable(replica));
       this.owner.onMasterReport(server, report, askedAtMs);
-    } else if (this.isSuccessor(server, this.toReachable(report.master))) {
+    } else if (this.mayBePromotedSoon(server)) {
+      this.promotionPoll?.cancel();
+      this.promotionPoll = this.context.platform.timers.after(PROMOTION_POLL_MS, () =>
+        server.recheck(() => undefined),
+      );
+    } else if (!this.isHolding && this.members.has(formatAddress(this.toReachable(report.master)))) {
       this.use(this.toReachable(report.master), true);
     }
     this.update();
@@ -152,10 +163,11 @@ export class MasterRoute implements Route, ServerWatcher {
     if (server === this.server) this.update();
   }
 
-  /** Two servers name each other during a hand-over. So a server that was not seen as master must say it twice. */
-  private isSuccessor(server: WatchedServer, address: HostAndPort): boolean {
-    const isSure = server === this.lastUsed || ++this.replicaReports > 1;
-    return isSure && !this.isHolding && this.members.has(formatAddress(address));
+  /** Two servers name each other during a hand-over. So a server that was not seen as master is not left at once. */
+  private mayBePromotedSoon(server: WatchedServer): boolean {
+    const nowMs = this.context.platform.clock.monotonicMs();
+    this.replicaSinceMs ??= nowMs;
+    return server !== this.lastUsed && nowMs < this.replicaSinceMs + PROMOTION_MS;
   }
 
   private noteMember(address: HostAndPort): void {
@@ -182,7 +194,7 @@ export class MasterRoute implements Route, ServerWatcher {
       this.server.recheck(() => undefined);
     } else {
       this.retire();
-      this.replicaReports = 0;
+      this.replicaSinceMs = null;
       this.server = new WatchedServer(this.context, address, this.pollIntervalMs, this);
       this.endHold();
     }
@@ -210,9 +222,14 @@ export class MasterRoute implements Route, ServerWatcher {
 
   private beginHold(master: HostAndPort): void {
     // A sentinel that has not heard of the last failover or hand-over may begin one for the former master.
-    const isInUse = this.server !== null && sameAddress(this.server.address, this.toReachable(master));
-    if (this.hold !== null || !isInUse) return;
-    this.hold = this.context.platform.timers.after(LONGEST_HOLD_MS, () => this.endHold());
+    const { server } = this;
+    if (this.hold !== null || server === null || !sameAddress(server.address, this.toReachable(master)))
+      return;
+    const hold = this.context.platform.timers.after(LONGEST_HOLD_MS, () => this.endHold());
+    this.hold = hold;
+    server.ask(['INFO', 'replication'], (reply) => {
+      if (this.hold === hold && infoFields(reply).has('durable_state')) this.endHold();
+    });
     this.update();
   }
 
