@@ -14,19 +14,10 @@ exports.runBundle = function runBundle(name, keeps) {
   else sayThatNothingIsBuilt();
 };
 
-/**
- * Runs a program from its modules. The module exports the function `run`, which resolves to the exit status.
- * @param serverCommands the commands that start servers, which some runtimes cannot run
- */
-exports.runModule = async function runModule(module, run, serverCommands = []) {
+/** Runs a program from its modules. The module exports the function `run`, which resolves to the exit status. */
+exports.runModule = async function runModule(module, run) {
   if (!existsSync(DIST)) return sayThatNothingIsBuilt();
   const load = (path) => import(pathToFileURL(join(DIST, path)).href);
-  const { whyNoServers } = await load('platform/node/runtime.js');
-  const refusal = serverCommands.includes(process.argv[2]) ? whyNoServers() : null;
-  if (refusal !== null) {
-    console.error(refusal);
-    process.exit(1);
-  }
   const program = await load(module);
   const { createNodePlatform } = await load('platform/node/index.js');
   const { createNodeTerminal } = await load('platform/node/terminal.js');

@@ -57,7 +57,7 @@ async function bundle() {
 function compileAhead() {
   const options = { cwd: root, stdio: 'ignore' };
   // The server has V8 flags that the sentinel does not have, and V8's code depends on them.
-  for (const name of ['vedette-server', 'commands/vedette-server', 'vedette-sentinel'])
+  for (const name of ['vedette-server', 'commands/vedette-server', 'vedette-sentinel', 'vedette'])
     spawnSync(join(root, 'bin', name), ['--version'], options);
   // No server listens on this socket. Before the client fails, it has used most of the code that a command needs.
   spawnSync(join(root, 'bin', 'vedette-cli'), ['-s', join(dist, 'no-socket'), 'PING'], options);

@@ -1,11 +1,15 @@
-/** The bundles of the servers and of vedette-cli. */
+/** The bundles of the servers, of vedette and of vedette-cli. */
 import { basename, dirname, join, resolve } from 'node:path';
 import { bundle, writeCommonJs } from './bundle.mjs';
 import { dist, write } from './dist.mjs';
 
 /** The bundles by their paths in dist/, with their entry modules. */
 const CLI = 'bundles/cli.cjs';
-const EXECUTABLES = { 'bundles/server.cjs': 'launch/main.js', [CLI]: 'cli/main.js' };
+const EXECUTABLES = {
+  'bundles/server.cjs': 'launch/main.js',
+  'bundles/tool.cjs': 'tool/main.js',
+  [CLI]: 'cli/main.js',
+};
 /** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
 const OWN_COMMANDS = { entry: 'cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
 
@@ -26,6 +30,8 @@ async function writeBundle(entry, path) {
   const { code } = await bundle(
     {
       input: join(dist, entry),
+      // hdr-histogram-js hides a `require` from bundlers in this way.
+      checks: { eval: false },
       external: (name, importer) => isAside(importer === undefined ? name : resolve(dirname(importer), name)),
     },
     { format: 'cjs', paths: (module) => (isAside(module) ? `./${basename(OWN_COMMANDS.path)}` : module) },

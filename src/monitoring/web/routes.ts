@@ -1,9 +1,9 @@
 /** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
-import { fileURLToPath } from 'node:url';
 import type { EventEmitter } from 'eventemitter3';
 import { chartLibraryPath } from '../../platform/node/chart-library.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
+import { pageFilePath } from '../page-files.js';
 import { FailoverCounters } from './failover-counters.js';
 import { healthOf } from './health.js';
 import type { LabState } from './messages.js';
@@ -19,15 +19,11 @@ export interface Lab extends EventEmitter<{ change: [] }> {
 
 const SHOWN_FAILOVERS = 20;
 const FILES: ReadonlyMap<string, readonly [file: () => string, type: string]> = new Map([
-  ['/', [() => built('index.html'), 'text/html']],
-  ['/page.css', [() => built('page.css'), 'text/css']],
-  ['/page.js', [() => built('page.js'), 'text/javascript']],
+  ['/', [() => pageFilePath('index.html'), 'text/html']],
+  ['/page.css', [() => pageFilePath('page.css'), 'text/css']],
+  ['/page.js', [() => pageFilePath('page.js'), 'text/javascript']],
   ['/chart.js', [chartLibraryPath, 'text/javascript']],
 ]);
-
-function built(name: string): string {
-  return fileURLToPath(new URL(`../../page/${name}`, import.meta.url));
-}
 
 export function routesOf(
   { disk, clock }: Pick<Platform, 'disk' | 'clock'>,

@@ -1,0 +1,6 @@
+/** The built files of the live page. This module and the bundle of `vedette` lie at the same depth of the build. */
+import { fileURLToPath } from 'node:url';
+
+export function pageFilePath(name: string): string {
+  return fileURLToPath(new URL(`../page/${name}`, import.meta.url));
+}
