@@ -63,8 +63,14 @@ export class LookUpProcess {
   ) {
     this.child = spawn(process.execPath, ['--input-type=commonjs', '--v8-pool-size=1', '-e', PROGRAM], {
       cwd: parse(process.execPath).root,
-      // libuv gives look-ups half of its threads. The parent's options could load agents or open a debugger's port.
-      env: { ...process.env, UV_THREADPOOL_SIZE: String(2 * capacity), NODE_OPTIONS: '' },
+      // libuv gives look-ups half of its threads. The parent's options could load agents or open a debugger's port, and
+      // further authorities would slow its start.
+      env: {
+        ...process.env,
+        UV_THREADPOOL_SIZE: String(2 * capacity),
+        NODE_OPTIONS: '',
+        NODE_EXTRA_CA_CERTS: '',
+      },
       stdio: ['pipe', 'pipe', 'ignore'],
       windowsHide: true,
     });

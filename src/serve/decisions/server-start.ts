@@ -55,6 +55,7 @@ function durableStart(outlook: Outlook, { savedMaster, waitedMs }: StartFacts): 
           .map(({ name }) => name)
           .sort()
           .at(0) ??
+        dataMembers(list).find((name) => name !== own.name) ??
         savedMaster,
     };
   }

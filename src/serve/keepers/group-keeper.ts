@@ -30,6 +30,8 @@ import { Lasting } from './lasting.js';
 
 /** The time beyond the timeout that the sentinels have for a failover. */
 const PATIENCE_MS = 2000;
+/** The reports of a new master and of its replicas arrive within this time. */
+const ASTRAY_MS = 500;
 /** Members restart their sentinels this far apart. */
 const TURN_MS = 2000;
 
@@ -39,7 +41,7 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   private readonly sentinel: Part<OwnSentinel>;
   private readonly lasting: Lasting<
-    'leaderless' | 'stalled' | 'unnamed' | 'election' | 'misled' | 'ghosts' | 'leaving'
+    'leaderless' | 'stalled' | 'astray' | 'election' | 'misled' | 'ghosts' | 'leaving'
   >;
   private hasData = false;
   /** The master for the next start of the sentinel, in place of the one in its file. */
@@ -200,16 +202,22 @@ export class GroupKeeper implements Keeper {
       own.server.master !== null;
     const isBest = longestHistory(outlook.all.filter(({ hasData }) => hasData)) === own;
     if (lasting.isDue('election', mayAsk && isBest, TURN_MS)) server.order(['REPLICAOF', 'NO', 'ONE']);
-    this.keepMasterName(server, outlook, leader);
+    this.followLeader(server, outlook, leader);
     return notes;
   }
 
-  /** A replica that has looked for its master follows it by address. The sentinels leave that, but know the master by its name. */
-  private keepMasterName(server: Part<OwnServer>, outlook: Outlook, leader: Report | null): void {
-    const followed = outlook.own.server?.master ?? null;
-    const isUnnamed = followed !== null && outlook.reportOf(followed) === undefined;
-    const isElected = leader?.server?.counts === true && leader.server.acknowledgements > 0;
-    if (!this.lasting.isDue('unnamed', isUnnamed && isElected, PATIENCE_MS) || leader === null) return;
+  /**
+   * Sentinels need seconds to redirect a replica if several members stop together. And they leave one that has found its master
+   * by address, although they know the master by its name.
+   */
+  private followLeader(server: Part<OwnServer>, { own }: Outlook, leader: Report | null): void {
+    const followed = own.server?.master ?? null;
+    const isElected =
+      leader !== null &&
+      leader.server?.acknowledgements !== 0 &&
+      (leader.server?.term ?? 0) >= (own.server?.term ?? 0);
+    const isAstray = isElected && followed !== null && followed !== leader.name;
+    if (!this.lasting.isDue('astray', isAstray, ASTRAY_MS) || leader === null) return;
     const { host, port } = addressOf(leader.name, 'server');
     server.order(['REPLICAOF', host, String(port)]);
   }
@@ -226,6 +234,8 @@ export class GroupKeeper implements Keeper {
       ...context.users.passwordRules(passwordHashes),
     ]);
     sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
+    // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
+    sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);
 
     const turnMs = list.names.toSorted().indexOf(own.name) * TURN_MS;
     // A master that its durable group has elected is the only one that can take writes.

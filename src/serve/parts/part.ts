@@ -152,7 +152,7 @@ export class Part<View> {
     this.poll = this.context.machine.platform.timers.after(delayMs, () => this.ask());
   }
 
-  private ask(): void {
+  private ask(mayRepeat = this.view !== null): void {
     const { state } = this;
     const { questions } = this.definition;
     const connection = this.connection.open();
@@ -160,6 +160,8 @@ export class Part<View> {
     for (const question of questions) {
       const take = (error: Error | null, reply: Reply): void => {
         if (replies.push(reply) < questions.length || this.state !== state) return;
+        // In each failover a sentinel disconnects all clients of the servers. That is no fault of this part.
+        if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
         this.view = error === null ? this.definition.read(replies) : null;
         this.noteOutcome(error);
         this.askLater();
@@ -171,7 +173,7 @@ export class Part<View> {
 
   private noteOutcome(error: Error | null): void {
     const { kind } = this.definition;
-    this.timeouts = error instanceof ClientError && error.code === 'TIMEOUT' ? this.timeouts + 1 : 0;
+    this.timeouts = isTimeout(error) ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
     else if (!isStarting) this.complain(`The ${kind} does not answer: ${reasonOf(error)}`);
@@ -218,4 +220,8 @@ export class Part<View> {
   private get nowMs(): number {
     return this.context.machine.platform.clock.monotonicMs();
   }
+}
+
+function isTimeout(error: Error | null): boolean {
+  return error instanceof ClientError && error.code === 'TIMEOUT';
 }

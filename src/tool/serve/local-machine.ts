@@ -12,8 +12,16 @@ import type { ServeFlags } from './serve-command.js';
 type PartName = PartKind | 'member' | 'proxy';
 
 const NAME_WIDTH = 'sentinel'.length;
-/** The parts get their passwords as hashes, and must not answer a service manager for the member. */
-const HIDDEN_VARIABLES = { VEDETTE_PASSWORD: '', VEDETTE_SOURCE_PASSWORD: '', NOTIFY_SOCKET: '' };
+/**
+ * The parts get their passwords as hashes, and must not answer a service manager for the member. They trust only `--cacert`, and
+ * loading other authorities would double the time of their start.
+ */
+const HIDDEN_VARIABLES = {
+  VEDETTE_PASSWORD: '',
+  VEDETTE_SOURCE_PASSWORD: '',
+  NOTIFY_SOCKET: '',
+  NODE_EXTRA_CA_CERTS: '',
+};
 
 export class LocalMachine implements Machine {
   readonly network: Network;
