@@ -2,10 +2,10 @@
  * Measures the proxy.
  *
  *   npm run bench:proxy -- cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
- *   npm run bench:proxy -- planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover]
+ *   npm run bench:proxy -- planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover,sigterm] [--durable]
  *
  * `cpu` prints the proxy's CPU time per request beside that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
- * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers. `mixed` has Redis servers under
+ * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers, and their pauses. `mixed` has Redis servers under
  * Vedette's sentinels. Each way ends after `--failovers` or `--seconds`, whichever comes first. A plain failover takes about nine
  * seconds, because sentinels wait for eight before they make the old master a replica.
  */
@@ -18,6 +18,8 @@ import * as harness from './support/harness.mjs';
 
 const { alternate, median, platform, printTable, readOptions, redisBenchmark, until, using, withPool } =
   harness;
+/** The time after a failover whose pauses still count for it. */
+const SETTLING_MS = 300;
 const options = readOptions({
   rounds: 5,
   requests: 100_000,
@@ -25,7 +27,8 @@ const options = readOptions({
   failovers: 200,
   seconds: 60,
   engines: ['vedette', 'stock', 'mixed'],
-  ways: ['plain', 'coordinated', 'failover'],
+  ways: ['plain', 'coordinated', 'failover', 'sigterm'],
+  durable: false,
 });
 
 function startGroup(engine, replicas, sentinels) {
@@ -33,6 +36,8 @@ function startGroup(engine, replicas, sentinels) {
     servers: Array(replicas + 1).fill(engine === 'vedette' ? 'vedette' : 'stock'),
     sentinels: Array(sentinels).fill(engine === 'stock' ? 'stock' : 'vedette'),
     downAfterMs: 5000,
+    isDurable: options.durable,
+    serverDirectives: engine === 'vedette' ? ['shutdown-on-sigterm failover'] : [],
   });
 }
 
@@ -112,12 +117,12 @@ async function startLoad(port) {
       await waiter.blpop('nothing', 1).catch((error) => load.errors.push(`BLPOP: ${error.message}`));
   };
   const ended = Promise.all([wait(), ...writers.map((redis, index) => write(redis, `counter:${index}`))]);
-  return async () => {
+  load.stop = async () => {
     load.isRunning = false;
     await ended;
     for (const redis of [waiter, ...writers]) redis.disconnect();
-    return load;
   };
+  return load;
 }
 
 /** Resolves with the master when all other servers follow it. */
@@ -133,6 +138,13 @@ async function settledMaster(group, former) {
 }
 
 async function failOver(group, master, way) {
+  if (way === 'sigterm') {
+    process.kill(master.pid, 'SIGTERM');
+    await until(async () => master.pid === null);
+    await sleep(SETTLING_MS);
+    await master.restart();
+    return settledMaster(group, master);
+  }
   const command = way === 'failover' ? ['FAILOVER'] : ['SENTINEL', 'FAILOVER', 'mymaster'];
   if (way === 'coordinated') command.push('COORDINATED');
   // A sentinel refuses until it has seen the last failover end.
@@ -142,18 +154,22 @@ async function failOver(group, master, way) {
 }
 
 async function measurePlanned(pool, group, engine, way) {
-  const stop = await startLoad((await startProxy(pool, group)).address.port);
+  const load = await startLoad((await startProxy(pool, group)).address.port);
   let master = await settledMaster(group, null);
   const endMs = performance.now() + 1000 * options.seconds;
-  let count = 0;
-  for (; count < options.failovers && performance.now() < endMs; count++) {
+  const pausesMs = [];
+  while (pausesMs.length < options.failovers && performance.now() < endMs) {
+    await group.waitReady();
+    load.longestMs = 0;
     master = await failOver(group, master, way);
-    await sleep(100);
+    await sleep(SETTLING_MS);
+    pausesMs.push(Math.round(load.longestMs));
   }
-  const { errors, pipelines, twice, lost, longestMs } = await stop();
+  await load.stop();
+  const { errors, pipelines, twice, lost } = load;
   console.log(
-    `${engine}, ${way}: ${count} failovers, ${pipelines} pipelines, ${errors.length} errors, ` +
-      `${twice} twice, ${lost} lost, longest wait ${Math.round(longestMs)} ms`,
+    `${engine}, ${way}: ${pausesMs.length} failovers, ${pipelines} pipelines, ${errors.length} errors, ` +
+      `${twice} twice, ${lost} lost, median pause ${median(pausesMs)} ms, longest ${Math.max(...pausesMs)} ms`,
   );
   for (const error of new Set(errors)) console.log(`  ${error}`);
 }
@@ -164,8 +180,9 @@ for (const engine of options.engines) {
       withPool((pool) => measure(pool, group, engine, way)),
     );
   if (options.positionals[0] === 'planned') {
-    // Stock sentinels do not know COORDINATED.
-    const ways = options.ways.filter((way) => engine !== 'stock' || way !== 'coordinated');
-    for (const way of ways) await inGroup(1, 3, measurePlanned, way);
+    // Stock sentinels do not know COORDINATED, and stock servers do not hand over.
+    const unknown = { stock: ['coordinated', 'sigterm'], mixed: ['sigterm'] }[engine] ?? [];
+    const ways = options.ways.filter((way) => !unknown.includes(way));
+    for (const way of ways) await inGroup(options.durable ? 2 : 1, 3, measurePlanned, way);
   } else if (engine !== 'mixed') await inGroup(0, 1, compareCpu);
 }

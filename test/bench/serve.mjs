@@ -29,13 +29,13 @@ async function once(client, ...command) {
 }
 
 function start(members, number) {
-  members.start(number, THREE, '--config', `${members.directory}/always.conf`);
+  members.start(number, THREE, '--config', `${members.directory}/further.conf`);
 }
 
-/** Starts all members. Resolves to the time until the first write, and its reply. */
-async function startAll(members) {
+/** Starts these members. Resolves to the time until the first write, and its reply. */
+async function timeStart(members, numbers) {
   const startMs = performance.now();
-  for (const number of THREE) start(members, number);
+  for (const number of numbers) start(members, number);
   let count;
   await until(async () => (count = await once(clientAt(members, 2), 'INCR', 'counter')));
   const ms = performance.now() - startMs;
@@ -104,6 +104,14 @@ async function trial(members, event) {
   return result;
 }
 
+async function form(members) {
+  for (const number of [1, 2]) start(members, number);
+  await until(
+    async () => (await members.statusOf(1, '/live')) + (await members.statusOf(2, '/live')) === 400,
+  );
+  return timeStart(members, [3]);
+}
+
 async function powerFailure(members) {
   const before = await once(clientAt(members, 1), 'INCR', 'counter');
   signalAll(
@@ -111,8 +119,18 @@ async function powerFailure(members) {
     'SIGKILL',
   );
   await Promise.all(THREE.map((number) => members.members.get(number).exit));
-  const { ms, count } = await startAll(members);
+  const { ms, count } = await timeStart(members, THREE);
   return { ms, wrong: Number(count !== before + 1) };
+}
+
+/** Restarts the members one by one with `appendfsync always`. */
+async function logEveryWrite(members) {
+  writeFileSync(`${members.directory}/further.conf`, 'appendfsync always\n');
+  for (const number of THREE) {
+    await members.stop(number);
+    start(members, number);
+    await members.untilReady(...THREE);
+  }
 }
 
 function megabytesOf(pids, field) {
@@ -124,20 +142,21 @@ function megabytesOf(pids, field) {
 }
 
 await using(new ServedMembers(options.port), async (members) => {
-  writeFileSync(`${members.directory}/always.conf`, 'appendfsync always\n');
+  writeFileSync(`${members.directory}/further.conf`, '');
   const rowOf = (event, results) => ({
     event,
     'median ms': Math.round(median(results, ({ ms }) => ms)),
     'longest ms': Math.round(Math.max(...results.map(({ ms }) => ms))),
     'errors, lost or twice': sum(results.map(({ wrong }) => wrong ?? 0)),
   });
-  const rows = [rowOf('formation', [await startAll(members)])];
+  const rows = [rowOf('formation', [await form(members)])];
   await sleep(REST_MS);
   const pids = members.pidsOf(2);
   console.log(
     `An idle member: ${megabytesOf(pids, 'Pss')} MB (PSS), ${megabytesOf(pids, 'Rss')} MB as the sum of RSS\n`,
   );
   for (const event of options.events) {
+    if (event === 'power') await logEveryWrite(members);
     const results = [];
     while (results.length < options.trials)
       results.push(await (event === 'power' ? powerFailure(members) : trial(members, event)));
