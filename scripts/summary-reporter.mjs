@@ -1,5 +1,5 @@
 /**
- * Ends a run with its dearest files, with a line for each process or folder that it left (leftovers.mjs) and for each outside
+ * Ends a run with its dearest files, with a line for each failed test, for each process or folder that it left (leftovers.mjs) and for each outside
  * program that was missing (test/support/programs.ts), and with the numbers of tests in one plain line. Each thing that was left
  * counts as a failed test. With VEDETTE_REQUIRE_PROGRAMS so does a test without its program.
  */
@@ -27,6 +27,7 @@ export default class SummaryReporter {
       (await this.#directory?.clear(withSkips.map((module) => module.relativeModuleId))) ?? [];
     this.#directory = null;
     for (const line of leftovers) console.log(`FAIL ${line}`);
+    for (const error of unhandledErrors) printFailure('outside of a test', [error]);
     const areProgramsRequired = process.env.VEDETTE_REQUIRE_PROGRAMS !== undefined;
     const counts = { passed: 0, failed: unhandledErrors.length + leftovers.length, skipped: 0 };
     const missing = new Map();
@@ -35,6 +36,8 @@ export default class SummaryReporter {
       for (const test of module.children.allTests()) {
         const program = missingProgramOf(test);
         const { state } = test.result();
+        if (state === 'failed')
+          printFailure(`${module.relativeModuleId} > ${test.fullName}`, test.result().errors);
         if (program === undefined) counts[state in counts ? state : 'skipped']++;
         else {
           counts[areProgramsRequired ? 'failed' : 'skipped']++;
@@ -42,7 +45,10 @@ export default class SummaryReporter {
         }
       }
       // A file that cannot be loaded, or whose hook fails, has no failed test.
-      if (module.state() === 'failed' && counts.failed === failedBefore) counts.failed++;
+      if (module.state() === 'failed' && counts.failed === failedBefore) {
+        counts.failed++;
+        printFailure(module.relativeModuleId, module.errors());
+      }
     }
     for (const { name, howToGet, tests } of missing.values()) {
       console.log(
@@ -52,6 +58,10 @@ export default class SummaryReporter {
     console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
     if (counts.failed > 0) process.exitCode = 1;
   }
+}
+
+function printFailure(place, errors) {
+  console.log(`FAIL ${place}: ${String(errors[0]?.message).split('\n')[0].slice(0, 300)}`);
 }
 
 function printCpuTimes(modules) {

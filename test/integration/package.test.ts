@@ -24,7 +24,7 @@ import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { BUNDLERS } from '../support/bundlers.js';
 import { exampleOf, shellBlocks } from '../support/documentation.js';
-import { InstalledPackage } from '../support/installed-package.js';
+import { FLAGS_FOR_A_SURE_END, InstalledPackage } from '../support/installed-package.js';
 import { needs, pathOf } from '../support/programs.js';
 import { freePort } from '../support/ports.js';
 
@@ -205,8 +205,11 @@ test.each([
     expect(readdirSync(directory)).toEqual(Object.keys(entries).map((name) => `${name}.${form.extension}`));
     renameSync(installed.directory, `${installed.directory}-aside`);
     onTestFinished(() => renameSync(`${installed.directory}-aside`, installed.directory));
-    const outputOf = async (name: string, ...args: string[]): Promise<string> =>
-      (await run(process.execPath, [`${name}.${form.extension}`, ...args], { cwd: directory })).stdout;
+    const outputOf = async (name: string, ...args: string[]): Promise<string> => {
+      const words = [...FLAGS_FOR_A_SURE_END, `${name}.${form.extension}`, ...args];
+      return (await run(process.execPath, words, { cwd: directory, timeout: 120_000, killSignal: 'SIGKILL' }))
+        .stdout;
+    };
 
     const client = readFileSync(join(directory, `client.${form.extension}`), 'latin1');
     expect(client.length).toBeLessThan(200_000);

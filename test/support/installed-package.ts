@@ -19,6 +19,8 @@ export interface Outcome {
 }
 
 const RUN_LIMIT_MS = 150_000;
+/** A short program can hang at its end while a thread of V8 still optimises code (https://github.com/nodejs/node/issues/54918). */
+export const FLAGS_FOR_A_SURE_END = ['--no-concurrent-recompilation'];
 
 export class InstalledPackage {
   /** The project that uses the package. */
@@ -85,8 +87,12 @@ export class InstalledPackage {
       timeout: RUN_LIMIT_MS,
     };
     return new Promise((resolve) => {
-      const child = execFile(process.execPath, args, options, (_error, stdout, stderr) =>
-        resolve({ status: child.killed ? null : child.exitCode, output: stdout + stderr }),
+      const child = execFile(
+        process.execPath,
+        [...FLAGS_FOR_A_SURE_END, ...args],
+        options,
+        (_error, stdout, stderr) =>
+          resolve({ status: child.killed ? null : child.exitCode, output: stdout + stderr }),
       );
     });
   }

@@ -38,6 +38,9 @@ async function main() {
   // The test has removed the package, to which webpack remembers the path.
   await assert.rejects(startCluster({ processes: true }), { code: 'NOT_SUPPORTED' });
   console.log('works');
+  setTimeout(() => {
+    throw new Error(`still running because of ${process.getActiveResourcesInfo()}`);
+  }, PATIENCE_MS).unref();
 }
 
 main();
