@@ -56,8 +56,8 @@ async function bundle() {
 /** Starts each program once, which writes V8's code of the bundles for later starts (bin/compiled-bundle.js). */
 function compileAhead() {
   const options = { cwd: root, stdio: 'ignore' };
-  // The server has V8 flags that the sentinel does not have, and V8's code depends on them.
-  for (const name of ['vedette-server', 'commands/vedette-server', 'vedette-sentinel', 'vedette'])
+  // V8's code depends on its flags, which differ between these.
+  for (const name of ['vedette-server', 'commands/vedette-server', 'commands/vedette-sentinel', 'vedette'])
     spawnSync(join(root, 'bin', name), ['--version'], options);
   // No server listens on this socket. Before the client fails, it has used most of the code that a command needs.
   spawnSync(join(root, 'bin', 'vedette-cli'), ['-s', join(dist, 'no-socket'), 'PING'], options);
