@@ -114,6 +114,7 @@ export class Upstream implements LegOwner, SetupOwner {
   tick(): void {
     const { state } = this;
     state.leg?.link.trim();
+    this.conversation.peer.tick();
     if (state.leg?.isOrphaned === true) this.lose('it has restarted');
     else if (state.phase === 'preparing') state.leg.watch.tick('setup');
     else if (state.phase === 'inquiring') state.inquiry.advance();

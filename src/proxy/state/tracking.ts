@@ -8,6 +8,7 @@ import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { ConnectionState } from './connection-state.js';
 
 const CHANNEL = '__redis__:invalidate';
+const TICKS_UNTIL_FLUSH = 10;
 const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
 const FLUSH_MESSAGE = encodeReply(`*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n$-1`);
 
@@ -39,6 +40,7 @@ export class TrackingPeer {
   isClosed = false;
   /** The id that a server has told the client; null if the client has never asked. */
   private toldId: number | null = null;
+  private unlinkedTicks = 0;
   /** The clients whose invalidations are redirected to this one. */
   private readonly trackers = new Set<TrackingPeer>();
 
@@ -87,6 +89,12 @@ export class TrackingPeer {
     const { state, events } = tracking.receiver ?? this;
     if (state.protocol === 3) events.push(FLUSH_PUSH);
     else if (tracking.receiver !== null && state.isSubscribed) events.push(FLUSH_MESSAGE);
+  }
+
+  /** Called each second. No server can invalidate the cache of a client without a link, so it must not keep that for long. */
+  tick(): void {
+    this.unlinkedTicks = this.place === null ? this.unlinkedTicks + 1 : 0;
+    if (this.unlinkedTicks === TICKS_UNTIL_FLUSH) this.flushCache();
   }
 
   onLinkLost(): void {
