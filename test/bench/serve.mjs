@@ -1,21 +1,21 @@
 /**
- * Measures `vedette serve` with three members on loopback addresses. A client without retries increments a counter at a member
+ * Measures `vedette serve` with three members in network namespaces. A client without retries increments a counter at a member
  * that stays. The pause is its longest wait for a reply.
  *
- *   npm run bench:serve -- [--trials 5] [--events server,member,sigterm,sentinel,freeze,power] [--port 12500]
+ *   unshare --net npm run bench:serve -- [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { ServedMembers } from '../support/served-members.mjs';
 import { median, printTable, readOptions, sum, until, using } from './support/harness.mjs';
+import { NamespacedMembers } from './support/namespaced-members.mjs';
 
 const THREE = [1, 2, 3];
 /** Sentinels wait for their timeout if masters die more often than this. */
 const REST_MS = 3600;
 const options = readOptions({
   trials: 5,
-  events: ['server', 'member', 'sigterm', 'sentinel', 'freeze', 'power'],
+  events: ['server', 'member', 'sigterm', 'sentinel', 'freeze', 'cut', 'power'],
   port: 12_500,
 });
 
@@ -62,6 +62,7 @@ const EVENTS = {
       once(clientAt(members, number, members.port + 20_000), 'SENTINEL', 'FAILOVER', 'mymaster'),
     );
   },
+  cut: (members, { number }) => members.cutOff(number),
   freeze(members, { number }) {
     const pids = members.pidsOf(number);
     signalAll(pids, 'SIGSTOP');
@@ -141,7 +142,7 @@ function megabytesOf(pids, field) {
   );
 }
 
-await using(new ServedMembers(options.port), async (members) => {
+await using(NamespacedMembers.open(options.port, THREE), async (members) => {
   writeFileSync(`${members.directory}/further.conf`, '');
   const rowOf = (event, results) => ({
     event,

@@ -25,6 +25,11 @@ export class ServedMembers {
     return `127.0.7.${number}`;
   }
 
+  /** The words before the command of a member. */
+  launcherOf(_number) {
+    return [];
+  }
+
   nameOf(number) {
     return `${this.hostOf(number)}:${this.port}`;
   }
@@ -45,7 +50,8 @@ export class ServedMembers {
       this.folderOf(number),
       ...flags,
     ];
-    const child = spawn(process.execPath, [VEDETTE, ...args], {
+    const [program, ...words] = [...this.launcherOf(number), process.execPath, VEDETTE, ...args];
+    const child = spawn(program, words, {
       env: { ...process.env, ...this.environment },
     });
     const member = { child, log: '', exit: once(child, 'close').then(([code, signal]) => code ?? signal) };
