@@ -144,12 +144,11 @@ export const EVENTS = {
     target: 'the data are kept',
     async run(release, { master, replicas: [other, third] }) {
       await deleteVolumes(release, [master, other]);
-      // The master may have handed over to the third member. Otherwise only the operator can let that one lead.
-      const remark = await until('a master, or the advice to accept the loss', async () => {
-        if ((await release.ask(third, 'INFO')).includes('role:master')) return 'without an operator';
-        // The status of this command is 2 while there is no master.
+      const remark = await until('the new pods, or the advice to accept the loss', async () => {
+        if (await release.isWhole()) return 'without an operator';
+        // The status of this command is 2 while no writes are possible.
         const status = await release.order(third, 'status').catch(({ message }) => message);
-        if (!status.includes('accept-loss')) return null;
+        if (!/No data at \S+, \S+ The group waits.*accept-loss/.test(status)) return null;
         await release.order(third, 'group', 'accept-loss');
         return 'after accept-loss';
       });

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export const LIMIT_SECONDS = 900;
-const CHECK_MS = 1000;
+const CHECK_MS = 2000;
 
 /** Resolves to the output. The error of a failure has the program's messages. */
 export function run(program, args, input = '', variables = {}) {

@@ -43,23 +43,17 @@ export class Release {
     return this.namespace.list('pods', `${this.selector},app.kubernetes.io/component=${component}`);
   }
 
-  /** Waits until all pods have the newest revision and are ready. */
+  /** Whether all pods have the newest revision and are ready. */
+  async isWhole() {
+    const objects = await this.namespace.list('statefulsets,deployments,pods', this.selector);
+    const owners = objects.filter(({ kind }) => kind !== 'Pod');
+    const pods = objects.filter(({ kind, metadata }) => kind === 'Pod' && ['member', 'proxy'].includes(metadata.labels['app.kubernetes.io/component']));
+    const isUpdated = ({ metadata, spec, status }) => status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas;
+    return owners.every(isUpdated) && pods.length === owners.reduce((sum, { spec }) => sum + spec.replicas, 0) && pods.every(isReady);
+  }
+
   untilWhole() {
-    return until(`the pods of ${this.name}`, async () => {
-      const owners = await this.namespace.list('statefulsets,deployments', this.selector);
-      const pods = await this.namespace.list(
-        'pods',
-        `${this.selector},app.kubernetes.io/component in (member,proxy)`,
-      );
-      return (
-        owners.every(
-          ({ metadata, spec, status }) =>
-            status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas,
-        ) &&
-        pods.length === owners.reduce((sum, { spec }) => sum + spec.replicas, 0) &&
-        pods.every(isReady)
-      );
-    });
+    return until(`the pods of ${this.name}`, () => this.isWhole());
   }
 
   async password() {
