@@ -2,7 +2,7 @@
 # A release keeps its mode.
 mode: group
 
-# The copies of the data in a group. With three one may fail, and with five two.
+# The copies of the data in a group. With three one may fail, and with five two. A group can grow, but not shrink.
 members: 3
 # The proxies of a group.
 proxies: 2

@@ -174,7 +174,7 @@ export const EVENTS = {
       disturb(release, copies, async () => {
         const before = await release.pods('member');
         if (release.mode === 'group') {
-          await assert.rejects(release.upgrade('--set', 'members=3'), /Remove one in each upgrade/);
+          await assert.rejects(release.upgrade('--set', 'members=3'), /A group cannot shrink/);
         } else {
           // The job that moves the slots is refused by the members.
           const stringData = { password: 'wrong' };
@@ -195,16 +195,11 @@ export const EVENTS = {
       }),
   },
   shrink: {
-    title: 'helm upgrade removes them again',
-    replacesProxies: true,
+    title: 'helm upgrade removes a shard',
+    onlyMode: 'cluster',
     async run(release, copies) {
-      const result = await disturb(release, copies, async () => {
-        if (release.mode === 'cluster') return release.upgrade('--set', 'shards=3');
-        await release.upgrade('--set', 'members=4');
-        await release.untilWhole();
-        return release.upgrade('--set', 'members=3');
-      });
-      if (release.mode === 'cluster') await expectShards(release, 3);
+      const result = await disturb(release, copies, () => release.upgrade('--set', 'shards=3'));
+      await expectShards(release, 3);
       return result;
     },
   },
@@ -212,8 +207,9 @@ export const EVENTS = {
     title: 'helm uninstall, then helm install',
     target: 'the data are kept',
     async run(release) {
+      const size = (await release.pods('member')).length;
       await release.uninstall();
-      await release.install();
+      await release.install('--set', release.mode === 'group' ? `members=${size}` : `shards=${size / 3}`);
       return { ...(await release.whileWriting(null, () => undefined)), pauses: [] };
     },
   },

@@ -22,8 +22,8 @@ export class Release {
     this.counters = new Array(mode === 'group' ? 1 : CLUSTER_COUNTERS).fill(0);
   }
 
-  async install() {
-    await this.namespace.helm('install', this.name, CHART, ...this.values);
+  async install(...flags) {
+    await this.namespace.helm('install', this.name, CHART, ...this.values, ...flags);
     await this.untilWhole();
   }
 

@@ -84,6 +84,7 @@ async function testMode(namespace, mode) {
     await namespace.helm('test', release.name);
     await release.createClientPods();
     for (const name of options.events) {
+      if ((EVENTS[name].onlyMode ?? mode) !== mode) continue;
       if (isInterrupted) throw new Error('Interrupted.');
       rows.push(await rowOf(release, EVENTS[name]));
       console.log(`${mode}: ${Object.values(rows.at(-1)).join(' | ')}`);

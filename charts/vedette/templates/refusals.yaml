@@ -5,8 +5,9 @@
 {{- if eq .Values.mode "group" | ternary $cluster $group }}
 {{- fail "mode cannot be changed. Install another release, and move the data to it." }}
 {{- end }}
-{{- if and $group (lt (add1 .Values.members) (int64 $group.spec.replicas)) }}
-{{- fail (printf "The group has %d members. Remove one in each upgrade, so that a majority stays while the others restart." (int $group.spec.replicas)) }}
+{{- /* A StatefulSet removes its last pods and restarts the next one together, before the group has let them go. */}}
+{{- if and $group (lt (int .Values.members) (int $group.spec.replicas)) }}
+{{- fail (printf "A group cannot shrink, because it could lose its majority. Keep members at %d or more." (int $group.spec.replicas)) }}
 {{- end }}
 {{- with or $group $cluster }}
 {{- $hasTls := eq (first .spec.template.spec.containers).readinessProbe.httpGet.scheme "HTTPS" }}
