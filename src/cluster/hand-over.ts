@@ -165,6 +165,14 @@ export class HandOver implements HandOverWay {
 
   private sessionOf(replica: KnownNode): ReplicaSession | null {
     const { context, replication } = this.parts;
-    return replication.replicas.find(replica.host, replicationPortOf(replica, context.view));
+    const { replicas } = replication;
+    const port = replicationPortOf(replica, context.view);
+    // With `replica-announce-ip` a replica has another address in replication than on the bus, such as its name.
+    return (
+      replicas.find(replica.host, port) ??
+      replicas.find(replica.hostname, port) ??
+      replicas.list.find((session) => session.port === port && session.connection.remoteAddress === replica.host) ??
+      null
+    );
   }
 }

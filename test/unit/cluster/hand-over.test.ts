@@ -42,6 +42,15 @@ describe('a plain master that shuts down with FAILOVER', () => {
     }
   });
 
+  it('finds a replica that announces a name in replication', () => {
+    const cluster = ClusterWorld.of(3, 1, LINES);
+    cluster.call('r1-1', 'CONFIG', 'SET', 'replica-announce-ip', 'replica.example');
+    cluster.call('m1', 'CLIENT', 'KILL', 'TYPE', 'replica');
+    cluster.until(() => /ip=replica.example.*state=online/.test(String(cluster.call('m1', 'INFO', 'replication'))));
+    expect(terminate(cluster, 'm1')).toBeLessThan(50);
+    expect(cluster.claimants(SLOT)).toEqual(['r1-1']);
+  });
+
   it('hands over when the other masters do so at the same moment', () => {
     const cluster = ClusterWorld.of(3, 1, LINES);
     expect(terminate(cluster, 'm1', 'm2', 'm3')).toBeLessThan(3000);
