@@ -171,7 +171,9 @@ export class HandOver implements HandOverWay {
     return (
       replicas.find(replica.host, port) ??
       replicas.find(replica.hostname, port) ??
-      replicas.list.find((session) => session.port === port && session.connection.remoteAddress === replica.host) ??
+      replicas.list.find(
+        (session) => session.port === port && session.connection.remoteAddress === replica.host,
+      ) ??
       null
     );
   }

@@ -39,35 +39,48 @@ function judge(index, value, expected) {
   counters[index] = value;
 }
 
+let client = null;
+
+/** Resolves to the counter after the command, or to null after a failure. */
+async function attempt(command, index) {
+  try {
+    if (client === null || client.status === 'end') {
+      const isFirst = client === null;
+      client = await connect();
+      if (!isFirst) result.disconnections++;
+    }
+    return Number(await client[command](`counter:${index}`));
+  } catch (error) {
+    // A command that meets the end of its connection must not have run. The next reply shows that.
+    if (error.message !== 'Connection is closed.' || mode !== 'group') result.errors.push(error.message);
+    // After a timeout ioredis would keep asking the silent node.
+    if (mode === 'cluster') client?.refreshSlotsCache();
+    await sleep(RECONNECT_MS);
+    return null;
+  }
+}
+
 async function main() {
   let isOver = false;
   process.stdin.on('end', () => (isOver = true)).resume();
-  let client = await connect();
-  let repliedAtMs = null;
-  while (!isOver) {
+  let sentAtMs = null;
+  // The last write succeeds, so that the pauses include one that lasts until the end.
+  for (let value = null; !isOver || value === null;) {
     const index = result.writes % counters.length;
-    try {
-      if (client.status === 'end') {
-        client = await connect();
-        result.disconnections++;
-      }
-      judge(index, await client.incr(`counter:${index}`), counters[index] + 1);
-    } catch (error) {
-      // A command that meets the end of its connection must not have run. The next reply shows that.
-      if (error.message !== 'Connection is closed.' || mode !== 'group') result.errors.push(error.message);
-      await sleep(RECONNECT_MS);
-      continue;
-    }
-    const nowMs = Date.now();
-    if (repliedAtMs === null) console.log('writing');
-    else result.pauses.push({ ms: nowMs - repliedAtMs, endMs: nowMs });
+    value = await attempt('incr', index);
+    if (value === null) continue;
+    judge(index, value, counters[index] + 1);
+    if (sentAtMs === null) console.log('writing');
+    else result.pauses.push({ ms: Date.now() - sentAtMs, endMs: Date.now() });
     result.writes++;
     await sleep(REST_MS);
-    repliedAtMs = Date.now();
+    sentAtMs = Date.now();
   }
-  if (client.status === 'end') client = await connect();
-  for (const [index, count] of counters.entries())
-    judge(index, Number(await client.get(`counter:${index}`)), count);
+  for (const [index, count] of counters.entries()) {
+    let value = null;
+    while (value === null) value = await attempt('get', index);
+    judge(index, value, count);
+  }
   client.disconnect();
   result.pauses = result.pauses.sort((a, b) => b.ms - a.ms).slice(0, 3);
   console.log(JSON.stringify(result));

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
-import { isReady, until } from './namespace.mjs';
+import { isReady, LIMIT_SECONDS, until } from './namespace.mjs';
 
 const CHART = fileURLToPath(new URL('../../charts/vedette', import.meta.url));
 /** Enough for each shard to have some. */
@@ -47,9 +47,17 @@ export class Release {
   async isWhole() {
     const objects = await this.namespace.list('statefulsets,deployments,pods', this.selector);
     const owners = objects.filter(({ kind }) => kind !== 'Pod');
-    const pods = objects.filter(({ kind, metadata }) => kind === 'Pod' && ['member', 'proxy'].includes(metadata.labels['app.kubernetes.io/component']));
-    const isUpdated = ({ metadata, spec, status }) => status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas;
-    return owners.every(isUpdated) && pods.length === owners.reduce((sum, { spec }) => sum + spec.replicas, 0) && pods.every(isReady);
+    const pods = objects.filter(
+      ({ kind, metadata }) =>
+        kind === 'Pod' && ['member', 'proxy'].includes(metadata.labels['app.kubernetes.io/component']),
+    );
+    const isUpdated = ({ metadata, spec, status }) =>
+      status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas;
+    return (
+      owners.every(isUpdated) &&
+      pods.length === owners.reduce((sum, { spec }) => sum + spec.replicas, 0) &&
+      pods.every(isReady)
+    );
   }
 
   untilWhole() {
@@ -118,7 +126,6 @@ export class Release {
     const [{ text }] = buildSync({
       entryPoints,
       bundle: true,
-      minify: true,
       platform: 'node',
       write: false,
     }).outputFiles;
@@ -181,8 +188,10 @@ export class Release {
     );
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
     const nextLine = async () => {
+      const limit = setTimeout(() => child.kill(), 1000 * LIMIT_SECONDS);
       const { value, done } = await lines.next();
-      if (done) throw new Error('The client has ended without a result.');
+      clearTimeout(limit);
+      if (done) throw new Error('The client has failed, or gets no replies.');
       return value;
     };
     try {

@@ -46,7 +46,9 @@ describe('a plain master that shuts down with FAILOVER', () => {
     const cluster = ClusterWorld.of(3, 1, LINES);
     cluster.call('r1-1', 'CONFIG', 'SET', 'replica-announce-ip', 'replica.example');
     cluster.call('m1', 'CLIENT', 'KILL', 'TYPE', 'replica');
-    cluster.until(() => /ip=replica.example.*state=online/.test(String(cluster.call('m1', 'INFO', 'replication'))));
+    cluster.until(() =>
+      /ip=replica.example.*state=online/.test(String(cluster.call('m1', 'INFO', 'replication'))),
+    );
     expect(terminate(cluster, 'm1')).toBeLessThan(50);
     expect(cluster.claimants(SLOT)).toEqual(['r1-1']);
   });
