@@ -8,7 +8,7 @@ import { temporaryPath, UNIQUE_DIGITS } from '../platform/temporary-paths.js';
 import { textFromBytes } from '../resp/ascii.js';
 import type { Server } from '../server/server.js';
 
-const KINDS = ['snapshot', 'base', 'increment', 'manifest'] as const;
+const KINDS = ['snapshot', 'base', 'increment', 'manifest', 'stream'] as const;
 export type TemporaryKind = (typeof KINDS)[number];
 
 /** A new file that is open for its only writer. It is either renamed or removed. The writer closes the handle. */
@@ -96,6 +96,8 @@ export class TemporaryFiles {
     switch (kind) {
       case 'snapshot':
         return textFromBytes(`${dir}/temp-${dbfilename}`);
+      case 'stream':
+        return textFromBytes(`${dir}/temp-stream-${dbfilename}`);
       case 'base':
         return textFromBytes(`${dir}/temp-rewriteaof-${appenddirname}-${appendfilename}`);
       case 'increment':

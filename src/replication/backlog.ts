@@ -178,11 +178,6 @@ export class BacklogCursor {
     return bytes;
   }
 
-  /** Opens a second cursor at the same position. */
-  fork(): BacklogCursor {
-    return new BacklogCursor(this.backlog, this.block, this.position);
-  }
-
   close(): void {
     if (this.closed) return;
     this.closed = true;

@@ -283,6 +283,10 @@ export class ServerRole {
         history,
         replicas,
         beginLoad: this.beginLoad,
+        spoolDisk: {
+          platform: this.context.server.platform,
+          createFile: () => this.context.persistence.temporaries.create('stream'),
+        },
         isHandingOver: () => failover().isHandingOver,
         onAnswered: (accepted) => failover().onAnswered(accepted),
         resumeLog: () => persistence.aof.resume(),

@@ -18,12 +18,12 @@ export class SnapshotCheck implements RdbSink {
 
   /** Checks the next bytes. Returns the reason against the snapshot, or null. */
   push(bytes: Buffer): string | null {
-    return this.reader.isComplete ? null : reasonOf(() => this.reader.push(bytes));
+    return this.reader.isComplete ? null : refusalOf(() => this.reader.push(bytes));
   }
 
   /** All bytes were pushed. Returns the reason against the snapshot, or null. */
   end(): string | null {
-    return reasonOf(() => this.reader.end()) ?? this.server.functions?.check(this.functions) ?? null;
+    return refusalOf(() => this.reader.end()) ?? this.server.functions?.check(this.functions) ?? null;
   }
 
   onFunction(source: string): void {
@@ -46,7 +46,8 @@ export class SnapshotCheck implements RdbSink {
   onEnd(): void {}
 }
 
-function reasonOf(read: () => void): string | null {
+/** Runs a reader. Returns the reason against its snapshot, or null. */
+export function refusalOf(read: () => void): string | null {
   try {
     read();
     return null;

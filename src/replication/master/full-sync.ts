@@ -2,7 +2,7 @@
  * Full resynchronisation on the master: decides when to take a snapshot, which replicas share it, and sends it.
  *
  * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog,
- * behind the cursor of each replica. With `repl-diskless-sync` the snapshot goes directly to the replicas, followed by an
+ * behind the cursor of each replica that cannot take them beside the snapshot (interleaving.ts). With `repl-diskless-sync` the snapshot goes directly to the replicas, followed by an
  * end mark. Otherwise the master saves it to the RDB file and sends that file after its length. Replicas that need different
  * versions of the format get one snapshot after the other.
  */
@@ -15,6 +15,7 @@ import type { Server } from '../../server/server.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { advance, type Offset } from '../identity.js';
+import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import type { TranslatedHistory } from '../translated-history.js';
 import { SnapshotFileSender, StreamedSnapshotSender } from './payload-senders.js';
 import type { ReplicaSession } from './replica-session.js';
@@ -224,7 +225,8 @@ export class FullSync {
     const snapshot: CurrentSnapshot = { kind: 'file', offset, plan, job: null };
     this.snapshot = snapshot;
     snapshot.job = this.context.source.saveFile(plan, position, (error) => this.onSaved(snapshot, error));
-    for (const session of group) this.announce(session, history, offset, openCursor(session, history));
+    for (const session of group)
+      this.announce(session, history, offset, openCursor(session, history, offset));
   }
 
   private streamTo(
@@ -250,7 +252,7 @@ export class FullSync {
     for (const session of group) {
       const sender = new StreamedSnapshotSender(session, () => this.applyBackpressure(snapshot));
       senders.set(session, sender);
-      this.announce(session, history, history.offset, openCursor(session, history), sender);
+      this.announce(session, history, history.offset, openCursor(session, history, history.offset), sender);
       sender.send(Buffer.from(`$EOF:${mark}\r\n`, 'latin1'));
     }
   }
@@ -267,7 +269,10 @@ export class FullSync {
     if (cursor !== null) session.history = history;
     if (session.isLegacy) return;
     const { replid } = history.identity;
-    session.send(Buffer.from(`+FULLRESYNC ${replid} ${offset}\r\n`, 'latin1'));
+    const interleaves = cursor !== null && session.options.takesInterleaved;
+    const form = interleaves ? ` ${INTERLEAVING_CAPABILITY}` : '';
+    session.send(Buffer.from(`+FULLRESYNC ${replid} ${offset}${form}\r\n`, 'latin1'));
+    session.isInterleaving = interleaves;
   }
 
   /** Lets a replica share the snapshot that is being saved, if a replica with compatible options already does. */
@@ -283,9 +288,11 @@ export class FullSync {
       if (theirs.supportsEof && !options.supportsEof) continue;
       if (theirs.supportsPsync2 && !options.supportsPsync2) continue;
       if (!options.filter.data || !options.filter.functions) continue;
-      if (cursor === null && !options.snapshotOnly) continue;
+      // The backlog does not keep the bytes that the other replica has got beside the snapshot.
+      const isKept = cursor !== null && (history.stream.backlog?.first ?? Infinity) <= offset + 1;
+      if (!isKept && !options.snapshotOnly) continue;
       history.stream.forgetSelection();
-      this.announce(session, history, offset, options.snapshotOnly ? null : (cursor?.fork() ?? null));
+      this.announce(session, history, offset, openCursor(session, history, offset));
       return true;
     }
     return false;
@@ -368,6 +375,7 @@ export class FullSync {
     session.goOnline(state.cursor, afterAck, server.steadyClock.nowMs());
     server.log.notice(`Synchronization with replica ${session.name} succeeded`);
     onOnline();
+    session.pump();
   }
 
   /** Pauses the snapshot while replicas are slow, and resumes it when they have caught up. */
@@ -412,7 +420,7 @@ export class FullSync {
   }
 }
 
-/** A cursor for the stream after the present offset; null for a replica that wants only the snapshot. */
-function openCursor({ options }: ReplicaSession, { stream, offset }: History): BacklogCursor | null {
+/** A cursor for the stream after an offset; null for a replica that wants only the snapshot. */
+function openCursor({ options }: ReplicaSession, { stream }: History, offset: Offset): BacklogCursor | null {
   return options.snapshotOnly ? null : (stream.backlog?.open(advance(offset, 1)) ?? null);
 }

@@ -13,10 +13,13 @@ import type { MemberId } from '../../failover/durable/term.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { START, type Offset } from '../identity.js';
+import { Channel, partHeader } from '../interleaving.js';
 import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
 
 /** The largest piece that is written to a socket at once. */
 const PIECE_BYTES = 64 * 1024;
+/** Beside a snapshot fewer bytes of the stream wait for more, because the replica cannot apply them yet. */
+const FEWEST_INTERLEAVED_BYTES = 4 * 1024;
 
 /** The options that a client sets with REPLCONF before it becomes a replica. */
 export class ReplconfOptions implements Announcements {
@@ -25,6 +28,7 @@ export class ReplconfOptions implements Announcements {
   announcedAddress: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
+  takesInterleaved = false;
   readsAllDialects = false;
   isRedis8 = false;
   valkeyVersion: number | null = null;
@@ -50,7 +54,7 @@ export interface SnapshotSender {
   abandon(): void;
 }
 
-/** The cursor keeps the backlog from the snapshot's offset on. It is null if the replica wants only the snapshot. */
+/** The cursor keeps the backlog from the first byte that the replica has not got. It is null if the replica wants only the snapshot. */
 export type ReplicaState =
   /** The snapshot has not begun. */
   | { readonly kind: 'waiting'; readonly sinceMs: number }
@@ -87,6 +91,8 @@ export class ReplicaSession implements ConnectionHandler {
   bytesSent = 0;
   /** The last acknowledgement said that the replica does not sync each write. */
   countsInMemory = false;
+  /** The stream is being sent beside the snapshot (interleaving.ts). */
+  isInterleaving = false;
   private onlineSinceMs = 0;
   private hasAcknowledged = false;
   /** The last acknowledgement said what is on the replica's disk. */
@@ -144,7 +150,9 @@ export class ReplicaSession implements ConnectionHandler {
 
   /** The replica gets the stream from the cursor's position on. */
   goOnline(cursor: BacklogCursor, afterAck: boolean, nowMs: number): void {
-    this.state = { kind: 'online', cursor, afterAck };
+    this.state = { kind: 'online', cursor, afterAck: afterAck && !this.isInterleaving };
+    if (this.isInterleaving) this.write(partHeader(Channel.End, 0));
+    this.isInterleaving = false;
     this.onlineSinceMs = nowMs;
   }
 
@@ -186,26 +194,42 @@ export class ReplicaSession implements ConnectionHandler {
 
   /** Sends as much of the snapshot or of the stream as the kernel accepts. */
   pump(): void {
-    const { state, connection } = this;
+    const { state } = this;
     switch (state.kind) {
       case 'waiting':
         return;
       case 'snapshot':
       case 'bulk':
+        // The stream comes first, because the snapshot can wait without taking memory.
+        if (
+          this.isInterleaving &&
+          state.cursor !== null &&
+          state.cursor.pendingBytes >= FEWEST_INTERLEAVED_BYTES
+        )
+          this.pumpStream(state.cursor);
         state.sender?.pump();
         return;
       case 'online':
-        if (state.afterAck || this.isStopped) return;
-        while (connection.bufferedBytes === 0) {
-          const bytes = state.cursor.read(PIECE_BYTES);
-          if (bytes === null) return;
-          this.send(bytes);
-        }
+        if (!state.afterAck) this.pumpStream(state.cursor);
     }
   }
 
-  /** Writes bytes to the connection at once and counts them. */
+  /** Writes bytes that are no part of the stream to the connection at once. */
   send(bytes: Buffer): void {
+    if (this.isInterleaving) this.write(partHeader(Channel.Payload, bytes.length));
+    this.write(bytes);
+  }
+
+  private pumpStream(cursor: BacklogCursor): void {
+    while (this.connection.bufferedBytes === 0 && !this.isStopped) {
+      const bytes = cursor.read(PIECE_BYTES);
+      if (bytes === null) return;
+      if (this.isInterleaving) this.write(partHeader(Channel.Stream, bytes.length));
+      this.write(bytes);
+    }
+  }
+
+  private write(bytes: Buffer): void {
     this.bytesSent += bytes.length;
     this.client.server.statistics.totalNetReplicationOutputBytes += bytes.length;
     this.connection.write(bytes);

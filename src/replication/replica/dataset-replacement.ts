@@ -1,4 +1,6 @@
 /** The steps of a load that concern the rest of the server: discarding the old dataset, and announcing the new one. */
+import type { Keyspace } from '../../keyspace/keyspace.js';
+import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../../persistence/persistence.js';
 import type { Server } from '../../server/server.js';
 
@@ -8,6 +10,34 @@ export interface SnapshotLoadContext {
   readonly persistence: Persistence;
   /** Disconnects this server's own replicas and drops its backlog, because the dataset is about to be replaced. */
   readonly detachReplicas: () => void;
+}
+
+/** A second dataset, into which a snapshot is loaded while it arrives. */
+export class DatasetAside {
+  readonly loader: KeyspaceLoader;
+  private readonly built: Keyspace;
+
+  constructor(private readonly context: SnapshotLoadContext) {
+    this.built = context.server.keyspace.emptyCopy();
+    this.loader = context.persistence.loading.newLoader(this.built, false);
+  }
+
+  /** Makes it the server's dataset. */
+  install(): void {
+    const { server, persistence } = this.context;
+    persistence.loading.recordResult(this.loader);
+    server.keyspace.databases.forEach((database, index) => {
+      const { table } = database;
+      database.replaceTable(this.built.databases[index].table);
+      server.keyspace.discard(table);
+    });
+    server.keyspace.loadedFields = this.built.loadedFields;
+  }
+
+  /** Gives the memory of an incomplete dataset back. */
+  discard(): void {
+    for (const { table } of this.built.databases) this.context.server.keyspace.discard(table);
+  }
 }
 
 /** Empties the dataset. The caller has a complete snapshot that has passed its check. The files stay as they are. */

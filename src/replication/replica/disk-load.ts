@@ -2,17 +2,24 @@
  * Loads a snapshot through the disk: checks it while it is written to a temporary file, then loads that file.
  *
  * The old dataset is kept until the whole snapshot has passed the check and is durable. The old files are kept until it is
- * loaded, so a replica whose load fails can still start from them.
+ * loaded, so a replica whose load fails can still start from them. An empty replica has the memory to keep the values that it
+ * checks, so it does not read the file.
  */
 import { dirname } from 'node:path';
 import type { DatasetProblem } from '../../persistence/errors.js';
+import type { SnapshotFacts } from '../../persistence/loading/keyspace-loader.js';
 import type { FileLoad } from '../../persistence/loading/file-load.js';
-import { SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
+import { refusalOf, SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
 import { RdbError } from '../../rdb/errors.js';
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import { discardDataset, announceDataset, type SnapshotLoadContext } from './dataset-replacement.js';
+import {
+  discardDataset,
+  announceDataset,
+  DatasetAside,
+  type SnapshotLoadContext,
+} from './dataset-replacement.js';
 
 /** With more unwritten bytes than this the link stops reading from the master. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
@@ -21,7 +28,8 @@ const RESUME_BELOW_BYTES = 1024 * 1024;
 export class DiskLoad implements SnapshotLoad {
   /** Null if it could not be created. */
   private readonly file: TemporaryFile | null = null;
-  private readonly check: SnapshotCheck;
+  private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
+  private readonly aside: DatasetAside | null;
   private state: 'receiving' | 'loading' | 'over' = 'receiving';
   private unwrittenBytes = 0;
   private isPaused = false;
@@ -32,7 +40,10 @@ export class DiskLoad implements SnapshotLoad {
     private readonly listener: SnapshotLoadListener,
   ) {
     const { server, persistence } = context;
-    this.check = new SnapshotCheck(server);
+    // `key-load-delay` lengthens the time in which the server replies -LOADING, which only the load of the file has.
+    const loadsAside = server.keyspace.size === 0 && server.config.values['key-load-delay'] === 0;
+    this.aside = loadsAside ? new DatasetAside(context) : null;
+    this.check = this.aside === null ? new SnapshotCheck(server) : checkByLoading(this.aside, context);
     try {
       this.file = persistence.temporaries.create('snapshot');
     } catch (error) {
@@ -70,7 +81,8 @@ export class DiskLoad implements SnapshotLoad {
     if (state === 'over') return;
     this.state = 'over';
     this.file?.discard();
-    if (state !== 'loading') return;
+    this.aside?.discard();
+    if (state !== 'loading' || this.aside !== null) return;
     fileLoad?.stop();
     persistence.loading.end();
     for (const database of server.keyspace.databases) database.flush();
@@ -103,15 +115,21 @@ export class DiskLoad implements SnapshotLoad {
     this.state = 'loading';
     discardDataset(this.context);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
+    if (this.aside !== null) return this.complete(file, this.aside.loader.facts);
     this.fileLoad = persistence.loading.loadFile(file.path, false, (problem, facts) => {
-      if (facts === null) return this.loadFailed(problem);
-      const refusal = persistence.snapshots.takeFunctions(facts.functions);
-      if (refusal !== null) return this.refuse(refusal);
-      this.state = 'over';
-      this.keep(file);
-      announceDataset(this.context);
-      this.listener.onLoaded({ streamDatabase: facts.streamDatabase });
+      if (facts === null) this.loadFailed(problem);
+      else this.complete(file, facts);
     });
+  }
+
+  private complete(file: TemporaryFile, facts: SnapshotFacts): void {
+    const refusal = this.context.persistence.snapshots.takeFunctions(facts.functions);
+    if (refusal !== null) return this.refuse(refusal);
+    this.state = 'over';
+    this.aside?.install();
+    this.keep(file);
+    announceDataset(this.context);
+    this.listener.onLoaded({ streamDatabase: facts.streamDatabase });
   }
 
   private loadFailed(problem: DatasetProblem | null): void {
@@ -156,4 +174,15 @@ export class DiskLoad implements SnapshotLoad {
     this.abandon();
     this.listener.onFailed(`${what}: ${systemErrorText(error)}`);
   }
+}
+
+function checkByLoading(
+  { loader }: DatasetAside,
+  { server }: SnapshotLoadContext,
+): Pick<SnapshotCheck, 'push' | 'end'> {
+  const { reader } = loader;
+  return {
+    push: (bytes) => (reader.isComplete ? null : refusalOf(() => reader.push(bytes))),
+    end: () => refusalOf(() => reader.end()) ?? server.functions?.check(loader.facts.functions) ?? null,
+  };
 }

@@ -3,15 +3,14 @@
  * are kept until the new dataset is complete. With `swapdb` the old one is served meanwhile if both have the same replication
  * id. With `on-empty-db` it is empty.
  */
-import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
 import { RdbError } from '../../rdb/errors.js';
 import type { Timer } from '../../platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import { announceDataset, type SnapshotLoadContext } from './dataset-replacement.js';
+import { announceDataset, DatasetAside, type SnapshotLoadContext } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
-  private readonly built: Keyspace;
+  private readonly aside: DatasetAside;
   private readonly loader: KeyspaceLoader;
   /** The present pause of `key-load-delay`. */
   private delay: Timer | null = null;
@@ -26,10 +25,9 @@ export class DisklessLoad implements SnapshotLoad {
     private readonly isSwapDb: boolean,
   ) {
     const { server, persistence } = context;
-    const { keyspace } = server;
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
-    this.built = keyspace.emptyCopy();
-    this.loader = persistence.loading.newLoader(this.built, false);
+    this.aside = new DatasetAside(context);
+    this.loader = this.aside.loader;
     persistence.loading.begin(frame.kind === 'length' ? frame.bytes : 0, isSwapDb && isSameHistory);
   }
 
@@ -56,6 +54,7 @@ export class DisklessLoad implements SnapshotLoad {
     log.warning(problem);
     log.warning('Failed trying to load the MASTER synchronization DB from socket, check server logs.');
     this.stop();
+    this.aside.discard();
     if (this.isSwapDb) {
       log.notice('MASTER <-> REPLICA sync: Discarding temporary DB in background');
     }
@@ -95,13 +94,7 @@ export class DisklessLoad implements SnapshotLoad {
     context.detachReplicas();
     if (this.isSwapDb) server.log.notice('MASTER <-> REPLICA sync: Swapping active DB with loaded DB');
     server.tracking.flushed();
-    persistence.loading.recordResult(loader);
-    server.keyspace.databases.forEach((database, index) => {
-      const { table } = database;
-      database.replaceTable(this.built.databases[index].table);
-      server.keyspace.discard(table);
-    });
-    server.keyspace.loadedFields = this.built.loadedFields;
+    this.aside.install();
     announceDataset(context);
     this.listener.onLoaded({ streamDatabase: loader.facts.streamDatabase });
   }

@@ -5,6 +5,7 @@
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
+import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import { ALL_DIALECTS_CAPABILITY } from '../master/replica-kind.js';
 
 export interface HandshakeOptions {
@@ -26,6 +27,8 @@ export interface HandshakeOptions {
   readonly judgeNode?: (id: string) => MasterIdentity;
   /** FAILOVER: asks the new master to promote itself first. */
   readonly failover: boolean;
+  /** The replica can take the stream beside a snapshot (interleaving.ts). */
+  readonly takesInterleaved?: boolean;
 }
 
 /** The server at the address of a cluster replica's master: that master, another node of the cluster, or an unknown one. */
@@ -64,7 +67,12 @@ export type HandshakeStep =
   /** The stream continues at the requested offset. `replid` is null if the reply had no replication id. */
   | { readonly kind: 'continue'; readonly replid: ReplicationId | null }
   /** A snapshot follows, then the stream from `offset` on. */
-  | { readonly kind: 'full'; readonly replid: ReplicationId; readonly offset: Offset }
+  | {
+      readonly kind: 'full';
+      readonly replid: ReplicationId;
+      readonly offset: Offset;
+      readonly isInterleaved: boolean;
+    }
   /** The master does not know PSYNC. Send SYNC; a snapshot follows, and offsets are unknown. */
   | { readonly kind: 'legacy' }
   /** The handshake has failed. Close the connection and try again later. */
@@ -177,8 +185,10 @@ export class Handshake {
     if (password !== null) add('auth', user === null ? ['AUTH', password] : ['AUTH', user, password]);
     add('listening-port', ['REPLCONF', 'listening-port', String(listeningPort)]);
     if (announcedAddress !== null) add('ip-address', ['REPLCONF', 'ip-address', announcedAddress]);
+    const capabilities =
+      this.options.takesInterleaved === true ? [...CAPABILITIES, INTERLEAVING_CAPABILITY] : CAPABILITIES;
     // Redis takes the capabilities before it refuses the version.
-    add('capa', ['REPLCONF', ...CAPABILITIES.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
+    add('capa', ['REPLCONF', ...capabilities.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
     if (this.options.judgeNode !== undefined) add('node', ['REPLCONF', 'node-id', '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
@@ -254,14 +264,19 @@ export class Handshake {
 
   private receiveFullResync(line: string): HandshakeStep {
     this.expected = [];
-    const [, id, offsetText] = line.split(' ');
+    const [, id, offsetText, form] = line.split(' ');
     const replid = parseReplicationId(id ?? '');
     const offset = parseSafeInteger(offsetText ?? '');
     if (replid === null || !(offset >= 0)) {
       return this.giveUp('Master replied with wrong +FULLRESYNC syntax.');
     }
     this.notice(`Full resync from master: ${replid}:${offset}`);
-    return { kind: 'full', replid, offset: offset as Offset };
+    return {
+      kind: 'full',
+      replid,
+      offset: offset as Offset,
+      isInterleaved: form === INTERLEAVING_CAPABILITY,
+    };
   }
 
   private receiveContinue(line: string): HandshakeStep {

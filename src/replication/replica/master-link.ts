@@ -17,6 +17,7 @@ import { delayAfterRefusalMs, retryDelayMs } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';
+import type { SpoolDisk } from './stream-spool.js';
 
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
 const LINE_LIMIT_BYTES = 64 * 1024;
@@ -26,6 +27,7 @@ const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
 /** Keeps the replication id and the offset of the dataset up to date with the events of the link. */
 export interface LinkOwner {
+  readonly spoolDisk: SpoolDisk;
   /** The options for the next handshake. `localHost` is this server's address in the connection. */
   handshakeOptions(localHost: string): HandshakeOptions;
   /**
@@ -67,6 +69,8 @@ type LinkState =
       readonly applier: StreamApplier;
       /** False for a master that only knows SYNC. */
       readonly acknowledges: boolean;
+      /** The transfer whose spool is being applied. New bytes of the stream wait behind that. */
+      catchingUp: SnapshotTransfer | null;
     }
   | { readonly kind: 'closed' };
 
@@ -84,6 +88,8 @@ export class MasterLink {
   private state: LinkState = { kind: 'waiting', timer: null };
   private failures = 0;
   private refusedSnapshots = 0;
+  /** The next snapshot is requested without the stream beside it, which needs no spool on disk. */
+  private hasSpoolFailed = false;
   private lastProblem: LinkProblem | null = null;
   private lastWarning = '';
   private lastIoMs: number;
@@ -231,7 +237,7 @@ export class MasterLink {
     const sourceAddress = server.config.values['bind-source-addr'];
     const connection = server.tls.replicationNetwork.connect(
       { host: this.host, port: this.port },
-      sourceAddress === '' ? {} : { sourceAddress },
+      sourceAddress === '' ? { writesDirectly: true } : { sourceAddress, writesDirectly: true },
       handler,
     );
     handler.connection = connection;
@@ -244,7 +250,7 @@ export class MasterLink {
     if (this.state.kind !== 'connecting' || this.state.connection !== connection) return;
     this.logNotice('Non blocking connect for SYNC fired the event.');
     const handshake = new Handshake(
-      this.owner.handshakeOptions(connection.localAddress),
+      { ...this.owner.handshakeOptions(connection.localAddress), takesInterleaved: !this.hasSpoolFailed },
       ({ level, text }) => (level === 'warning' ? this.logWarning(text) : this.logNotice(text)),
     );
     this.state = { kind: 'handshake', connection, handshake, line: '' };
@@ -263,7 +269,9 @@ export class MasterLink {
         if (state.transfer.connection === connection) state.transfer.receive(chunk);
         return;
       case 'connected':
-        if (state.connection === connection) state.applier.feed(chunk);
+        if (state.connection !== connection) return;
+        if (state.catchingUp === null) state.applier.feed(chunk);
+        else state.catchingUp.spool.push(chunk);
         return;
       case 'waiting':
       case 'connecting':
@@ -294,6 +302,10 @@ export class MasterLink {
         return;
       case 'connected':
         if (state.connection !== connection) return;
+        if (state.catchingUp !== null) {
+          state.catchingUp.isConnectionLost = true;
+          return;
+        }
         this.server.log.notice('Connection with master lost.');
         this.disconnect(null);
         return;
@@ -340,24 +352,35 @@ export class MasterLink {
         return;
       case 'full':
         if (!this.owner.onAnswered(true)) return;
-        this.beginTransfer(connection, { replid: step.replid, offset: step.offset });
+        this.beginTransfer(connection, { replid: step.replid, offset: step.offset }, step.isInterleaved);
         return;
       case 'legacy':
         if (!this.owner.onAnswered(false)) return;
         this.logNotice('Retrying with SYNC...');
         connection.write(LEGACY_SYNC);
-        this.beginTransfer(connection, null);
+        this.beginTransfer(connection, null, false);
     }
   }
 
-  private beginTransfer(connection: Connection, position: AnnouncedPosition): void {
-    const transfer = new SnapshotTransfer(connection, position, {
+  private beginTransfer(connection: Connection, position: AnnouncedPosition, isInterleaved: boolean): void {
+    const transfer = new SnapshotTransfer(connection, position, isInterleaved, this.owner.spoolDisk, {
       beginLoad: (frame, listener) => this.owner.beginLoad(frame, position, listener),
       onLoaded: (result) => this.finishTransfer(transfer, result),
       onFailed: (reason) => this.disconnect(reason),
       onRefused: (reason) => this.refuseSnapshot(reason),
+      onSpoolFailed: (error) => this.giveUpSpool(transfer, error),
     });
     this.state = { kind: 'transfer', transfer };
+  }
+
+  /** A load that has begun goes on, because the old dataset is gone. */
+  private giveUpSpool(transfer: SnapshotTransfer, error: unknown): void {
+    const reason = `Can't keep the stream of the MASTER on disk during the synchronization: ${systemErrorText(error)}`;
+    this.hasSpoolFailed = true;
+    if (this.state.kind !== 'transfer' || !transfer.isLoading) return this.disconnect(reason);
+    this.logWarning(reason);
+    transfer.isConnectionLost = true;
+    transfer.connection.destroy();
   }
 
   private refuseSnapshot(reason: string): void {
@@ -369,22 +392,39 @@ export class MasterLink {
     const { connection, position } = transfer;
     this.lastIoMs = this.server.steadyClock.nowMs();
     const applier = this.owner.onLoaded(position, result, connection);
-    this.startStream(connection, applier, position !== null);
+    if (!transfer.isInterleaved) this.hasSpoolFailed = false;
+    const state = this.startStream(connection, applier, position !== null, transfer);
     this.logNotice('MASTER <-> REPLICA sync: Finished with success');
-    connection.resume();
-    for (const chunk of transfer.earlyStream) if (this.applier === applier) applier.feed(chunk);
-    if (transfer.isConnectionLost) this.onClosed(connection, null);
+    transfer.spool.drain({
+      isBusy: () => applier.isWaiting,
+      onBytes: (bytes) => {
+        this.lastIoMs = this.server.steadyClock.nowMs();
+        applier.feed(bytes);
+      },
+      onEmpty: () => {
+        state.catchingUp = null;
+        if (transfer.isConnectionLost) this.onClosed(connection, null);
+        else connection.resume();
+      },
+    });
   }
 
   /** The stream is up. The replica acknowledges at once, because the master may wait for that before it sends the stream. */
-  private startStream(connection: Connection, applier: StreamApplier, acknowledges: boolean): void {
-    this.state = { kind: 'connected', connection, applier, acknowledges };
+  private startStream(
+    connection: Connection,
+    applier: StreamApplier,
+    acknowledges: boolean,
+    catchingUp: SnapshotTransfer | null = null,
+  ): LinkState & { kind: 'connected' } {
+    const state: LinkState = { kind: 'connected', connection, applier, acknowledges, catchingUp };
+    this.state = state;
     this.failures = 0;
     this.refusedSnapshots = 0;
     this.lastProblem = null;
     this.lastWarning = '';
     this.downSinceMs = 0;
     this.acknowledge(null);
+    return state;
   }
 
   /** Logs the reason, closes the connection, and connects again at once or after a delay. */
@@ -449,6 +489,7 @@ export class MasterLink {
         state.transfer.connection.destroy();
         return;
       case 'connected':
+        state.catchingUp?.spool.close();
         state.applier.close();
         state.connection.destroy();
         return;

@@ -28,6 +28,7 @@ import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js
 import type { Replicas } from '../master/replicas.js';
 import type { PayloadFrame } from '../payload-framing.js';
 import { StreamApplier, type StreamOwner } from './stream-applier.js';
+import type { SpoolDisk } from './stream-spool.js';
 
 /** The stream can be resumed from the offset of the history, with this database selected. */
 export interface ResumePoint {
@@ -50,6 +51,7 @@ export interface ReplicaRoleContext {
   readonly history: History;
   readonly replicas: Replicas;
   readonly beginLoad: BeginSnapshotLoad;
+  readonly spoolDisk: SpoolDisk;
   /** This server was the master until FAILOVER, and asks its new master to promote itself. */
   readonly isHandingOver: () => boolean;
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
@@ -86,6 +88,10 @@ export class ReplicaRole implements LinkOwner {
     staleSinceMs: number,
   ) {
     this.link = new MasterLink(context.server, host, port, this, staleSinceMs);
+  }
+
+  get spoolDisk(): SpoolDisk {
+    return this.context.spoolDisk;
   }
 
   /** From where the next role can resume the stream; null if it cannot. */

@@ -1,11 +1,13 @@
 /**
- * The transfer of one snapshot from the master, during a full resynchronisation: passes the payload to the load and keeps
- * the bytes of the stream that arrive before the load has finished.
+ * The transfer of one snapshot from the master, during a full resynchronisation: passes the payload to the load, and the bytes
+ * of the stream that arrive before the load has finished to a spool.
  */
 import type { Connection } from '../../platform/platform.js';
 import type { Offset, ReplicationId } from '../identity.js';
+import { ChannelSplitter, type ChannelSink } from '../interleaving.js';
 import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../payload-framing.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
+import { StreamSpool, type SpoolDisk } from './stream-spool.js';
 
 /** The history and offset of the snapshot. Null for a master that only knows SYNC, which announces neither. */
 export type AnnouncedPosition = { readonly replid: ReplicationId; readonly offset: Offset } | null;
@@ -20,26 +22,39 @@ export interface TransferProgress {
 export interface TransferListener extends Omit<SnapshotLoadListener, 'onBackpressure'> {
   /** The frame of the payload is known, so the load can begin. */
   beginLoad(frame: PayloadFrame, listener: SnapshotLoadListener): SnapshotLoad;
+  /** The spool has lost the stream. The snapshot is not affected. */
+  onSpoolFailed(error: unknown): void;
 }
 
-export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
+export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadListener {
   /** The payload is complete, and the dataset is being loaded. */
   isLoading = false;
   /** The connection has ended during the load. */
   isConnectionLost = false;
-  /** Bytes of the stream that arrived after the payload. */
-  readonly earlyStream: Buffer[] = [];
+  readonly spool: StreamSpool;
+  /** Null if the stream comes only after the payload. */
+  private readonly splitter: ChannelSplitter | null;
   private readonly framing = new PayloadFraming(this);
   private load: SnapshotLoad | null = null;
   private frame: PayloadFrame | null = null;
   private receivedBytes = 0;
+  private isPayloadComplete = false;
+  private isLoadBehind = false;
   private isOver = false;
 
   constructor(
     readonly connection: Connection,
     readonly position: AnnouncedPosition,
+    readonly isInterleaved: boolean,
+    spoolDisk: SpoolDisk,
     private readonly listener: TransferListener,
-  ) {}
+  ) {
+    this.splitter = isInterleaved ? new ChannelSplitter(this) : null;
+    this.spool = new StreamSpool(spoolDisk, {
+      onBackpressure: () => this.applyBackpressure(),
+      onFailed: (error) => listener.onSpoolFailed(error),
+    });
+  }
 
   get progress(): TransferProgress {
     const { frame, receivedBytes } = this;
@@ -48,15 +63,30 @@ export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
 
   /** Takes bytes from the master. The chunk may be reused when this method returns. */
   receive(chunk: Buffer): void {
-    if (this.isLoading) this.earlyStream.push(Buffer.from(chunk));
-    else this.framing.push(chunk);
+    if (this.isLoading) this.spool.push(chunk);
+    else (this.splitter ?? this.framing).push(chunk);
   }
 
   /** Ends the transfer. The listener is not called afterwards. */
   abandon(): void {
     this.isOver = true;
+    this.splitter?.stop();
     this.framing.stop();
+    this.spool.close();
     this.load?.abandon();
+  }
+
+  onPayload(bytes: Buffer): void {
+    this.framing.push(bytes);
+  }
+
+  onStream(bytes: Buffer): void {
+    this.spool.push(bytes);
+  }
+
+  onPayloadEnd(rest: Buffer): void {
+    if (this.isPayloadComplete) this.finishPayload(rest);
+    else this.onError('Bad protocol from MASTER, the snapshot has ended too early');
   }
 
   onFrame(frame: PayloadFrame): void {
@@ -70,10 +100,8 @@ export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
   }
 
   onEnd(rest: Buffer): void {
-    this.isLoading = true;
-    if (rest.length > 0) this.earlyStream.push(Buffer.from(rest));
-    this.connection.pause();
-    this.load?.finish();
+    this.isPayloadComplete = true;
+    if (!this.isInterleaved) this.finishPayload(rest);
   }
 
   onError(reason: string): void {
@@ -83,6 +111,7 @@ export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
   onLoaded(result: SnapshotLoadResult): void {
     if (this.isOver) return;
     this.isOver = true;
+    this.applyBackpressure();
     this.listener.onLoaded(result);
   }
 
@@ -96,7 +125,22 @@ export class SnapshotTransfer implements PayloadSink, SnapshotLoadListener {
 
   onBackpressure(paused: boolean): void {
     if (this.isOver || this.isLoading) return;
-    if (paused) this.connection.pause();
+    this.isLoadBehind = paused;
+    this.applyBackpressure();
+  }
+
+  private finishPayload(rest: Buffer): void {
+    this.isLoading = true;
+    this.spool.push(rest);
+    if (this.isOver) return;
+    // Any other master keeps the stream itself until the replica has loaded the snapshot.
+    this.isLoadBehind = !this.isInterleaved;
+    this.applyBackpressure();
+    this.load?.finish();
+  }
+
+  private applyBackpressure(): void {
+    if (this.spool.isBehind || (this.isLoadBehind && !this.isOver)) this.connection.pause();
     else this.connection.resume();
   }
 }

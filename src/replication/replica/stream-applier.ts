@@ -89,6 +89,12 @@ export class StreamApplier {
     return this.client.database.index;
   }
 
+  /** The stream waits for the end of a pause, of a script, or of the reading of a large value. */
+  get isWaiting(): boolean {
+    const { pause, suspension, longArguments } = this.server;
+    return pause.isActive || suspension.isActive || longArguments.isReadingFor(this.client);
+  }
+
   /** Takes a piece of the stream. The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
     if (this.closed) return;

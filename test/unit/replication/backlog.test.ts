@@ -93,7 +93,7 @@ describe('Backlog', () => {
   it('shrinks after the last slow reader was closed', () => {
     const backlog = new Backlog(SIZE, toOffset(0));
     const slow = backlog.open(toOffset(1));
-    const fork = slow.fork();
+    const fork = backlog.open(slow.next);
     backlog.append(streamBytes(1, 100 * KIB));
     backlog.append(streamBytes(backlog.offset + 1, 1));
     slow.close();

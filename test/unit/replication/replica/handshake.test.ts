@@ -111,13 +111,20 @@ describe('a replica in the handshake', () => {
 
   it('ignores blank lines, which a busy master sends', () => {
     const { step } = converse(plain, [...UP_TO_PSYNC, '', '', `+FULLRESYNC ${REPLID} 7`]);
-    expect(step).toEqual({ kind: 'full', replid: REPLID, offset: 7 });
+    expect(step).toEqual({ kind: 'full', replid: REPLID, offset: 7, isInterleaved: false });
   });
 
   it.each([
     { line: `+CONTINUE ${REPLID}`, step: { kind: 'continue', replid: REPLID } },
     { line: '+CONTINUE', step: { kind: 'continue', replid: null } },
-    { line: `+FULLRESYNC ${REPLID} 0`, step: { kind: 'full', replid: REPLID, offset: 0 } },
+    {
+      line: `+FULLRESYNC ${REPLID} 0`,
+      step: { kind: 'full', replid: REPLID, offset: 0, isInterleaved: false },
+    },
+    {
+      line: `+FULLRESYNC ${REPLID} 0 interleaved-stream`,
+      step: { kind: 'full', replid: REPLID, offset: 0, isInterleaved: true },
+    },
     { line: "-ERR unknown command 'PSYNC'", step: { kind: 'legacy' } },
     { line: '-NOAUTH Authentication required.', step: { kind: 'legacy' } },
   ])('understands the reply to PSYNC: $line', ({ line, step }) => {

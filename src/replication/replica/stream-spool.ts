@@ -1,0 +1,221 @@
+/**
+ * Keeps the bytes of the stream that a replica cannot apply yet: those that arrive while it receives and loads a snapshot, and
+ * while it catches up afterwards. A few megabytes stay in memory. The others wait in temporary files, which are never synced,
+ * because a restart drops them.
+ */
+import type { TemporaryFile } from '../../persistence/temporary-files.js';
+import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
+
+/** One block is applied in a turn of the event loop. */
+const BLOCK_BYTES = 256 * 1024;
+const MOST_KEPT_BYTES = 4 * 1024 * 1024;
+/** The spool is behind with more unwritten bytes than this. */
+const MOST_UNWRITTEN_BYTES = 4 * 1024 * 1024;
+/** A file is removed when it has been applied, so the space on disk follows the lag. */
+const FILE_BYTES = 32 * 1024 * 1024;
+/** While the replica catches up, the spool may double and grow by this. A replica that needs more is slower than its master. */
+const GROWTH_BYTES = 64 * 1024 * 1024;
+const BUSY_WAIT_MS = 10;
+
+export interface SpoolDisk {
+  readonly platform: Pick<Platform, 'disk' | 'timers'>;
+  /** @throws the system's error */
+  readonly createFile: () => TemporaryFile;
+}
+
+export interface SpoolListener {
+  /** {@link StreamSpool.isBehind} has changed. */
+  onBackpressure(): void;
+  /** The spool has lost its bytes, and ignores further ones. */
+  onFailed(error: unknown): void;
+}
+
+export interface SpoolReader {
+  /** The reader would only keep further bytes in memory. */
+  isBusy(): boolean;
+  /** The buffer is valid only during the call. */
+  onBytes(bytes: Buffer): void;
+  /** All bytes have been given, and the spool is closed. */
+  onEmpty(): void;
+}
+
+class SpoolFile {
+  sizeBytes = 0;
+  /** `sealed`: the file gets no more bytes. `closed`: all of them are written. */
+  state: 'open' | 'sealed' | 'closed' = 'open';
+  readHandle: FileHandle | null = null;
+
+  constructor(readonly temporary: TemporaryFile) {}
+
+  discard(): void {
+    if (this.state === 'open') this.temporary.discard();
+    else this.temporary.remove();
+    this.readHandle?.close(() => undefined);
+  }
+}
+
+export class StreamSpool {
+  /** The owner should stop reading from the master. */
+  isBehind = false;
+  /** The oldest bytes come first. The newest ones are in {@link filling}. */
+  private readonly pieces: (Buffer | SpoolFile)[] = [];
+  private filling: Buffer | null = null;
+  private filledBytes = 0;
+  private readonly spareBlocks: Buffer[] = [];
+  private sizeBytes = 0;
+  private mostBytes = Infinity;
+  private keptBytes = 0;
+  private unwrittenBytes = 0;
+  /** The reader, while it waits for the end of the writes to the first file. */
+  private waitingReader: SpoolReader | null = null;
+  private timer: Timer | null = null;
+  private isClosed = false;
+
+  constructor(
+    private readonly disk: SpoolDisk,
+    private readonly listener: SpoolListener,
+  ) {}
+
+  /** The chunk may be reused when this method returns. */
+  push(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length && !this.isClosed;) {
+      const block = (this.filling ??= this.spareBlocks.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES));
+      const copied = chunk.copy(block, this.filledBytes, at);
+      at += copied;
+      this.filledBytes += copied;
+      this.sizeBytes += copied;
+      if (this.filledBytes === BLOCK_BYTES) this.store(block);
+    }
+    this.updateBackpressure();
+  }
+
+  /** Gives all bytes to the reader, also those that are pushed meanwhile. It begins at once. */
+  drain(reader: SpoolReader): void {
+    if (this.isClosed) return reader.onEmpty();
+    this.mostBytes = 2 * this.sizeBytes + GROWTH_BYTES;
+    this.readOn(reader);
+  }
+
+  /** Drops all bytes. Nothing is called back afterwards. */
+  close(): void {
+    this.isClosed = true;
+    this.isBehind = false;
+    this.timer?.cancel();
+    for (const piece of this.pieces.splice(0)) if (piece instanceof SpoolFile) piece.discard();
+  }
+
+  private store(block: Buffer): void {
+    this.filling = null;
+    this.filledBytes = 0;
+    const last = this.pieces.at(-1);
+    if (last instanceof SpoolFile && last.state === 'open') return this.write(last, block);
+    if (this.keptBytes < MOST_KEPT_BYTES) {
+      this.keptBytes += BLOCK_BYTES;
+      this.pieces.push(block);
+      return;
+    }
+    let file: SpoolFile;
+    try {
+      file = new SpoolFile(this.disk.createFile());
+    } catch (error) {
+      return this.fail(error);
+    }
+    this.pieces.push(file);
+    this.write(file, block);
+  }
+
+  private write(file: SpoolFile, block: Buffer): void {
+    file.sizeBytes += BLOCK_BYTES;
+    this.unwrittenBytes += BLOCK_BYTES;
+    file.temporary.handle.write(block, (error) => {
+      if (error !== null) return this.fail(error);
+      this.unwrittenBytes -= BLOCK_BYTES;
+      this.spareBlocks.push(block);
+      this.updateBackpressure();
+    });
+    if (file.sizeBytes >= FILE_BYTES) this.seal(file);
+  }
+
+  private seal(file: SpoolFile): void {
+    file.state = 'sealed';
+    file.temporary.handle.close((error) => {
+      if (error !== null) return this.fail(error);
+      file.state = 'closed';
+      const reader = this.waitingReader;
+      this.waitingReader = null;
+      if (reader !== null) this.readOn(reader);
+    });
+  }
+
+  private readOn(reader: SpoolReader): void {
+    if (this.isClosed) return;
+    const { timers } = this.disk.platform;
+    const piece = this.pieces.at(0);
+    if (piece === undefined) return this.finish(reader);
+    if (reader.isBusy()) {
+      this.timer = timers.after(BUSY_WAIT_MS, () => this.readOn(reader));
+    } else if (piece instanceof SpoolFile) {
+      this.readFile(piece, reader);
+    } else {
+      this.pieces.shift();
+      this.keptBytes -= BLOCK_BYTES;
+      this.give(piece, reader);
+      this.spareBlocks.push(piece);
+      timers.endOfTurn(() => this.readOn(reader));
+    }
+  }
+
+  private readFile(file: SpoolFile, reader: SpoolReader): void {
+    if (file.state !== 'closed') {
+      this.waitingReader = reader;
+      if (file.state === 'open') this.seal(file);
+      return;
+    }
+    try {
+      file.readHandle ??= this.disk.platform.disk.openSync(file.temporary.path, 'read');
+    } catch (error) {
+      return this.fail(error);
+    }
+    file.readHandle.read(Math.min(BLOCK_BYTES, file.sizeBytes), (error, bytes) => {
+      if (this.isClosed) return;
+      if (error !== null || bytes.length === 0) return this.fail(error ?? new Error('premature EOF'));
+      file.sizeBytes -= bytes.length;
+      if (file.sizeBytes === 0) {
+        this.pieces.shift();
+        file.discard();
+        this.disk.platform.timers.endOfTurn(() => this.readOn(reader));
+      } else {
+        // The next block is read while this one is applied.
+        this.readOn(reader);
+      }
+      this.give(bytes, reader);
+    });
+  }
+
+  private give(bytes: Buffer, reader: SpoolReader): void {
+    this.sizeBytes -= bytes.length;
+    reader.onBytes(bytes);
+    this.updateBackpressure();
+  }
+
+  private finish(reader: SpoolReader): void {
+    if (this.filling !== null) reader.onBytes(this.filling.subarray(0, this.filledBytes));
+    // One of these commands may have closed the link.
+    if (this.isClosed) return;
+    this.close();
+    reader.onEmpty();
+  }
+
+  private updateBackpressure(): void {
+    const isBehind = this.unwrittenBytes > MOST_UNWRITTEN_BYTES || this.sizeBytes > this.mostBytes;
+    if (isBehind === this.isBehind || this.isClosed) return;
+    this.isBehind = isBehind;
+    this.listener.onBackpressure();
+  }
+
+  private fail(error: unknown): void {
+    if (this.isClosed) return;
+    this.close();
+    this.listener.onFailed(error);
+  }
+}
