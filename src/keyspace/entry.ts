@@ -94,6 +94,11 @@ export class Entry extends Value {
     return (this.keyText ??= sliceBytes(this.keyBytes, this.keyStart, this.keyLength));
   }
 
+  /** {@link keyBytes} has the key. */
+  get hasKeyRange(): boolean {
+    return this.keyText === null;
+  }
+
   keyStartsWith(prefix: string): boolean {
     if (this.keyText !== null) return this.keyText.startsWith(prefix);
     if (this.keyLength < prefix.length) return false;

@@ -115,6 +115,16 @@ export abstract class Value {
     this.resize(length, 0);
   }
 
+  /**
+   * Gives an empty value these bytes.
+   * @param _mayBorrow the bytes stay unchanged until the value has been taken or dropped
+   */
+  fill(source: Buffer, start: number, length: number, count: number, _mayBorrow: boolean): void {
+    this.count = count;
+    this.resize(length, 0);
+    copyBytes(source, start, this.bytes, this.start, length);
+  }
+
   /** Replaces the value by another one, which loses its content. Long and large values are not copied. */
   take(source: Value): void {
     const { type, variant, length, count } = source;
@@ -196,6 +206,15 @@ export class DetachedValue extends Value {
   setLarge(large: LargeValue): void {
     this.outside?.free();
     this.showOutside(large);
+  }
+
+  /** A key copies a short value when it takes it, so that needs no block of its own. */
+  override fill(source: Buffer, start: number, length: number, count: number, mayBorrow: boolean): void {
+    if (!mayBorrow || length > LONGEST_INLINE_BYTES) return super.fill(source, start, length, count, false);
+    this.bytes = source;
+    this.start = start;
+    this.length = length;
+    this.count = count;
   }
 
   /** As {@link LargeValue.freeze}, for a value that is a part of a large one. */

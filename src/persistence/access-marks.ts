@@ -30,6 +30,7 @@ export function accessReader(policy: string, nowMark: number): (entry: Entry) =>
 /** The access mark for an entry with these values, or `nowMark` when they say nothing under this policy. */
 export function markFor(access: Access, policy: string, nowMark: number, nowMs: number): number {
   const { idleSeconds, frequency } = access;
+  if (idleSeconds === -1 && frequency === -1) return nowMark;
   if (policy.includes('lfu')) {
     const minutes = Math.floor(nowMs / MINUTE_MS) & MINUTES_MASK;
     return frequency === -1 ? nowMark : (minutes << 8) | frequency;

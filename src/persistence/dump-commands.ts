@@ -3,6 +3,7 @@ import { commandsWith } from '../commands/declaration.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { mayTake } from '../commands/memory-room.js';
 import { DELETED, keyEvent } from '../keyspace/key-events.js';
+import { RdbInput } from '../rdb/input.js';
 import { withinInt64 } from '../resp/numbers.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
@@ -12,7 +13,7 @@ import { extensionOf, needsSteps } from '../value-types/index.js';
 import { markFor } from './access-marks.js';
 import { expansionCheckOf, LargePayloads } from './large-payloads.js';
 import type { Persistence } from './persistence.js';
-import { decodeDumpPayload, DumpEncoder } from './rdb/dump-payload.js';
+import { decodePayloadIn, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
 import {
   configuredBackLengths,
@@ -36,7 +37,7 @@ const reads = commandsWith({
 
 export function dumpCommands(persistence: Persistence): CommandSpec[] {
   const largePayloads = new LargePayloads(persistence);
-  const encoders = new Map<string, DumpEncoder>();
+  const encoders = new Map<number, DumpEncoder>();
   const handler: CommandHandler = (client, request) => restore(persistence, largePayloads, client, request);
   const restores = commandsWith({
     group: 'generic',
@@ -77,7 +78,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
 /** @param encoders by their options */
 function dump(
   { snapshots }: Persistence,
-  encoders: Map<string, DumpEncoder>,
+  encoders: Map<number, DumpEncoder>,
   client: Client,
   request: Request,
 ): void {
@@ -101,9 +102,9 @@ function dump(
       client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
     return;
   }
-  const name = `${options.version} ${options.backLengths} ${options.compression}`;
-  const encoder = encoders.get(name) ?? new DumpEncoder(options);
-  encoders.set(name, encoder);
+  const id = 4 * options.version + (options.backLengths === 'long' ? 2 : 0) + (options.compression ? 1 : 0);
+  let encoder = encoders.get(id);
+  if (encoder === undefined) encoders.set(id, (encoder = new DumpEncoder(options)));
   encoder.reply(entry, dialect, client.reply);
 }
 
@@ -127,10 +128,20 @@ function restore(
   const timeToLive = request.integer(2);
   if (Number.isNaN(timeToLive)) return reply.error(NOT_AN_INTEGER);
   if (timeToLive < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
-  const payload = request.buffer.subarray(request.startOf(3), request.endOf(3));
+  const input = new RdbInput();
+  input.mayExpand = expansionCheckOf(client);
+  // Before a key takes the value, a running snapshot may write the old one. That reads no input.
+  input.lendsBytes = true;
   const decoded =
     largePayloads.take(request) ??
-    decodeDumpPayload(payload, keyspace.limits, persistence.verifiesChecksums, expansionCheckOf(client));
+    decodePayloadIn(
+      input,
+      request.buffer,
+      request.startOf(3),
+      request.endOf(3),
+      keyspace.limits,
+      persistence.verifiesChecksums,
+    );
   if (!decoded.ok) {
     if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');

@@ -23,9 +23,10 @@ export interface SnapshotContents {
   readonly functions: boolean;
 }
 
-/** Receives the bytes of a complete RDB, beginning in a later turn of the event loop. The bytes never change. */
+/** Receives the bytes of a complete RDB, beginning in a later turn of the event loop. */
 export interface RdbReceiver {
-  onBytes(bytes: Buffer): void;
+  /** The bytes do not change before the receiver calls `release`, which it need not do. */
+  onBytes(bytes: Buffer, release: () => void): void;
   /** The snapshot is complete (null), or it has failed. */
   onEnd(error: Error | null): void;
 }
@@ -123,8 +124,8 @@ export class ReplicaSnapshots {
     const { server, snapshots } = this;
     const frame = snapshots.newFrame(version, position, contents.functions);
     let isWanted = true;
-    const give = (bytes: Buffer): void => {
-      if (isWanted) receiver.onBytes(bytes);
+    const give = (bytes: Buffer, release = (): void => undefined): void => {
+      if (isWanted) receiver.onBytes(bytes, release);
     };
     const status = server.persistenceStatus;
     const end = (error: Error | null): void => {
@@ -138,10 +139,10 @@ export class ReplicaSnapshots {
       isBegun = true;
     };
     const body: SnapshotReceiver = {
-      onBytes: (bytes) => {
+      onBytes: (bytes, from) => {
         begin();
         frame.body(bytes);
-        give(bytes);
+        give(bytes, () => from.recycle(bytes));
       },
       onComplete: () => {
         begin();

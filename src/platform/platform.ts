@@ -211,8 +211,12 @@ export interface FileHandle {
    * @throws the system's error; part of the buffer may then be in the file
    */
   writeSync(bytes: Buffer): void;
-  /** Reads up to `maxBytes` from the current position. An empty buffer means the end. */
-  read(maxBytes: number, callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void): void;
+  /** Reads up to `maxBytes` from the current position. An empty buffer means the end. The bytes may lie in `room`, which has at least that size. */
+  read(
+    maxBytes: number,
+    callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void,
+    room?: Buffer,
+  ): void;
   /** fsync: the bytes written so far survive a crash once this has called back without an error. */
   sync(callback: (error: NodeJS.ErrnoException | null) => void): void;
   /** Truncates the file. A position beyond the new end moves to the end. */

@@ -3,67 +3,74 @@
  * length is checked against the blob before it is used. A blob that breaks its format is refused.
  */
 
+import type { ByteRange } from '../resp/byte-range.js';
+import { viewOf } from '../resp/byte-ranges.js';
 import { CompactElements, type ExpansionCheck } from './compact-elements.js';
 import { backLengthSize } from './listpack-size.js';
 import { corrupt } from './errors.js';
 
 const END_MARK = 0xff;
 
+/** The bytes of an encoding. */
+export type Blob = Readonly<Pick<ByteRange, 'bytes' | 'start' | 'end'>>;
+
+function broken(name: string): never {
+  return corrupt(`${name} integrity check failed.`);
+}
+
 /**
  * The elements of a listpack in order.
  * @param name the name for error texts
  */
 export function readListpack(
-  blob: Buffer,
+  { bytes, start: blobStart, end: blobEnd }: Blob,
   name = 'Listpack',
   mayExpand: ExpansionCheck | null = null,
 ): CompactElements {
-  const broken = (): never => corrupt(`${name} integrity check failed.`);
-  if (blob.length < 7 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK) broken();
-  const elements = new CompactElements(blob, mayExpand);
-  const end = blob.length - 1;
-  let at = 6;
+  const view = viewOf(bytes);
+  const blobBytes = blobEnd - blobStart;
+  const end = blobEnd - 1;
+  if (blobBytes < 7 || view.getUint32(blobStart, true) !== blobBytes || bytes[end] !== END_MARK) broken(name);
+  const elements = new CompactElements(bytes, blobBytes, mayExpand);
+  let at = blobStart + 6;
+  // An element that reaches beyond the end is added without being read, and fails the check of its back length.
   while (at < end) {
     const start = at;
-    const first = blob[at];
+    const first = bytes[at];
     if (first < 0x80) {
       elements.addInteger(first);
       at += 1;
     } else if (first < 0xc0) {
-      at += 1;
-      const length = first & 0x3f;
-      elements.addRange(at, checkedEnd(at + length, end, name));
-      at += length;
+      at += 1 + (first & 0x3f);
+      elements.addRange(start + 1, at);
     } else if (first < 0xe0) {
-      if (at + 2 > end) broken();
-      const value = ((first & 0x1f) << 8) | blob[at + 1];
-      elements.addInteger(value >= 4096 ? value - 8192 : value);
+      elements.addInteger((view.getUint16(at) << 19) >> 19);
       at += 2;
     } else if (first < 0xf0) {
-      if (at + 2 > end) broken();
-      const length = ((first & 0x0f) << 8) | blob[at + 1];
-      at += 2;
-      elements.addRange(at, checkedEnd(at + length, end, name));
-      at += length;
+      at += 2 + (view.getUint16(at) & 0xfff);
+      elements.addRange(start + 2, at);
     } else if (first === 0xf0) {
-      if (at + 5 > end) broken();
-      const length = blob.readUInt32LE(at + 1);
-      at += 5;
-      elements.addRange(at, checkedEnd(at + length, end, name));
-      at += length;
+      if (at + 5 > end) broken(name);
+      at += 5 + view.getUint32(at + 1, true);
+      elements.addRange(start + 5, at);
     } else {
-      const width = listpackIntegerWidth(first) ?? broken();
-      if (at + 1 + width > end) broken();
-      elements.addInteger(integerAt(blob, at + 1, width));
+      const width = first === 0xf4 ? 8 : first - 0xef;
+      if (first > 0xf4 || at + 1 + width > end) broken(name);
+      elements.addIntegerAt(at + 1, width);
       at += 1 + width;
     }
+    if (at >= end) broken(name);
     const sizeBytes = at - start;
-    const backBytes = backLengthSize(sizeBytes, blob[at] === 0 ? 'long' : 'short');
-    at += backBytes;
-    if (at > end || !isBackLength(blob, at, backBytes, sizeBytes)) broken();
+    if (sizeBytes <= 127) {
+      if (bytes[at++] !== sizeBytes) broken(name);
+    } else {
+      const backBytes = backLengthSize(sizeBytes, bytes[at] === 0 ? 'long' : 'short');
+      at += backBytes;
+      if (at > end || !isBackLength(bytes, at, backBytes, sizeBytes)) broken(name);
+    }
   }
-  const storedCount = blob.readUInt16LE(4);
-  if (storedCount !== 65535 && storedCount !== elements.length) broken();
+  const storedCount = view.getUint16(blobStart + 4, true);
+  if (storedCount !== 65535 && storedCount !== elements.length) broken(name);
   return elements;
 }
 
@@ -77,40 +84,21 @@ function isBackLength(blob: Buffer, end: number, size: number, sizeBytes: number
   return true;
 }
 
-function listpackIntegerWidth(encoding: number): number | null {
-  switch (encoding) {
-    case 0xf1:
-      return 2;
-    case 0xf2:
-      return 3;
-    case 0xf3:
-      return 4;
-    case 0xf4:
-      return 8;
-    default:
-      return null;
-  }
-}
-
 /** The members of an intset. */
 export function readIntset(
-  blob: Buffer,
+  { bytes, start, end }: Blob,
   name = 'Intset',
   mayExpand: ExpansionCheck | null = null,
 ): CompactElements {
-  if (blob.length < 8) corrupt(`${name} integrity check failed.`);
-  const width = blob.readUInt32LE(0);
-  const count = blob.readUInt32LE(4);
-  if ((width !== 2 && width !== 4 && width !== 8) || blob.length !== 8 + count * width) {
-    corrupt(`${name} integrity check failed.`);
-  }
-  const members = new CompactElements(blob, mayExpand);
-  let previous: number | bigint = -Infinity;
+  if (end - start < 8) broken(name);
+  const width = bytes.readUInt32LE(start);
+  const count = bytes.readUInt32LE(start + 4);
+  if ((width !== 2 && width !== 4 && width !== 8) || end - start !== 8 + count * width) broken(name);
+  const members = new CompactElements(bytes, end - start, mayExpand);
   for (let i = 0; i < count; i++) {
-    const member = integerAt(blob, 8 + i * width, width);
-    if (member <= previous) corrupt(`${name} integrity check failed.`);
-    previous = member;
-    members.addInteger(member);
+    members.addIntegerAt(start + 8 + i * width, width);
+    if (i === 0 || members.safeIntegerAt(i) > members.safeIntegerAt(i - 1)) continue;
+    if (members.at(i) <= members.at(i - 1)) broken(name);
   }
   return members;
 }
@@ -120,14 +108,14 @@ export function readIntset(
  * @param name the name for error texts
  */
 export function readZiplist(
-  blob: Buffer,
+  { bytes, start: blobStart, end: blobEnd }: Blob,
   name = 'Ziplist',
   mayExpand: ExpansionCheck | null = null,
 ): CompactElements {
-  const broken = (): never => corrupt(`${name} integrity check failed.`);
+  const blob = bytes.subarray(blobStart, blobEnd);
   if (blob.length < 11 || blob.readUInt32LE(0) !== blob.length || blob[blob.length - 1] !== END_MARK)
-    broken();
-  const elements = new CompactElements(blob, mayExpand);
+    broken(name);
+  const elements = new CompactElements(blob, blob.length, mayExpand);
   const end = blob.length - 1;
   let at = 10;
   let last = at;
@@ -135,12 +123,12 @@ export function readZiplist(
   while (at < end) {
     const start = at;
     const isLong = blob[at] === 0xfe;
-    if (at + (isLong ? 5 : 1) >= end) broken();
-    if ((isLong ? blob.readUInt32LE(at + 1) : blob[at]) !== previousBytes) broken();
+    if (at + (isLong ? 5 : 1) >= end) broken(name);
+    if ((isLong ? blob.readUInt32LE(at + 1) : blob[at]) !== previousBytes) broken(name);
     at += isLong ? 5 : 1;
     const first = blob[at];
     if (first < 0xc0) {
-      const { length, headerBytes } = ziplistStringLength(blob, at, end) ?? broken();
+      const { length, headerBytes } = ziplistStringLength(blob, at, end) ?? broken(name);
       at += headerBytes;
       elements.addRange(at, checkedEnd(at + length, end, name));
       at += length;
@@ -148,16 +136,17 @@ export function readZiplist(
       elements.addInteger((first & 0x0f) - 1);
       at += 1;
     } else {
-      const width = ziplistIntegerWidth(first) ?? broken();
-      if (at + 1 + width > end) broken();
-      elements.addInteger(integerAt(blob, at + 1, width));
+      const width = ziplistIntegerWidth(first) ?? broken(name);
+      if (at + 1 + width > end) broken(name);
+      elements.addIntegerAt(at + 1, width);
       at += 1 + width;
     }
     last = start;
     previousBytes = at - start;
   }
   const storedCount = blob.readUInt16LE(8);
-  if ((storedCount !== 65535 && storedCount !== elements.length) || blob.readUInt32LE(4) !== last) broken();
+  if ((storedCount !== 65535 && storedCount !== elements.length) || blob.readUInt32LE(4) !== last)
+    broken(name);
   return elements;
 }
 
@@ -193,48 +182,39 @@ function ziplistIntegerWidth(encoding: number): number | null {
 
 /** Fields and values of a zipmap, alternating. */
 export function readZipmap(
-  blob: Buffer,
+  { bytes, start, end: blobEnd }: Blob,
   name = 'Zipmap',
   mayExpand: ExpansionCheck | null = null,
 ): CompactElements {
-  if (blob.length < 2 || blob[blob.length - 1] !== END_MARK) corrupt(`${name} integrity check failed.`);
-  const pieces = new CompactElements(blob, mayExpand);
+  const blob = bytes.subarray(start, blobEnd);
+  if (blob.length < 2 || blob[blob.length - 1] !== END_MARK) broken(name);
+  const pieces = new CompactElements(blob, blob.length, mayExpand);
   const end = blob.length - 1;
   let at = 1;
   while (at < end) {
     const isValue = pieces.length % 2 === 1;
     let length = blob[at++];
     if (length === 0xfe) {
-      if (at + 4 > end) corrupt(`${name} integrity check failed.`);
+      if (at + 4 > end) broken(name);
       length = blob.readUInt32LE(at);
       at += 4;
     } else if (length === END_MARK) {
-      corrupt(`${name} integrity check failed.`);
+      broken(name);
     }
     let unused = 0;
     if (isValue) {
-      if (at >= end) corrupt(`${name} integrity check failed.`);
+      if (at >= end) broken(name);
       unused = blob[at++];
     }
     pieces.addRange(at, checkedEnd(at + length, end, name));
     at += length + unused;
-    if (at > end) corrupt(`${name} integrity check failed.`);
+    if (at > end) broken(name);
   }
   // Redis never writes an empty zipmap, because a hash without fields does not exist.
-  if (pieces.length === 0 || pieces.length % 2 !== 0) corrupt(`${name} integrity check failed.`);
+  if (pieces.length === 0 || pieces.length % 2 !== 0) broken(name);
   return pieces;
 }
 
 function checkedEnd(end: number, limit: number, name: string): number {
-  return end <= limit ? end : corrupt(`${name} integrity check failed.`);
-}
-
-function integerAt(blob: Buffer, at: number, width: number): number | bigint {
-  if (width < 8) return blob.readIntLE(at, width);
-  const high = blob.readInt32LE(at + 4);
-  if (high >= -0x20_0000 && high < 0x20_0000) {
-    const value = high * 0x1_0000_0000 + blob.readUInt32LE(at);
-    if (Number.isSafeInteger(value)) return value;
-  }
-  return blob.readBigInt64LE(at);
+  return end <= limit ? end : broken(name);
 }

@@ -6,6 +6,8 @@
  * a hundred times slower.
  */
 
+import { viewOf } from '../resp/byte-ranges.js';
+
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
@@ -50,9 +52,10 @@ export class Crc64 {
     let low = this.low;
     let high = this.high;
     let i = start;
+    const view = viewOf(bytes);
     for (; i + 8 <= end; i += 8) {
-      low ^= bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);
-      high ^= bytes[i + 4] | (bytes[i + 5] << 8) | (bytes[i + 6] << 16) | (bytes[i + 7] << 24);
+      low ^= view.getInt32(i, true);
+      high ^= view.getInt32(i + 4, true);
       const a = 1792 + (low & 0xff);
       const b = 1536 + ((low >>> 8) & 0xff);
       const c = 1280 + ((low >>> 16) & 0xff);

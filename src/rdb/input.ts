@@ -7,15 +7,16 @@
  */
 
 import type { ByteRange } from '../resp/byte-range.js';
-import { NO_BYTES } from '../resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES, viewOf } from '../resp/byte-ranges.js';
 import { withinInt64 } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import type { ExpansionCheck } from './compact-elements.js';
+import type { Blob } from './compact-encodings.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
-import { decompressLzf, expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
+import { expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
 export const UNDERFLOW = Symbol('more bytes are needed');
@@ -26,8 +27,8 @@ const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
 /** String values of this size or more are read piece by piece. */
 const LARGE_STRING_BYTES = 1024 * 1024;
 
-/** Compressed text up to this size is expanded in a buffer that is reused. */
-const EXPANSION_BYTES = 4096;
+/** A compressed string up to this size is expanded in a buffer that all inputs share. */
+const expansion = allocateBytes(66 * 1024);
 
 const UINT32_LIMIT = 0x1_0000_0000;
 
@@ -36,13 +37,16 @@ export class RdbInput {
   version: number = DEFAULT_RDB_VERSION;
   /** Asked before a compressed string is expanded, and while a packed form of many elements is read. */
   mayExpand: ExpansionCheck | null = null;
+  /** A loaded value is used up before anything else is read, so it may refer to bytes of the input or of a shared buffer. */
+  lendsBytes = false;
   private window = NO_BYTES;
+  private view = viewOf(NO_BYTES);
   private position = 0;
   private end = 0;
   /** Whether the window is memory of this class, to which bytes can be appended. */
   private isOwn = false;
   private discardedBytes = 0;
-  private expansion: Buffer | null = null;
+  private readonly blobRange = { bytes: NO_BYTES, start: 0, end: 0 };
   /** The compressed length of the string that is being read. */
   private packedLength = 0;
 
@@ -78,7 +82,7 @@ export class RdbInput {
     const left = this.availableBytes;
     if (left === 0) {
       this.discardedBytes += this.position;
-      this.window = chunk;
+      this.setWindow(chunk);
       this.position = 0;
       this.end = chunk.length;
       this.isOwn = false;
@@ -90,15 +94,15 @@ export class RdbInput {
   }
 
   /**
-   * Reads the first `length` bytes of a buffer from now on, and drops all earlier input. The buffer must stay
+   * Reads a buffer up to `end` from now on, and drops all earlier input. The buffer must stay
    * unchanged.
    */
-  restart(bytes: Buffer, length: number): void {
-    this.window = bytes;
-    this.position = 0;
-    this.end = length;
+  restart(bytes: Buffer, end: number, start = 0): void {
+    this.setWindow(bytes);
+    this.position = start;
+    this.end = end;
     this.isOwn = false;
-    this.discardedBytes = 0;
+    this.discardedBytes = -start;
   }
 
   /** Copies the unread rest of the caller's chunk, so that the caller can reuse it. */
@@ -133,11 +137,11 @@ export class RdbInput {
   /** A signed 64-bit integer as a number. Values beyond the safe range are not exact. */
   int64(): number {
     const at = this.advance(8);
-    return withinInt64(this.window.readInt32LE(at + 4) * UINT32_LIMIT + this.window.readUInt32LE(at));
+    return withinInt64(this.view.getInt32(at + 4, true) * UINT32_LIMIT + this.view.getUint32(at, true));
   }
 
   double(): number {
-    return this.window.readDoubleLE(this.advance(8));
+    return this.view.getFloat64(this.advance(8), true);
   }
 
   /** Bytes without a length before them, as a byte string. */
@@ -206,7 +210,7 @@ export class RdbInput {
 
   /**
    * Reads a string into a range, which is valid until more bytes are appended.
-   * @param isValue it is the value of a key, which may be longer than an element
+   * @param isValue it is the value of a key, which may be longer than an element. Its range ends with the next read of any input.
    */
   range(into: ByteRange, isValue = false): ByteRange {
     const first = this.byte();
@@ -219,7 +223,9 @@ export class RdbInput {
     const length = isValue ? valueLength(announced) : textLength(announced);
     const at = this.advance(isPlain ? length : this.packedLength);
     if (isPlain) return into.set(this.window, at, at + length);
-    expandLzf(this.window, at, at + this.packedLength, into.reserve(length).bytes, length);
+    if (isValue) into.set(roomToExpand(length), 0, length);
+    else into.reserve(length);
+    expandLzf(this.window, at, at + this.packedLength, into.bytes, length);
     return into;
   }
 
@@ -228,18 +234,24 @@ export class RdbInput {
     return typeof value === 'string' ? value : String(value);
   }
 
-  /** A string as bytes. The buffer is valid until more bytes are appended. */
-  blob(): Buffer {
+  /** A string that holds a compact encoding. It is valid until the next read of any input. */
+  blob(): Blob {
+    const { blobRange } = this;
     const first = this.byte();
+    blobRange.start = 0;
     if (first < 0xc0) {
-      const length = blobLength(this.lengthFrom(first));
-      const at = this.advance(length);
-      return this.window.subarray(at, at + length);
+      blobRange.start = this.advance(blobLength(this.lengthFrom(first)));
+      blobRange.end = this.position;
+      blobRange.bytes = this.window;
+    } else if ((first as StringEncoding) === StringEncoding.Compressed) {
+      blobRange.end = blobLength(this.compressedLengths());
+      blobRange.bytes = this.expanded(blobRange.end);
+    } else {
+      this.position--;
+      blobRange.bytes = Buffer.from(this.string(), 'latin1');
+      blobRange.end = blobRange.bytes.length;
     }
-    if ((first as StringEncoding) === StringEncoding.Compressed)
-      return this.expanded(blobLength(this.compressedLengths()));
-    this.position--;
-    return Buffer.from(this.string(), 'latin1');
+    return blobRange;
   }
 
   private text(length: number): string {
@@ -256,17 +268,16 @@ export class RdbInput {
     return length;
   }
 
+  /** The string begins at position 0 of the result. */
   private expanded(length: number): Buffer {
     const at = this.advance(this.packedLength);
-    return decompressLzf(this.window.subarray(at, at + this.packedLength), length);
+    const target = roomToExpand(length);
+    expandLzf(this.window, at, at + this.packedLength, target, length);
+    return target;
   }
 
   private expandedText(length: number): string {
-    if (length > EXPANSION_BYTES) return this.expanded(length).latin1Slice();
-    const expansion = (this.expansion ??= Buffer.allocUnsafeSlow(EXPANSION_BYTES));
-    const at = this.advance(this.packedLength);
-    expandLzf(this.window, at, at + this.packedLength, expansion, length);
-    return expansion.latin1Slice(0, length);
+    return this.expanded(length).latin1Slice(0, length);
   }
 
   private lengthFrom(first: number): number {
@@ -293,18 +304,27 @@ export class RdbInput {
     return at;
   }
 
+  private setWindow(bytes: Buffer): void {
+    this.window = bytes;
+    this.view = viewOf(bytes);
+  }
+
   private makeRoom(addedBytes: number): void {
     const left = this.availableBytes;
     const needed = left + addedBytes;
     const fits = this.isOwn && needed * 2 <= this.window.length;
-    const target = fits ? this.window : Buffer.allocUnsafe(Math.max(needed * 2, 1024));
+    const target = fits ? this.window : allocateBytes(Math.max(needed * 2, 1024));
     this.window.copy(target, 0, this.position, this.end);
     this.discardedBytes += this.position;
-    this.window = target;
+    this.setWindow(target);
     this.position = 0;
     this.end = left;
     this.isOwn = true;
   }
+}
+
+function roomToExpand(length: number): Buffer {
+  return length <= expansion.length ? expansion : allocateBytes(length);
 }
 
 /** Checks the length of a key, a field, an element or a function source. */

@@ -1,9 +1,14 @@
 /** Writes listpacks. Canonical integers are stored in their smallest form, other elements as strings. */
 
-import { backLengthSize, LISTPACK_OVERHEAD_BYTES, type BackLengthForm } from './listpack-size.js';
-import { copyBytes } from '../resp/byte-ranges.js';
-import { integerIn } from '../resp/number-bytes.js';
-import { formatDouble, parseInt64, parseSafeInteger, SAFE_DIGITS } from '../resp/numbers.js';
+import {
+  backLengthSize,
+  LISTPACK_OVERHEAD_BYTES,
+  mayBeWideInteger,
+  type BackLengthForm,
+} from './listpack-size.js';
+import { allocateBytes, copyBytes, viewOf } from '../resp/byte-ranges.js';
+import { integerIn, LONGEST_FORMATTED_DOUBLE, writeDouble } from '../resp/number-bytes.js';
+import { parseInt64, parseSafeInteger } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 
 const HEADER_BYTES = 6;
@@ -15,9 +20,12 @@ const LONGEST_INTEGER = 20;
 /** Encoding byte, length and back length of the largest string. */
 const LARGEST_ELEMENT_OVERHEAD = 10;
 
+const scoreText = allocateBytes(LONGEST_FORMATTED_DOUBLE);
+
 /** Builds listpacks one after the other in the same buffer. */
 export class ListpackBuilder {
-  private bytes = Buffer.allocUnsafe(1024);
+  /** After {@link end} the listpack lies at its beginning. */
+  bytes = allocateBytes(1024);
   private used = HEADER_BYTES;
   private count = 0;
 
@@ -49,7 +57,7 @@ export class ListpackBuilder {
     if (mayBeInteger(source[start], length)) {
       const integer = integerIn(source, start, end);
       if (!Number.isNaN(integer)) return this.appendInteger(integer);
-      if (length > SAFE_DIGITS) return this.append(sliceBytes(source, start, length));
+      if (mayBeWideInteger(source, start, end)) return this.append(sliceBytes(source, start, length));
     }
     const at = this.appendSpace(length);
     copyBytes(source, start, this.bytes, at, length);
@@ -58,46 +66,52 @@ export class ListpackBuilder {
   /** Safe integers are stored as integers, except -0. */
   appendScore(score: number): void {
     if (Number.isSafeInteger(score) && !Object.is(score, -0)) this.appendInteger(score);
-    else this.append(formatDouble(score));
+    else this.appendRange(scoreText, 0, writeDouble(scoreText, 0, score));
   }
 
   appendInteger(value: number | bigint): void {
     this.reserve(LARGEST_ELEMENT_OVERHEAD);
-    const { bytes } = this;
+    const view = viewOf(this.bytes);
     const start = this.used;
+    let sizeBytes = 9;
     if (typeof value === 'bigint') {
-      bytes[start] = 0xf4;
-      this.used = bytes.writeBigInt64LE(value, start + 1);
+      view.setUint8(start, 0xf4);
+      view.setBigInt64(start + 1, value, true);
+    } else if ((value | 0) !== value) {
+      view.setUint8(start, 0xf4);
+      view.setInt32(start + 1, value, true);
+      view.setInt32(start + 5, Math.floor(value / 2 ** 32), true);
     } else if (value >= 0 && value <= 127) {
-      bytes[this.used++] = value;
+      view.setUint8(start, value);
+      sizeBytes = 1;
     } else if (value >= -4096 && value <= 4095) {
-      bytes[this.used++] = 0xc0 | ((value >> 8) & 0x1f);
-      bytes[this.used++] = value & 0xff;
-    } else if (value >= -32768 && value <= 32767) {
-      bytes[start] = 0xf1;
-      this.used = bytes.writeInt16LE(value, start + 1);
-    } else if (value >= -8388608 && value <= 8388607) {
-      bytes[start] = 0xf2;
-      this.used = bytes.writeIntLE(value, start + 1, 3);
-    } else if (value >= -2147483648 && value <= 2147483647) {
-      bytes[start] = 0xf3;
-      this.used = bytes.writeInt32LE(value, start + 1);
+      view.setUint16(start, 0xc000 | (value & 0x1fff));
+      sizeBytes = 2;
     } else {
-      bytes[start] = 0xf4;
-      this.used = bytes.writeBigInt64LE(BigInt(value), start + 1);
+      sizeBytes = value >= -32768 && value <= 32767 ? 3 : value >= -8388608 && value <= 8388607 ? 4 : 5;
+      view.setUint8(start, 0xee + sizeBytes);
+      view.setInt32(start + 1, value, true);
     }
-    this.finishElement(this.used - start);
+    view.setUint8(start + sizeBytes, sizeBytes);
+    this.used = start + sizeBytes + 1;
+    this.count++;
   }
 
-  /** Ends the listpack. The returned view is valid until the next element is appended. */
-  finish(): Buffer {
+  /** Ends the listpack and returns its size. It is valid until the next element is appended. */
+  end(): number {
     this.reserve(1);
     this.bytes[this.used++] = END_MARK;
     const size = this.used;
-    this.bytes.writeUInt32LE(size, 0);
-    this.bytes.writeUInt16LE(Math.min(this.count, COUNT_UNKNOWN), 4);
+    viewOf(this.bytes).setUint32(0, size, true);
+    viewOf(this.bytes).setUint16(4, Math.min(this.count, COUNT_UNKNOWN), true);
     this.used = HEADER_BYTES;
     this.count = 0;
+    return size;
+  }
+
+  /** As {@link end}. Returns a view of the listpack. */
+  finish(): Buffer {
+    const size = this.end();
     return this.bytes.subarray(0, size);
   }
 
@@ -107,8 +121,13 @@ export class ListpackBuilder {
     const { bytes } = this;
     const start = this.used;
     if (length < 64) {
-      bytes[this.used++] = 0x80 | length;
-    } else if (length < 4096) {
+      bytes[start] = 0x80 | length;
+      bytes[start + 1 + length] = 1 + length;
+      this.used = start + length + 2;
+      this.count++;
+      return start + 1;
+    }
+    if (length < 4096) {
       bytes[this.used++] = 0xe0 | (length >>> 8);
       bytes[this.used++] = length & 0xff;
     } else {
@@ -133,7 +152,7 @@ export class ListpackBuilder {
 
   private reserve(count: number): void {
     if (this.used + count <= this.bytes.length) return;
-    const grown = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, this.used + count));
+    const grown = allocateBytes(Math.max(this.bytes.length * 2, this.used + count));
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;
   }

@@ -34,8 +34,15 @@ export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): nu
   const mayBeInteger = length > 0 && length <= LONGEST_INTEGER && isDigit(bytes[end - 1]);
   const integer = mayBeInteger ? integerIn(bytes, start, end) : NaN;
   if (!Number.isNaN(integer)) return packedIntegerSize(integer);
-  const mayBeWide = mayBeInteger && length > SAFE_DIGITS && isDigit(bytes[start + 1]);
+  const mayBeWide = mayBeInteger && mayBeWideInteger(bytes, start, end);
   return mayBeWide ? packedSize(sliceBytes(bytes, start, length)) : packedTextSize(length);
+}
+
+/** Whether bytes that are no safe integer need the slow test for one of 64 bits. */
+export function mayBeWideInteger(bytes: Buffer, start: number, end: number): boolean {
+  if (end - start <= SAFE_DIGITS) return false;
+  for (let at = start + 1; at < end; at++) if (!isDigit(bytes[at])) return false;
+  return true;
 }
 
 function packedTextSize(length: number): number {

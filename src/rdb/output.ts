@@ -3,14 +3,19 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
-import { copyBytes, scratchBytesOf } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, scratchBytesOf, viewOf, withView } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
 import type { BackLengthForm } from './listpack-size.js';
 import { LONGEST_BUFFER_BYTES } from '../resp/string-limits.js';
-import { LzfCompressor } from './lzf.js';
+import { LzfCompressor, type LzfEffort } from './lzf.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, type WritableRdbVersion } from './format.js';
+
+/** A large value is written in steps of so much work; see {@link RdbOutput.workBytes}. */
+export const STEP_BYTES = 16 * 1024;
+/** A string takes as long as so many more bytes. */
+const STRING_COST_BYTES = 16;
 
 const FIRST_CAPACITY = 4096;
 /** Redis compresses strings longer than this, and only if that saves four bytes. */
@@ -28,9 +33,11 @@ const MOST_SPARE_BUFFERS = 4;
 export class RdbOutput {
   /** For a value that is written as a listpack. It must be finished within one step. */
   readonly listpack: ListpackBuilder;
-  private bytes: Buffer = Buffer.allocUnsafeSlow(FIRST_CAPACITY);
+  private bytes: Buffer = allocateBytes(FIRST_CAPACITY);
   private readonly spare: Buffer[] = [];
   private used = 0;
+  private extraWorkBytes = 0;
+  private stepEnd = STEP_BYTES;
   private readonly compressor: LzfCompressor | null;
 
   /** @param version the version that the bytes are for; it must hold the extensions of all values that are written */
@@ -38,9 +45,10 @@ export class RdbOutput {
     compression: boolean,
     public version: WritableRdbVersion = DEFAULT_RDB_VERSION,
     backLengths: BackLengthForm = 'long',
+    effort: LzfEffort = 'thorough',
   ) {
     this.listpack = new ListpackBuilder(backLengths);
-    this.compressor = compression ? new LzfCompressor() : null;
+    this.compressor = compression ? new LzfCompressor(effort) : null;
   }
 
   get dialect(): Dialect {
@@ -52,6 +60,18 @@ export class RdbOutput {
     return this.used;
   }
 
+  /** The work since the last {@link take}, in bytes. Compression takes its time by its input, however small the output is. */
+  get workBytes(): number {
+    return this.used + this.extraWorkBytes;
+  }
+
+  /** Whether the writer of a large value should pause. The next step begins then. */
+  endsStep(): boolean {
+    if (this.workBytes < this.stepEnd) return false;
+    this.stepEnd = this.workBytes + STEP_BYTES;
+    return true;
+  }
+
   /** The buffer with the collected bytes, from 0 to {@link length}. Valid until more bytes are added. */
   get collected(): Buffer {
     return this.bytes;
@@ -59,14 +79,15 @@ export class RdbOutput {
 
   /** Drops the collected bytes. */
   clear(): void {
-    this.used = 0;
+    this.used = this.extraWorkBytes = 0;
+    this.stepEnd = STEP_BYTES;
   }
 
   /** Returns the collected bytes and starts a new buffer. */
   take(): Buffer {
     const taken = this.bytes.subarray(0, this.used);
-    this.bytes = this.spare.pop() ?? Buffer.allocUnsafeSlow(Math.max(FIRST_CAPACITY, this.used));
-    this.used = 0;
+    this.bytes = this.spare.pop() ?? allocateBytes(FIRST_CAPACITY + this.used);
+    this.clear();
     return taken;
   }
 
@@ -76,7 +97,7 @@ export class RdbOutput {
    * server.
    */
   recycle(taken: Buffer): void {
-    if (this.spare.length < MOST_SPARE_BUFFERS) this.spare.push(Buffer.from(taken.buffer));
+    if (this.spare.length < MOST_SPARE_BUFFERS) this.spare.push(withView(Buffer.from(taken.buffer)));
   }
 
   byte(value: number): void {
@@ -92,14 +113,16 @@ export class RdbOutput {
   /** A signed 64-bit integer that is safe. */
   int64(value: number): void {
     this.reserve(8);
-    this.bytes.writeUInt32LE(((value % UINT32_LIMIT) + UINT32_LIMIT) % UINT32_LIMIT, this.used);
-    this.bytes.writeInt32LE(Math.floor(value / UINT32_LIMIT), this.used + 4);
+    const view = viewOf(this.bytes);
+    view.setInt32(this.used, value, true);
+    view.setInt32(this.used + 4, Math.floor(value / UINT32_LIMIT), true);
     this.used += 8;
   }
 
   double(value: number): void {
     this.reserve(8);
-    this.used = this.bytes.writeDoubleLE(value, this.used);
+    viewOf(this.bytes).setFloat64(this.used, value, true);
+    this.used += 8;
   }
 
   /** An unsigned number in the format's variable-length form. */
@@ -135,6 +158,7 @@ export class RdbOutput {
   /** As {@link string}, for a part of a buffer. */
   range(bytes: Buffer, start: number, end: number): void {
     const length = end - start;
+    this.extraWorkBytes += STRING_COST_BYTES;
     if (length > SHORTEST_COMPRESSED && this.compressed(bytes, start, length)) return;
     const integer = integerIn(bytes, start, end);
     if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
@@ -145,6 +169,12 @@ export class RdbOutput {
   /** A string whose bytes are in a buffer. */
   blob(bytes: Buffer): void {
     this.range(bytes, 0, bytes.length);
+  }
+
+  /** Ends {@link listpack}, and writes it as a string. */
+  endListpack(): void {
+    const sizeBytes = this.listpack.end();
+    this.range(this.listpack.bytes, 0, sizeBytes);
   }
 
   raw(bytes: Buffer): void {
@@ -186,6 +216,7 @@ export class RdbOutput {
     if (compressor === null || length > LONGEST_COMPRESSED) return false;
     const packedLength = compressor.compress(bytes, start, length, length - COMPRESSION_GAIN);
     if (packedLength === 0) return false;
+    this.extraWorkBytes += length - packedLength;
     this.byte(StringEncoding.Compressed);
     this.lengthOf(packedLength);
     this.lengthOf(length);
@@ -202,9 +233,7 @@ export class RdbOutput {
   private reserve(count: number): void {
     if (this.used + count <= this.bytes.length) return;
     const needed = this.used + count;
-    const grown = Buffer.allocUnsafeSlow(
-      Math.max(needed, Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES)),
-    );
+    const grown = allocateBytes(Math.max(needed, Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES)));
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;
   }

@@ -1,7 +1,7 @@
 /** The types of values by their codes. */
 import type { EncodingLimits } from '../keyspace/encoding-limits.js';
 import type { Entry } from '../keyspace/entry.js';
-import { DetachedValue, HAS_EXTENSION, type Value } from '../keyspace/value.js';
+import { DetachedValue, HAS_EXTENSION, type TypeCode, type Value } from '../keyspace/value.js';
 import type { Extension } from '../rdb/dialect.js';
 import { corrupt, unsupported } from '../rdb/errors.js';
 import { ValueTypeCode } from '../rdb/format.js';
@@ -19,7 +19,12 @@ import type { LoadStep, ValueType } from './value-type.js';
 const TYPES: readonly ValueType[] = [STRING, LIST, SET, SORTED_SET, HASH, STREAM];
 
 const BY_CODE: ValueType[] = [];
-for (const type of TYPES) BY_CODE[type.code] = type;
+const BY_RDB_TYPE = new Map<number, { readonly code: TypeCode; readonly load: (value: Value) => LoadStep }>();
+for (const type of TYPES) {
+  BY_CODE[type.code] = type;
+  for (const [rdbType, load] of Object.entries(type.loaders))
+    BY_RDB_TYPE.set(Number(rdbType), { code: type.code, load });
+}
 
 /** The type of a value that exists. */
 export function typeOf(value: Value): ValueType {
@@ -47,11 +52,10 @@ export interface Load {
 
 /** Throws MalformedPart for a type byte that does not exist or is not supported. */
 export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load {
-  for (const { code, loaders } of TYPES) {
-    const load = loaders[rdbType];
-    if (load === undefined) continue;
-    const value = new DetachedValue(code, limits);
-    return { value, step: load(value) };
+  const loader = BY_RDB_TYPE.get(rdbType);
+  if (loader !== undefined) {
+    const value = new DetachedValue(loader.code, limits);
+    return { value, step: loader.load(value) };
   }
   if (rdbType === ValueTypeCode.ModulePreRelease)
     return unsupported('The value belongs to a module of a Redis pre-release');

@@ -2,9 +2,11 @@
 import { hashBytes, type HashSeed } from '../keyspace/store/key-hash.js';
 import type { Value } from '../keyspace/value.js';
 import type { CompactElements, ExpansionCheck } from '../rdb/compact-elements.js';
+import type { Blob } from '../rdb/compact-encodings.js';
 import { corrupt } from '../rdb/errors.js';
 import type { RdbInput } from '../rdb/input.js';
 import { ByteRange } from '../resp/byte-range.js';
+import { builder } from './packed-builder.js';
 import type { LoadStep } from './value-type.js';
 
 const hashed = new ByteRange();
@@ -35,25 +37,31 @@ export function announcing(expect: (count: number) => void): (input: RdbInput) =
   };
 }
 
-export type CompactReader = (blob: Buffer, name: string, mayExpand: ExpansionCheck | null) => CompactElements;
+export type CompactReader = (blob: Blob, name: string, mayExpand: ExpansionCheck | null) => CompactElements;
 
 /**
  * One string in a compact encoding of Redis, such as a listpack.
  * @param name the name of the form in errors, for example `Hash listpack`
  * @param stride the number of elements for each item, of which the first is its field or member
+ * @param pack builds the packed form with the {@link builder}. It returns false if the items have to be added one by one.
  * @param add adds the item that begins at an index. No other item has the same first element.
  */
 export function compact(
-  { limits }: Value,
+  value: Value,
   read: CompactReader,
   name: string,
   stride: number,
+  pack: (value: Value, elements: CompactElements) => boolean,
   add: (elements: CompactElements, index: number) => void,
 ): LoadStep {
   return (input) => {
     const elements = read(input.blob(), name, input.mayExpand);
     if (elements.length % stride !== 0) corrupt(`${name} with an incomplete item`);
-    if (hasDuplicate(elements, stride, limits.hashSeed)) {
+    if (pack(value, elements)) {
+      value.fill(builder.bytes, 0, builder.length, elements.length / stride, input.lendsBytes);
+      return true;
+    }
+    if (hasDuplicate(elements, stride, value.limits.hashSeed)) {
       const form = name.slice(name.lastIndexOf(' ') + 1).toLowerCase();
       corrupt(`${name} integrity check failed: ${form} with dup elements`);
     }

@@ -8,10 +8,11 @@ import type { Digest } from './digest.js';
 
 export type TypeName = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream';
 
-/** Work that pauses whenever the output has {@link STEP_BYTES}. */
+/** Work that pauses whenever {@link RdbOutput.endsStep} says so. */
 export type Steps = Generator<void, void>;
 
-export const STEP_BYTES = 16 * 1024;
+/** The steps of a value that has been written at once. Making a generator costs more than writing a small value. */
+export const NO_STEPS: Steps = (function* () {})();
 
 /**
  * Reads the next piece of a value, and returns true when the value is complete. It reads a whole piece before it changes
@@ -37,7 +38,7 @@ export interface ValueType<Handle = unknown> {
   readonly hasBorderElement: (value: Value) => boolean;
   /** The type byte of {@link encode}. */
   readonly rdbType: (value: Value, output: RdbOutput) => ValueTypeCode;
-  /** Writes the value without type and key. A value that can change between the steps must be frozen. */
+  /** Writes the value without type and key, at once or in the steps. A value that can change between the steps must be frozen. */
   readonly encode: (value: Value, output: RdbOutput) => Steps;
   /** For each form in snapshots: fills an empty value. The checks are Redis's, such as that for duplicates. */
   readonly loaders: Readonly<Partial<Record<ValueTypeCode, (value: Value) => LoadStep>>>;

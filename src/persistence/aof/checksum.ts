@@ -2,39 +2,52 @@
  * CRC-32 (as in gzip) over a range of bytes. It runs over each byte of the log, mostly in short ranges, where a call into zlib
  * would cost more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
  */
+import zlib from 'node:zlib';
+import { viewOf } from '../../resp/byte-ranges.js';
 
 const POLYNOMIAL = 0xedb88320;
-/** Four tables of 256 entries, for four bytes at a time. */
+/** Eight tables of 256 entries, for eight bytes at a time. */
 const TABLES = makeTables();
+const SHORTEST_FOR_ZLIB_BYTES = 512;
+/** Node has it from 20.15 on. */
+const { crc32 } = zlib as Partial<typeof zlib>;
 
 export const EMPTY_CHECKSUM = 0;
 
 /** The checksum after further bytes. */
-export function extendChecksum(checksum: number, bytes: Uint8Array, start = 0, end = bytes.length): number {
+export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end = bytes.length): number {
+  const view = viewOf(bytes);
+  if (end - start >= SHORTEST_FOR_ZLIB_BYTES && crc32 !== undefined)
+    return crc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), checksum >>> 0) | 0;
   let crc = ~checksum;
   let at = start;
-  for (; at + 4 <= end; at += 4) {
+  for (; at + 8 <= end; at += 8) {
+    const low = crc ^ view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
     crc =
-      TABLES[768 + ((crc ^ bytes[at]) & 255)] ^
-      TABLES[512 + (((crc >>> 8) ^ bytes[at + 1]) & 255)] ^
-      TABLES[256 + (((crc >>> 16) ^ bytes[at + 2]) & 255)] ^
-      TABLES[(crc >>> 24) ^ bytes[at + 3]];
+      TABLES[768 + (high & 255)] ^
+      TABLES[512 + ((high >>> 8) & 255)] ^
+      TABLES[256 + ((high >>> 16) & 255)] ^
+      TABLES[high >>> 24] ^
+      (TABLES[1792 + (low & 255)] ^ TABLES[1536 + ((low >>> 8) & 255)]) ^
+      (TABLES[1280 + ((low >>> 16) & 255)] ^ TABLES[1024 + (low >>> 24)]);
   }
   for (; at < end; at++) crc = TABLES[(crc ^ bytes[at]) & 255] ^ (crc >>> 8);
   return ~crc;
 }
 
 export function formatChecksum(checksum: number): string {
-  return (checksum >>> 0).toString(16).padStart(8, '0');
+  // V8 formats small integers much faster than one of 32 bits.
+  return (checksum >>> 16).toString(16).padStart(4, '0') + (checksum & 0xffff).toString(16).padStart(4, '0');
 }
 
 function makeTables(): Int32Array {
-  const tables = new Int32Array(1024);
+  const tables = new Int32Array(2048);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
     tables[byte] = crc;
   }
-  for (let at = 256; at < 1024; at++) tables[at] = (tables[at - 256] >>> 8) ^ tables[tables[at - 256] & 255];
+  for (let at = 256; at < 2048; at++) tables[at] = (tables[at - 256] >>> 8) ^ tables[tables[at - 256] & 255];
   return tables;
 }

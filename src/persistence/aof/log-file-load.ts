@@ -5,11 +5,12 @@
  *
  * A replica executes the commands of an incomplete write either all or not at all (unmarked-commands.ts).
  */
-import type { FileHandle, Timer } from '../../platform/platform.js';
+import type { Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
+import { FileBlocks } from '../loading/file-blocks.js';
 import type { KeyspaceLoader } from '../loading/keyspace-loader.js';
 import { RdbError } from '../../rdb/errors.js';
 import { beginsWithSnapshot, SIGNATURE_BYTES } from '../../rdb/magic.js';
@@ -50,11 +51,10 @@ export interface LogFileLoadParts {
   readonly onSnapshot: (loader: KeyspaceLoader) => string | null;
 }
 
-const LARGEST_BLOCK_BYTES = 256 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 export class LogFileLoad {
-  private handle: FileHandle | null = null;
+  private blocks: FileBlocks | null = null;
   private timer: Timer | null = null;
   private snapshot: KeyspaceLoader | null = null;
   private commands: CommandReader | null = null;
@@ -81,15 +81,14 @@ export class LogFileLoad {
     replay.beginFile();
     server.platform.disk.open(path, 'read', (error, handle) => {
       if (handle === null) return this.finish({ kind: 'unreadable', reason: systemErrorText(error) });
-      this.handle = handle;
-      this.readBlock(handle);
+      const blockBytes = server.config.values['loading-process-events-interval-bytes'];
+      this.blocks = new FileBlocks(handle, server.platform.timers, blockBytes);
+      this.readBlock(this.blocks);
     });
   }
 
-  private readBlock(handle: FileHandle): void {
-    const { config } = this.parts.server;
-    const size = Math.min(config.values['loading-process-events-interval-bytes'], LARGEST_BLOCK_BYTES);
-    handle.read(size, (error, block) => {
+  private readBlock(blocks: FileBlocks): void {
+    blocks.next((error, block) => {
       if (error !== null) return this.finish({ kind: 'unreadable', reason: systemErrorText(error) });
       this.advance(() => (block.length === 0 ? this.endOfFile() : this.take(block)));
     });
@@ -102,12 +101,12 @@ export class LogFileLoad {
       outcome = this.attempt(work);
     });
     if (outcome !== null) return this.finish(outcome);
-    const { snapshot, commands, handle } = this;
+    const { snapshot, commands, blocks } = this;
     const { replay } = this.parts;
     if (replay.isSuspended) return replay.afterwards(() => this.advance(() => this.takeCommands()));
     this.parts.onProgress(commands?.wholeBytes ?? snapshot?.reader.offset ?? 0);
     const isPaused = this.delay.isDue || snapshot?.reader.paused === true;
-    if (!isPaused && handle !== null) return this.readBlock(handle);
+    if (!isPaused && blocks !== null) return this.readBlock(blocks);
     const delayMs = this.delay.take() + (snapshot?.takeDelayMs() ?? 0);
     this.timer = this.parts.server.platform.timers.after(delayMs, () => {
       this.advance(() => (commands === null ? this.takeSnapshot(null) : this.takeCommands()));
@@ -259,8 +258,8 @@ export class LogFileLoad {
 
   private finish(outcome: FileOutcome): void {
     this.timer?.cancel();
-    this.handle?.close(() => undefined);
-    this.handle = null;
+    this.blocks?.close();
+    this.blocks = null;
     this.done(outcome);
   }
 }

@@ -3,12 +3,10 @@
  * never changed.
  */
 
-import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
+import type { Platform, Timer } from '../../platform/platform.js';
 import { RdbError } from '../../rdb/errors.js';
+import { FileBlocks, LARGEST_BLOCK_BYTES } from './file-blocks.js';
 import type { KeyspaceLoader } from './keyspace-loader.js';
-
-/** Limits `loading-process-events-interval-bytes`, so that other events do not wait longer than for one such block. */
-export const LARGEST_BLOCK_BYTES = 256 * 1024;
 
 export interface FileLoadOptions {
   readonly path: string;
@@ -18,7 +16,7 @@ export interface FileLoadOptions {
 }
 
 export class FileLoad {
-  private handle: FileHandle | null = null;
+  private blocks: FileBlocks | null = null;
   private timer: Timer | null = null;
   private isStopped = false;
 
@@ -34,9 +32,9 @@ export class FileLoad {
   ) {
     platform.disk.open(options.path, 'read', (error, handle) => {
       if (handle === null) return this.finish(error ?? new Error('the file could not be opened'));
-      this.handle = handle;
-      if (this.isStopped) handle.close(() => undefined);
-      else this.readBlock(handle);
+      this.blocks = new FileBlocks(handle, platform.timers, options.blockBytes);
+      if (this.isStopped) this.close();
+      else this.readBlock();
     });
   }
 
@@ -46,12 +44,10 @@ export class FileLoad {
     this.close();
   }
 
-  private readBlock(handle: FileHandle): void {
-    const size = Math.min(this.options.blockBytes, LARGEST_BLOCK_BYTES);
-    handle.read(size, (error, block) => {
-      if (this.isStopped) return;
+  private readBlock(): void {
+    this.blocks?.next((error, block) => {
       if (error !== null) return this.finish(error);
-      this.load(handle, () => {
+      this.load(() => {
         if (block.length === 0) this.loader.reader.end();
         else this.loader.reader.push(block);
       });
@@ -59,7 +55,7 @@ export class FileLoad {
   }
 
   /** Runs the reader, then continues: after a delay, with the next block, or at the end. */
-  private load(handle: FileHandle, work: () => void): void {
+  private load(work: () => void): void {
     const { reader } = this.loader;
     try {
       work();
@@ -69,9 +65,9 @@ export class FileLoad {
     }
     this.options.onProgress(reader.offset);
     if (reader.isComplete) return this.finish(null);
-    if (!reader.paused) return this.readBlock(handle);
+    if (!reader.paused) return this.readBlock();
     this.timer = this.platform.timers.after(this.loader.takeDelayMs(), () => {
-      this.load(handle, () => reader.resume());
+      this.load(() => reader.resume());
     });
   }
 
@@ -84,8 +80,8 @@ export class FileLoad {
   private close(): void {
     this.timer?.cancel();
     this.timer = null;
-    this.handle?.close(() => undefined);
-    this.handle = null;
+    this.blocks?.close();
+    this.blocks = null;
   }
 }
 

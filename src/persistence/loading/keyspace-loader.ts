@@ -7,6 +7,7 @@
  */
 
 import type { Database } from '../../keyspace/database.js';
+import { Entry } from '../../keyspace/entry.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { freePostponedBlocks } from '../../keyspace/store/blocks.js';
 import type { Logger } from '../../log/logger.js';
@@ -60,6 +61,7 @@ export class KeyspaceLoader implements RdbSink {
   emptyKeysSkipped = 0;
 
   private database: Database;
+  private readonly entry: Entry;
   private readonly delay: KeyDelay;
   private readonly aux = new Map<string, string>();
   private readonly functions: string[] = [];
@@ -73,9 +75,10 @@ export class KeyspaceLoader implements RdbSink {
     // The new data need the memory of the old ones.
     while (keyspace.freeDiscarded(Infinity) || freePostponedBlocks(Infinity));
     this.database = keyspace.databases[0];
+    this.entry = new Entry(this.database);
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     const { verifyChecksum } = options;
-    this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum });
+    this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum, lendsEntries: true });
   }
 
   /** The facts of the snapshot. Valid when it is complete. */
@@ -125,19 +128,26 @@ export class KeyspaceLoader implements RdbSink {
   }
 
   onEntry(read: RdbEntry): void {
-    const { key, value, expireAtMs } = read;
+    const { value, expireAtMs } = read;
     const { options, database, keyspace } = this;
     this.waitIfAsked();
     if (expireAtMs !== -1 && options.dropsExpired && expireAtMs < options.nowMs) {
       this.keysExpired++;
       value.free();
-      if (this.aux.has('repl-id')) this.expiredKeys.push({ databaseIndex: database.index, key });
+      if (this.aux.has('repl-id')) this.expiredKeys.push({ databaseIndex: database.index, key: read.key });
       return;
     }
     const access = markFor(read, options.evictionPolicy, keyspace.accessMark, options.nowMs);
-    const entry = database.named(key);
+    const { bytes, start, end } = read.keyBytes;
+    const entry = this.entry.locate(
+      database,
+      database.table.hashOfBytes(bytes, start, end),
+      bytes,
+      start,
+      end - start,
+    );
     if (entry.exists && !options.replacesExisting) {
-      this.reader.fail('duplicate', `RDB has duplicated key ${quoteBytes(key)} in DB ${database.index}`);
+      this.reader.fail('duplicate', `RDB has duplicated key ${quoteBytes(read.key)} in DB ${database.index}`);
     }
     entry.load(value, expireAtMs === -1 ? null : expireAtMs, access);
     this.keysLoaded++;

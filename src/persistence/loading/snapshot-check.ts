@@ -13,7 +13,11 @@ export class SnapshotCheck implements RdbSink {
 
   constructor(private readonly server: Server) {
     const { keyspace, config } = server;
-    this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum: config.values.rdbchecksum });
+    this.reader = new RdbReader(this, {
+      limits: keyspace.limits,
+      verifyChecksum: config.values.rdbchecksum,
+      lendsEntries: true,
+    });
   }
 
   /** Checks the next bytes. Returns the reason against the snapshot, or null. */

@@ -18,6 +18,7 @@ import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } fr
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
+import { viewOf } from '../../resp/byte-ranges.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { extensionOf } from '../../value-types/index.js';
 import type { Steps } from '../../value-types/value-type.js';
@@ -131,12 +132,23 @@ export function decodeDumpPayload(
   verifyChecksum: boolean,
   mayExpand: RdbInput['mayExpand'] = null,
 ): DecodedDump<DetachedValue> {
-  const { length } = payload;
-  if (!isFooterRight(payload, length, verifyChecksum)) return WRONG_FOOTER;
   const input = new RdbInput();
-  input.restart(payload, length - FOOTER_BYTES);
   input.mayExpand = mayExpand;
-  input.version = payload.readUInt16LE(length - FOOTER_BYTES);
+  return decodePayloadIn(input, payload, 0, payload.length, limits, verifyChecksum);
+}
+
+/** As {@link decodeDumpPayload}, for a part of a buffer and with the caller's input. */
+export function decodePayloadIn(
+  input: RdbInput,
+  bytes: Buffer,
+  start: number,
+  end: number,
+  limits: EncodingLimits,
+  verifyChecksum: boolean,
+): DecodedDump<DetachedValue> {
+  if (!isFooterRight(bytes, start, end, verifyChecksum)) return WRONG_FOOTER;
+  input.restart(bytes, end - FOOTER_BYTES, start);
+  input.version = viewOf(bytes).getUint16(end - FOOTER_BYTES, true);
   return decoding(() => {
     const { value, step } = beginSupportedLoad(input.valueType(), input, limits);
     while (!step(input));
@@ -157,7 +169,7 @@ export function decodeFunctionsPayload(
   mayExpand: RdbInput['mayExpand'] = null,
 ): DecodedDump<string[]> {
   const { length } = payload;
-  if (!isFooterRight(payload, length, verifyChecksum)) return WRONG_FOOTER;
+  if (!isFooterRight(payload, 0, length, verifyChecksum)) return WRONG_FOOTER;
   const input = new RdbInput();
   input.restart(payload, length - FOOTER_BYTES);
   input.mayExpand = mayExpand;
@@ -193,14 +205,13 @@ function badFormat(reason: string): { ok: false; problem: 'format'; reason: stri
   return { ok: false, problem: 'format', reason };
 }
 
-function isFooterRight(payload: Buffer, length: number, verifyChecksum: boolean): boolean {
-  if (length < FOOTER_BYTES) return false;
-  const footer = length - FOOTER_BYTES;
-  if (!isReadableVersion(payload.readUInt16LE(footer))) return false;
-  if (!verifyChecksum || hasNoChecksum(payload, length)) return true;
+function isFooterRight(bytes: Buffer, start: number, end: number, verifyChecksum: boolean): boolean {
+  const footer = end - FOOTER_BYTES;
+  if (footer < start || !isReadableVersion(viewOf(bytes).getUint16(footer, true))) return false;
+  if (!verifyChecksum) return true;
   const crc = new Crc64();
-  crc.update(payload, 0, footer + 2);
-  return crc.equals(payload, footer + 2);
+  crc.update(bytes, start, footer + 2);
+  return crc.equals(bytes, footer + 2) || hasNoChecksum(bytes, end);
 }
 
 /** Redis 8 leaves out the checksums of the payloads that it sends with whole slots, and passes them on to its replicas. */

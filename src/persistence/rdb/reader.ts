@@ -13,6 +13,9 @@ import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js'
 import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
+import { ByteRange } from '../../resp/byte-range.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
+import { sliceBytes } from '../../resp/short-bytes.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
 import { beginSupportedLoad } from './unsupported-types.js';
 import type { Load } from '../../value-types/index.js';
@@ -20,6 +23,8 @@ import type { Load } from '../../value-types/index.js';
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
   readonly key: string;
+  /** The same key. Valid only while the sink is called. */
+  readonly keyBytes: ByteRange;
   readonly value: DetachedValue;
   /** Unix time in milliseconds; -1 for none. */
   readonly expireAtMs: number;
@@ -50,6 +55,27 @@ export interface RdbReaderOptions {
   readonly limits: EncodingLimits;
   /** False ignores the checksum (`rdbchecksum no`). */
   readonly verifyChecksum: boolean;
+  /** The sink keeps no entry, and lets a key take each value or frees it. Then the reader need not copy either. */
+  readonly lendsEntries?: boolean;
+}
+
+/** An entry that makes the text of its key only if it is asked for it. */
+class LentEntry implements RdbEntry {
+  constructor(
+    readonly keyBytes: ByteRange,
+    readonly value: DetachedValue,
+    readonly expireAtMs: number,
+    readonly idleSeconds: number,
+    readonly frequency: number,
+  ) {}
+
+  get key(): string {
+    return textOf(this.keyBytes);
+  }
+}
+
+function textOf({ bytes, start, length }: ByteRange): string {
+  return sliceBytes(bytes, start, length);
 }
 
 /** The item that is read next. */
@@ -73,7 +99,7 @@ export class RdbReader {
 
   private readonly slotImports: string[] = [];
   private moduleName = '';
-  private key = '';
+  private readonly key = new ByteRange();
   private type = ValueTypeCode.String;
   private load: Load | null = null;
   private expireAtMs = -1;
@@ -83,6 +109,7 @@ export class RdbReader {
   constructor(sink: RdbSink, options: RdbReaderOptions) {
     this.sink = sink;
     this.options = options;
+    this.input.lendsBytes = options.lendsEntries === true;
   }
 
   get isComplete(): boolean {
@@ -92,7 +119,7 @@ export class RdbReader {
   /** The item that is being read, or was being read when the reader failed, with its key if it is a value. */
   get activity(): { readonly state: ReaderState; readonly key: string | null } {
     const state = this.failedAt ?? this.state;
-    return { state, key: state === 'value' ? this.key : null };
+    return { state, key: state === 'value' ? textOf(this.key) : null };
   }
 
   /** Bytes consumed from the start of the snapshot. */
@@ -159,6 +186,7 @@ export class RdbReader {
       else throw problem;
     }
     if (this.state !== 'checksum' && this.state !== 'complete') this.updateChecksum();
+    if (this.state === 'value') this.keepKey();
     input.keep();
   }
 
@@ -170,7 +198,7 @@ export class RdbReader {
       case 'opcode':
         return this.readOpcode();
       case 'key':
-        this.key = input.string();
+        input.range(this.key);
         this.state = 'value';
         return;
       case 'value':
@@ -245,15 +273,22 @@ export class RdbReader {
 
   private finishEntry(): void {
     const { value } = this.load as Load;
-    const { key, expireAtMs, idleSeconds, frequency } = this;
+    const { key: keyBytes, expireAtMs, idleSeconds, frequency, sink } = this;
     this.state = 'opcode';
     this.load = null;
-    this.key = '';
     this.expireAtMs = -1;
     this.idleSeconds = -1;
     this.frequency = -1;
-    if (value.isEmptied) this.sink.onEmptyKey(key);
-    else this.sink.onEntry({ key, value, expireAtMs, idleSeconds, frequency });
+    if (value.isEmptied) sink.onEmptyKey(textOf(keyBytes));
+    else if (this.input.lendsBytes)
+      sink.onEntry(new LentEntry(keyBytes, value, expireAtMs, idleSeconds, frequency));
+    else sink.onEntry({ key: textOf(keyBytes), keyBytes, value, expireAtMs, idleSeconds, frequency });
+  }
+
+  /** Copies a key that lies in the input, because its value continues in the next chunk. */
+  private keepKey(): void {
+    const { bytes, start, length } = this.key;
+    if (bytes === this.input.bytes) copyBytes(bytes, start, this.key.reserve(length).bytes, 0, length);
   }
 
   private finishBody(): void {
@@ -299,7 +334,8 @@ export class RdbReader {
   }
 
   private withKey(reason: string): string {
-    return this.state === 'key' || this.state === 'value' ? `${reason} (key '${this.key}')` : reason;
+    if (this.state !== 'key' && this.state !== 'value') return reason;
+    return `${reason} (key '${this.activity.key ?? ''}')`;
   }
 
   private updateChecksum(): void {

@@ -10,7 +10,7 @@ import type { Crc64 } from '../../rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import type { RdbOutput } from '../../rdb/output.js';
-import { beginValue } from './value-writing.js';
+import { beginValue, type WrittenKey } from './value-writing.js';
 
 export class RdbWriter {
   constructor(private readonly output: RdbOutput) {}
@@ -31,7 +31,7 @@ export class RdbWriter {
    * Writes the head of an entry. Nothing else may be written until the returned steps have written the value.
    * @param expireAtMs -1 for a key that does not expire
    */
-  entry(key: string, value: Value, expireAtMs: number, access: Access): Steps {
+  entry(key: WrittenKey, value: Value, expireAtMs: number, access: Access): Steps {
     const { output } = this;
     const { idleSeconds, frequency } = access;
     if (expireAtMs !== -1) {

@@ -73,8 +73,11 @@ interface LargeEntry {
   readonly access: Access;
 }
 
-const SLICE_BYTES = 64 * 1024;
-const SLICE_ENTRIES = 512;
+const SLICE_BYTES = 128 * 1024;
+/** The work for a key is about that for so many bytes of a value. */
+const KEY_COST_BYTES = 64;
+/** The processor waits for the memory of these keys at once. */
+const KEYS_AT_ONCE = 32;
 
 export class SnapshotWalk implements SnapshotObserver {
   /** All keys of the snapshot, and those written or serialised in advance so far, for INFO. */
@@ -99,9 +102,9 @@ export class SnapshotWalk implements SnapshotObserver {
   private sectionNumber = -1;
   private isSectionScanned = true;
   private cursor = 0;
-  /** The size of the values of this slice. Compression takes its time by this size, however small the output is. */
-  private sliceInputBytes = 0;
-  /** Keys of the current section that come after a large value that was found together with them. */
+  /** The work of this slice for finding keys, in bytes. */
+  private searchBytes = 0;
+  /** Keys of the current section that were found together with a large value, or with the end of a slice. */
   private readonly postponedKeys: string[] = [];
   /** The database that is selected at the end of each output, or -1. */
   private selected = -1;
@@ -125,9 +128,9 @@ export class SnapshotWalk implements SnapshotObserver {
     private readonly onDone: (isComplete: boolean) => void,
   ) {
     if (keyspace.snapshot !== null) throw new Error('a snapshot of this keyspace is already running');
-    this.output = new RdbOutput(options.compression, options.version, options.backLengths);
+    this.output = new RdbOutput(options.compression, options.version, options.backLengths, 'fast');
     this.writer = new RdbWriter(this.output);
-    this.earlyOutput = new RdbOutput(options.compression, options.version, options.backLengths);
+    this.earlyOutput = new RdbOutput(options.compression, options.version, options.backLengths, 'fast');
     this.earlyWriter = new RdbWriter(this.earlyOutput);
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     for (const database of keyspace.databases) {
@@ -149,19 +152,18 @@ export class SnapshotWalk implements SnapshotObserver {
     if (section === undefined) return;
     this.processedKeys++;
     this.delay.add();
-    const { key } = entry;
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
     this.copiedBytes += entry.memoryBytes;
     if (needsSteps(entry)) {
-      this.largeEntries.pushBack({ section, key, value: entry.freeze(), expireAtMs, access });
+      this.largeEntries.pushBack({ section, key: entry.key, value: entry.freeze(), expireAtMs, access });
       return;
     }
     if (this.earlySelected !== section.database.index) {
       this.earlyWriter.selectDatabase(section.database.index);
       this.earlySelected = section.database.index;
     }
-    runToEnd(this.earlyWriter.entry(key, entry, expireAtMs, access));
+    runToEnd(this.earlyWriter.entry(entry, entry, expireAtMs, access));
   }
 
   /** Holds the bytes back until {@link resume}. */
@@ -223,17 +225,11 @@ export class SnapshotWalk implements SnapshotObserver {
   };
 
   private slice(): void {
-    let steps = 0;
     let isFinished = false;
-    this.sliceInputBytes = 0;
-    while (
-      Math.max(this.output.length, this.sliceInputBytes) < SLICE_BYTES &&
-      steps < SLICE_ENTRIES &&
-      !this.delay.isDue &&
-      !isFinished
-    ) {
+    this.searchBytes = 0;
+    while (!this.isSliceFull && !isFinished) {
       isFinished = !this.step();
-      steps++;
+      this.searchBytes += KEY_COST_BYTES;
     }
     if (this.output.length > 0) this.receiver.onBytes(this.output.take(), this);
     // The receiver may have aborted the snapshot when it got these bytes.
@@ -241,6 +237,10 @@ export class SnapshotWalk implements SnapshotObserver {
     this.end();
     this.receiver.onComplete();
     this.onDone(true);
+  }
+
+  private get isSliceFull(): boolean {
+    return this.output.workBytes + this.searchBytes >= SLICE_BYTES || this.delay.isDue;
   }
 
   /** Does the next piece of work. Returns false when there is nothing left. */
@@ -267,7 +267,7 @@ export class SnapshotWalk implements SnapshotObserver {
       const { database, table } = this.sections[this.sectionNumber];
       const entry = database.named(postponed, table);
       // A key that was removed meanwhile was saved before.
-      if (entry.exists) this.visit(entry);
+      if (entry.exists && entry.snapshotNumber !== this.number) this.write(entry);
       return true;
     }
     if (this.isSectionScanned) {
@@ -280,30 +280,31 @@ export class SnapshotWalk implements SnapshotObserver {
       return true;
     }
     const { database, table } = this.sections[this.sectionNumber];
-    this.cursor = database.scan(this.cursor, 1, this.visit, table);
+    this.cursor = database.scan(this.cursor, this.delay.isSet ? 1 : KEYS_AT_ONCE, this.visit, table);
     this.isSectionScanned = this.cursor === 0;
     return true;
   }
 
   private readonly visit = (entry: Entry): void => {
+    this.searchBytes += KEY_COST_BYTES;
     if (entry.snapshotNumber === this.number) return;
-    if (this.current !== null) {
+    if (this.current !== null || this.isSliceFull) {
       this.postponedKeys.push(entry.key);
-      return;
-    }
+    } else this.write(entry);
+  };
+
+  private write(entry: Entry): void {
     const section = this.sections[this.sectionNumber];
-    const { key } = entry;
     this.processedKeys++;
     this.delay.add();
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
     entry.snapshotNumber = this.number;
     if (needsSteps(entry))
-      return this.beginLarge({ section, key, value: entry.freeze(), expireAtMs, access });
+      return this.beginLarge({ section, key: entry.key, value: entry.freeze(), expireAtMs, access });
     this.select(section);
-    this.sliceInputBytes += entry.memoryBytes;
-    runToEnd(this.writer.entry(key, entry, expireAtMs, access));
-  };
+    runToEnd(this.writer.entry(entry, entry, expireAtMs, access));
+  }
 
   private beginLarge({ section, key, value, expireAtMs, access }: LargeEntry): void {
     this.select(section);

@@ -42,9 +42,13 @@ export class NodeFileHandle implements FileHandle {
     }
   }
 
-  read(maxBytes: number, callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void): void {
+  read(
+    maxBytes: number,
+    callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void,
+    room?: Buffer,
+  ): void {
     this.enqueue(() => {
-      const buffer = Buffer.allocUnsafeSlow(maxBytes);
+      const buffer = room ?? Buffer.allocUnsafeSlow(maxBytes);
       read(this.descriptor, buffer, 0, maxBytes, this.position, (error, byteCount) => {
         if (error === null) this.position += byteCount;
         this.finish(() => callback(error, error === null ? buffer.subarray(0, byteCount) : NOTHING));

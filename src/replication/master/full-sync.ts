@@ -242,8 +242,12 @@ export class FullSync {
     this.snapshot = snapshot;
     const { filter } = group[0].options;
     snapshot.job = source.stream(plan, position, filter, {
-      onBytes: (bytes) => {
-        for (const sender of [...senders.values()]) sender.send(bytes);
+      onBytes: (bytes, release) => {
+        let unsent = senders.size;
+        const onSent = (): void => {
+          if (--unsent === 0) release();
+        };
+        for (const sender of [...senders.values()]) sender.send(bytes, onSent);
         this.applyBackpressure(snapshot);
       },
       onEnd: (error) => this.onStreamed(snapshot, mark, error),
@@ -347,8 +351,7 @@ export class FullSync {
     );
     this.end();
     for (const [session, sender] of [...snapshot.senders]) {
-      sender.send(Buffer.from(mark, 'latin1'));
-      sender.finish(() => {
+      sender.send(Buffer.from(mark, 'latin1'), () => {
         if (session.client.closed) return;
         server.log.notice(
           `Streamed RDB transfer with replica ${session.name} succeeded (socket). ` +

@@ -6,16 +6,16 @@
 import type { FileHandle, Platform } from '../../platform/platform.js';
 import type { ReplicaSession, SnapshotSender } from './replica-session.js';
 
-const FILE_PIECE_BYTES = 64 * 1024;
-const SOCKET_PIECE_BYTES = 64 * 1024;
+const FILE_PIECE_BYTES = 256 * 1024;
+const SOCKET_PIECE_BYTES = 256 * 1024;
 
 /** Sends a snapshot while it is being taken. */
 export class StreamedSnapshotSender implements SnapshotSender {
-  private readonly queue: Buffer[] = [];
+  /** Pieces, and the callbacks for the bytes before them. */
+  private readonly queue: (Buffer | (() => void))[] = [];
   private queued = 0;
   /** When the kernel last accepted bytes, or when bytes became pending. */
   private progressMs: number;
-  private onSent: (() => void) | null = null;
 
   constructor(
     private readonly session: ReplicaSession,
@@ -35,18 +35,14 @@ export class StreamedSnapshotSender implements SnapshotSender {
       : nowMs - this.progressMs;
   }
 
-  send(bytes: Buffer): void {
+  /** @param onSent called when the kernel has accepted these bytes */
+  send(bytes: Buffer, onSent?: () => void): void {
     if (this.stalledMs(0) === 0) this.progressMs = this.now();
     for (let at = 0; at < bytes.length; at += SOCKET_PIECE_BYTES) {
       this.queue.push(bytes.subarray(at, at + SOCKET_PIECE_BYTES));
     }
+    if (onSent !== undefined) this.queue.push(onSent);
     this.queued += bytes.length;
-    this.pump();
-  }
-
-  /** Calls back when the kernel has accepted everything. */
-  finish(onSent: () => void): void {
-    this.onSent = onSent;
     this.pump();
   }
 
@@ -54,11 +50,10 @@ export class StreamedSnapshotSender implements SnapshotSender {
     const { connection } = this.session;
     while (connection.bufferedBytes === 0) {
       const piece = this.queue.shift();
-      if (piece === undefined) {
-        const { onSent } = this;
-        this.onSent = null;
-        onSent?.();
-        return;
+      if (piece === undefined) return;
+      if (typeof piece === 'function') {
+        piece();
+        continue;
       }
       this.queued -= piece.length;
       this.progressMs = this.now();
@@ -69,7 +64,6 @@ export class StreamedSnapshotSender implements SnapshotSender {
 
   abandon(): void {
     this.queue.length = 0;
-    this.onSent = null;
     this.onProgress();
   }
 

@@ -24,6 +24,7 @@ import {
 /** With more unwritten bytes than this the link stops reading from the master. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 const RESUME_BELOW_BYTES = 1024 * 1024;
+const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
   /** Null if it could not be created. */
@@ -31,6 +32,10 @@ export class DiskLoad implements SnapshotLoad {
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
   private readonly aside: DatasetAside | null;
   private state: 'receiving' | 'loading' | 'over' = 'receiving';
+  /** The bytes for the next write, and the blocks of finished ones. */
+  private block: Buffer = Buffer.allocUnsafeSlow(BLOCK_BYTES);
+  private filledBytes = 0;
+  private readonly spareBlocks: Buffer[] = [];
   private unwrittenBytes = 0;
   private isPaused = false;
   private fileLoad: FileLoad | null = null;
@@ -57,10 +62,12 @@ export class DiskLoad implements SnapshotLoad {
     if (this.state !== 'receiving' || this.file === null) return;
     const refusal = this.check.push(bytes);
     if (refusal !== null) return this.refuse(refusal);
-    this.unwrittenBytes += bytes.length;
-    const copy = Buffer.from(bytes);
-    this.file.handle.write(copy, (error) => this.written(copy.length, error));
-    if (!this.isPaused && this.unwrittenBytes > MAX_UNWRITTEN_BYTES) this.setPaused(true);
+    for (let at = 0; at < bytes.length;) {
+      const copied = bytes.copy(this.block, this.filledBytes, at);
+      at += copied;
+      this.filledBytes += copied;
+      if (this.filledBytes === BLOCK_BYTES) this.writeBlock(this.file);
+    }
   }
 
   finish(): void {
@@ -68,6 +75,7 @@ export class DiskLoad implements SnapshotLoad {
     if (this.state !== 'receiving' || file === null) return;
     const refusal = this.check.end();
     if (refusal !== null) return this.refuse(refusal);
+    this.writeBlock(file);
     file.handle.sync((error) => {
       if (error !== null) {
         this.fail('Failed trying to sync the temp DB to disk in MASTER <-> REPLICA synchronization', error);
@@ -92,6 +100,18 @@ export class DiskLoad implements SnapshotLoad {
           'itself for promotion until it has synchronised.',
       );
     }
+  }
+
+  private writeBlock({ handle }: TemporaryFile): void {
+    const { block, filledBytes } = this;
+    this.block = this.spareBlocks.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
+    this.filledBytes = 0;
+    this.unwrittenBytes += filledBytes;
+    handle.write(block.subarray(0, filledBytes), (error) => {
+      this.spareBlocks.push(block);
+      this.written(filledBytes, error);
+    });
+    if (!this.isPaused && this.unwrittenBytes > MAX_UNWRITTEN_BYTES) this.setPaused(true);
   }
 
   private written(bytes: number, error: Error | null): void {

@@ -8,7 +8,7 @@
  */
 import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import { encodeCommands } from '../../resp/command-writer.js';
+import { CommandWriter, encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../payload-framing.js';
@@ -92,6 +92,8 @@ export class MasterLink {
   private hasSpoolFailed = false;
   private lastProblem: LinkProblem | null = null;
   private lastWarning = '';
+  /** A member of a durable group acknowledges in each turn. */
+  private readonly ackWriter = new CommandWriter();
   private lastIoMs: number;
   /** The offsets of the last acknowledgement. */
   private saidApplied: Offset | null = null;
@@ -185,11 +187,15 @@ export class MasterLink {
     const appliedOffset = state.applier.offsetToAcknowledge;
     this.saidApplied = appliedOffset;
     this.saidDurable = diskOffset;
-    const command = ['REPLCONF', 'ACK', String(appliedOffset)];
-    if (diskOffset !== null) command.push('FACK', String(diskOffset));
+    const { connection } = state;
+    const words = 3 + (diskOffset === null ? 0 : 2) + (countsInMemory ? 2 : 0);
+    const writer = this.ackWriter.clear().begin(words).text('REPLCONF').text('ACK').integer(appliedOffset);
+    if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
     // Redis and earlier releases ignore further words.
-    if (countsInMemory) command.push('COUNT', 'MEMORY');
-    state.connection.write(encodeCommands([command]));
+    if (countsInMemory) writer.text('COUNT').text('MEMORY');
+    const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
+    if (written < writer.length)
+      connection.write(Buffer.from(writer.buffer.subarray(written, writer.length)));
   }
 
   /** The replica has applied more than it has told the master. */

@@ -1,7 +1,8 @@
 /**
  * Keeps the bytes of the stream that a replica cannot apply yet: those that arrive while it receives and loads a snapshot, and
  * while it catches up afterwards. A few megabytes stay in memory. The others wait in temporary files, which are never synced,
- * because a restart drops them.
+ * because a restart drops them. They are written at once, as the log is: in the background one write would end in each turn of
+ * the event loop, which is too few during a load.
  */
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
@@ -9,8 +10,6 @@ import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
 /** One block is applied in a turn of the event loop. */
 const BLOCK_BYTES = 256 * 1024;
 const MOST_KEPT_BYTES = 4 * 1024 * 1024;
-/** The spool is behind with more unwritten bytes than this. */
-const MOST_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 /** A file is removed when it has been applied, so the space on disk follows the lag. */
 const FILE_BYTES = 32 * 1024 * 1024;
 /** While the replica catches up, the spool may double and grow by this. A replica that needs more is slower than its master. */
@@ -41,15 +40,20 @@ export interface SpoolReader {
 
 class SpoolFile {
   sizeBytes = 0;
-  /** `sealed`: the file gets no more bytes. `closed`: all of them are written. */
-  state: 'open' | 'sealed' | 'closed' = 'open';
+  /** The file gets no more bytes, and its handle for writing is closed. */
+  isSealed = false;
   readHandle: FileHandle | null = null;
 
   constructor(readonly temporary: TemporaryFile) {}
 
+  seal(): void {
+    if (!this.isSealed) this.temporary.handle.close(() => undefined);
+    this.isSealed = true;
+  }
+
   discard(): void {
-    if (this.state === 'open') this.temporary.discard();
-    else this.temporary.remove();
+    this.temporary.remove();
+    this.seal();
     this.readHandle?.close(() => undefined);
   }
 }
@@ -61,13 +65,9 @@ export class StreamSpool {
   private readonly pieces: (Buffer | SpoolFile)[] = [];
   private filling: Buffer | null = null;
   private filledBytes = 0;
-  private readonly spareBlocks: Buffer[] = [];
   private sizeBytes = 0;
   private mostBytes = Infinity;
   private keptBytes = 0;
-  private unwrittenBytes = 0;
-  /** The reader, while it waits for the end of the writes to the first file. */
-  private waitingReader: SpoolReader | null = null;
   private timer: Timer | null = null;
   private isClosed = false;
 
@@ -79,7 +79,7 @@ export class StreamSpool {
   /** The chunk may be reused when this method returns. */
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length && !this.isClosed;) {
-      const block = (this.filling ??= this.spareBlocks.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES));
+      const block = (this.filling ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
       const copied = chunk.copy(block, this.filledBytes, at);
       at += copied;
       this.filledBytes += copied;
@@ -105,46 +105,23 @@ export class StreamSpool {
   }
 
   private store(block: Buffer): void {
-    this.filling = null;
     this.filledBytes = 0;
     const last = this.pieces.at(-1);
-    if (last instanceof SpoolFile && last.state === 'open') return this.write(last, block);
-    if (this.keptBytes < MOST_KEPT_BYTES) {
+    let file = last instanceof SpoolFile && !last.isSealed ? last : null;
+    if (file === null && this.keptBytes < MOST_KEPT_BYTES) {
       this.keptBytes += BLOCK_BYTES;
       this.pieces.push(block);
+      this.filling = null;
       return;
     }
-    let file: SpoolFile;
     try {
-      file = new SpoolFile(this.disk.createFile());
+      if (file === null) this.pieces.push((file = new SpoolFile(this.disk.createFile())));
+      file.temporary.handle.writeSync(block);
     } catch (error) {
       return this.fail(error);
     }
-    this.pieces.push(file);
-    this.write(file, block);
-  }
-
-  private write(file: SpoolFile, block: Buffer): void {
     file.sizeBytes += BLOCK_BYTES;
-    this.unwrittenBytes += BLOCK_BYTES;
-    file.temporary.handle.write(block, (error) => {
-      if (error !== null) return this.fail(error);
-      this.unwrittenBytes -= BLOCK_BYTES;
-      this.spareBlocks.push(block);
-      this.updateBackpressure();
-    });
-    if (file.sizeBytes >= FILE_BYTES) this.seal(file);
-  }
-
-  private seal(file: SpoolFile): void {
-    file.state = 'sealed';
-    file.temporary.handle.close((error) => {
-      if (error !== null) return this.fail(error);
-      file.state = 'closed';
-      const reader = this.waitingReader;
-      this.waitingReader = null;
-      if (reader !== null) this.readOn(reader);
-    });
+    if (file.sizeBytes >= FILE_BYTES) file.seal();
   }
 
   private readOn(reader: SpoolReader): void {
@@ -160,17 +137,12 @@ export class StreamSpool {
       this.pieces.shift();
       this.keptBytes -= BLOCK_BYTES;
       this.give(piece, reader);
-      this.spareBlocks.push(piece);
       timers.endOfTurn(() => this.readOn(reader));
     }
   }
 
   private readFile(file: SpoolFile, reader: SpoolReader): void {
-    if (file.state !== 'closed') {
-      this.waitingReader = reader;
-      if (file.state === 'open') this.seal(file);
-      return;
-    }
+    file.seal();
     try {
       file.readHandle ??= this.disk.platform.disk.openSync(file.temporary.path, 'read');
     } catch (error) {
@@ -207,7 +179,7 @@ export class StreamSpool {
   }
 
   private updateBackpressure(): void {
-    const isBehind = this.unwrittenBytes > MOST_UNWRITTEN_BYTES || this.sizeBytes > this.mostBytes;
+    const isBehind = this.sizeBytes > this.mostBytes;
     if (isBehind === this.isBehind || this.isClosed) return;
     this.isBehind = isBehind;
     this.listener.onBackpressure();

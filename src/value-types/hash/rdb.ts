@@ -2,7 +2,7 @@
 import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist, readZipmap } from '../../rdb/compact-encodings.js';
-import type { PackedElement } from '../../rdb/compact-elements.js';
+import type { CompactElements, PackedElement } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
@@ -10,7 +10,8 @@ import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.j
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { builder } from '../packed-builder.js';
+import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
 
 /** Valkey's time for a field that has none. Redis writes 0. */
@@ -36,11 +37,11 @@ export function rdbType(value: Value, output: RdbOutput): ValueTypeCode {
   return isTable ? ValueTypeCode.HashMetadata : ValueTypeCode.HashListpackEx;
 }
 
-export function* encode(value: Value, output: RdbOutput): Steps {
+export function encode(value: Value, output: RdbOutput): Steps {
   const hash = new Hash(value);
   const type = rdbType(value, output);
-  const { earliestMs } = hash;
-  if (type === ValueTypeCode.HashMetadata || type === ValueTypeCode.HashListpackEx) output.int64(earliestMs);
+  if (type === ValueTypeCode.HashMetadata || type === ValueTypeCode.HashListpackEx)
+    output.int64(hash.earliestMs);
   if (type === ValueTypeCode.HashListpack || type === ValueTypeCode.HashListpackEx) {
     const { listpack } = output;
     while (hash.next()) {
@@ -48,15 +49,21 @@ export function* encode(value: Value, output: RdbOutput): Steps {
       listpack.appendRange(hash.bytes, hash.valueStart, hash.valueEnd);
       if (hash.hasTimes) listpack.appendInteger(finiteOr(hash.expiresAtMs, 0));
     }
-    return output.blob(listpack.finish());
+    output.endListpack();
+    return NO_STEPS;
   }
+  return encodePairs(hash, type, output);
+}
+
+function* encodePairs(hash: Hash, type: ValueTypeCode, output: RdbOutput): Steps {
+  const { earliestMs } = hash;
   output.lengthOf(hash.size);
   while (hash.next()) {
     if (type === ValueTypeCode.HashMetadata) output.lengthOf(finiteOr(hash.expiresAtMs - earliestMs + 1, 0));
     output.range(hash.bytes, hash.fieldStart, hash.fieldEnd);
     output.range(hash.bytes, hash.valueStart, hash.valueEnd);
     if (type === ValueTypeCode.ValkeyHashWithExpiry) output.int64(finiteOr(hash.expiresAtMs, VALKEY_NEVER));
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
@@ -128,10 +135,21 @@ function loadTriples(value: Value): LoadStep {
 
 function loadCompact(value: Value, read: CompactReader, name: string, stride: 2 | 3): LoadStep {
   const hash = new Hash(value);
-  return compact(value, read, name, stride, (elements, i) => {
+  return compact(value, read, name, stride, pack, (elements, i) => {
     const atMs = stride === 2 || elements.at(i + 2) === 0 ? NEVER : checked(elements.at(i + 2));
     add(hash, elements.range(i, loadedField), elements.range(i + 1, loadedValue), atMs, true);
   });
+}
+
+function pack({ variant, limits }: Value, elements: CompactElements): boolean {
+  const count = elements.length >> 1;
+  if (variant === HAD_TIMES || count > limits.hashMaxListpackEntries || !builder.begin(elements, count))
+    return false;
+  for (let i = 0; i < elements.length; i += 2) {
+    if (!builder.addName(elements, i)) return false;
+    builder.add(elements, i + 1);
+  }
+  return builder.longestBytes <= limits.hashMaxListpackValue;
 }
 
 /** The formats of Redis have room for 48 bits, although its commands allow 46. */

@@ -30,7 +30,7 @@ export const IS_QUICKLIST = 1;
 export const SAFETY_LIMIT_BYTES = 8192;
 
 /** A run of this size fits into Redis's smallest listpack of 4 KiB, so its exact size there need not be computed. */
-const MOST_PACKED_BYTES = 3840;
+export const MOST_PACKED_BYTES = 3840;
 /** A few long elements stay packed as long as they fit into a record. */
 const MOST_LONG_ELEMENTS = 32;
 const MOST_LONG_BYTES = 8000;

@@ -58,9 +58,14 @@ export function putElement(
   const length = end - start;
   const room = run.splice(at, removedBytes, framedBytes(length), removedBytes === 0 ? 1 : 0);
   const { bytes } = run;
-  const behind = writeElement(bytes, room, source, start, end);
-  if (length < LONG) bytes[behind] = length;
-  else bytes[bytes.writeUInt32LE(length, behind)] = LONG;
+  endFrame(bytes, writeElement(bytes, room, source, start, end), length);
+}
+
+/** Repeats the length behind a packed element. Returns the position after the frame. */
+export function endFrame(bytes: Buffer, behind: number, length: number): number {
+  const last = length < LONG ? behind : bytes.writeUInt32LE(length, behind);
+  bytes[last] = Math.min(length, LONG);
+  return last + 1;
 }
 
 /** Removes `count` elements at one end. */

@@ -14,8 +14,17 @@ import {
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { counted } from '../loading.js';
-import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { IS_QUICKLIST, List, listpackLimitBytes, listpackLimitCount, SAFETY_LIMIT_BYTES } from './list.js';
+import { builder } from '../packed-builder.js';
+import { inGroups, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import {
+  IS_QUICKLIST,
+  List,
+  listpackLimitBytes,
+  listpackLimitCount,
+  MOST_PACKED_BYTES,
+  SAFETY_LIMIT_BYTES,
+} from './list.js';
+import { endFrame } from './runs.js';
 
 /** Longer lists are written element by element, because grouping them into nodes first would take too long. */
 const MOST_GROUPED_ELEMENTS = 2048;
@@ -70,7 +79,7 @@ function* encodeElements(list: List, output: RdbOutput): Steps {
   output.lengthOf(list.size);
   while (list.next()) {
     output.range(list.bytes, list.start, list.end);
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
@@ -87,15 +96,17 @@ function* encodeNodes(list: List, output: RdbOutput): Steps {
     else {
       do listpack.appendRange(list.bytes, list.start, list.end);
       while (listpack.elementCount < count && list.next());
-      output.blob(listpack.finish());
+      output.endListpack();
     }
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
 /** The numbers of elements in the nodes that Redis has after pushing the elements one by one. */
 function nodeCounts(list: List): number[] {
   const setting = list.value.limits.listMaxListpackSize;
+  const { large, length, count } = list.value;
+  if (large === null && length <= MOST_PACKED_BYTES && count <= listpackLimitCount(setting)) return [count];
   const counts: number[] = [];
   let sizeBytes = Infinity;
   while (list.next()) {
@@ -140,6 +151,15 @@ function readNode(list: List, input: RdbInput): void {
 }
 
 function pushAll(list: List, elements: CompactElements): void {
+  if (list.size === 0 && elements.sizeBytes <= MOST_PACKED_BYTES && builder.begin(elements, 0)) {
+    for (let i = 0; i < elements.length; i++) {
+      builder.add(elements, i);
+      builder.length = endFrame(builder.bytes, builder.length, builder.length - builder.lastStart);
+    }
+    // Further nodes may follow, so the list needs its own bytes.
+    if (builder.length <= MOST_PACKED_BYTES)
+      return list.value.fill(builder.bytes, 0, builder.length, elements.length, false);
+  }
   for (let i = 0; i < elements.length; i++) push(list, elements.range(i, loaded));
 }
 

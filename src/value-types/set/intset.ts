@@ -27,6 +27,10 @@ export function widthOf({ length, count }: Value): number {
   return length === 2 * count ? 2 : length === 4 * count ? 4 : 8;
 }
 
+export function widthFor(integer: Integer): number {
+  return integer >= -0x8000 && integer < 0x8000 ? 2 : integer >= -WORD / 2 && integer < WORD / 2 ? 4 : 8;
+}
+
 export function integerAt(value: Value, position: number): Integer {
   const width = widthOf(value);
   return readExact(viewOf(value.bytes), value.start + position * width, width);
@@ -55,17 +59,20 @@ export function findInteger(value: Value, integer: Integer): number {
 export function insertInteger(value: Value, position: number, integer: Integer): void {
   const { count } = value;
   const oldWidth = widthOf(value);
-  const neededWidth =
-    integer >= -0x8000 && integer < 0x8000 ? 2 : integer >= -WORD / 2 && integer < WORD / 2 ? 4 : 8;
-  const width = Math.max(oldWidth, neededWidth);
+  const width = Math.max(oldWidth, widthFor(integer));
   if (width > oldWidth && count > 0) {
     value.resize(count * width, value.length);
     const view = viewOf(value.bytes);
     for (let i = count - 1; i >= 0; i--)
-      write(view, value.start + i * width, width, readRounded(view, value.start + i * oldWidth, oldWidth));
+      writeMember(
+        view,
+        value.start + i * width,
+        width,
+        readRounded(view, value.start + i * oldWidth, oldWidth),
+      );
   }
   const at = value.splice(position * width, 0, width, 1);
-  write(viewOf(value.bytes), at, width, integer);
+  writeMember(viewOf(value.bytes), at, width, integer);
 }
 
 export function removeInteger(value: Value, position: number): void {
@@ -86,7 +93,7 @@ function readExact(view: DataView, at: number, width: number): Integer {
   return Number.isSafeInteger(rounded) ? rounded : view.getBigInt64(at, true);
 }
 
-function write(view: DataView, at: number, width: number, integer: Integer): void {
+export function writeMember(view: DataView, at: number, width: number, integer: Integer): void {
   if (typeof integer === 'bigint') return view.setBigInt64(at, integer, true);
   if (width === 2) return view.setInt16(at, integer, true);
   view.setInt32(at, integer, true);

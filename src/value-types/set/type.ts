@@ -1,14 +1,17 @@
 /** The entry of the set type. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
+import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
+import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { widthOf } from './intset.js';
+import { builder } from '../packed-builder.js';
+import { inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { widthOf, widthFor, writeMember, type Integer } from './intset.js';
 import { IS_INTSET, IS_LISTPACK, IS_TABLE, MemberSet } from './member-set.js';
 
 const ENCODINGS = ['intset', 'listpack', 'hashtable'];
@@ -16,6 +19,7 @@ const FIRST_VERSION_WITH_LISTPACKS = 11;
 const INTSET_HEADER_BYTES = 8;
 
 const loaded = new ByteRange();
+const sharedIntset = allocateBytes(8 * 1024);
 
 export const SET: ValueType<MemberSet> = {
   code: TypeCode.Set,
@@ -32,10 +36,10 @@ export const SET: ValueType<MemberSet> = {
   encode,
   loaders: {
     [ValueTypeCode.Set]: loadMembers,
-    [ValueTypeCode.SetIntset]: (value) => loadCompact(value, readIntset, 'Intset'),
+    [ValueTypeCode.SetIntset]: (value) => loadCompact(value, readIntset, 'Intset', packIntegers),
     [ValueTypeCode.SetListpack]: (value) => {
       value.setVariant(IS_LISTPACK);
-      return loadCompact(value, readListpack, 'Set listpack');
+      return loadCompact(value, readListpack, 'Set listpack', packMembers);
     },
   },
   commands(key, value) {
@@ -61,23 +65,29 @@ function rdbType(value: Value, { version }: RdbOutput): ValueTypeCode {
   return isListpack && !hasBorderElement(value) ? ValueTypeCode.SetListpack : ValueTypeCode.Set;
 }
 
-function* encode(value: Value, output: RdbOutput): Steps {
+function encode(value: Value, output: RdbOutput): Steps {
   const form = rdbType(value, output);
+  if (form === ValueTypeCode.Set) return encodeMembers(new MemberSet(value), output);
   if (form === ValueTypeCode.SetIntset) {
-    const intset = Buffer.allocUnsafe(INTSET_HEADER_BYTES + value.length);
-    intset.writeUInt32LE(value.count, intset.writeUInt32LE(widthOf(value)));
-    value.bytes.copy(intset, INTSET_HEADER_BYTES, value.start, value.end);
-    return output.blob(intset);
+    const sizeBytes = INTSET_HEADER_BYTES + value.length;
+    const intset = sizeBytes <= sharedIntset.length ? sharedIntset : allocateBytes(sizeBytes);
+    viewOf(intset).setUint32(0, widthOf(value), true);
+    viewOf(intset).setUint32(4, value.count, true);
+    copyBytes(value.bytes, value.start, intset, INTSET_HEADER_BYTES, value.length);
+    output.range(intset, 0, sizeBytes);
+  } else {
+    for (const set = new MemberSet(value); set.next();)
+      output.listpack.appendRange(set.bytes, set.start, set.end);
+    output.endListpack();
   }
-  const set = new MemberSet(value);
-  if (form === ValueTypeCode.SetListpack) {
-    while (set.next()) output.listpack.appendRange(set.bytes, set.start, set.end);
-    return output.blob(output.listpack.finish());
-  }
+  return NO_STEPS;
+}
+
+function* encodeMembers(set: MemberSet, output: RdbOutput): Steps {
   output.lengthOf(set.size);
   while (set.next()) {
     output.range(set.bytes, set.start, set.end);
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
@@ -91,9 +101,27 @@ function loadMembers(value: Value): LoadStep {
   );
 }
 
-function loadCompact(value: Value, read: CompactReader, name: string): LoadStep {
+function loadCompact(value: Value, read: CompactReader, name: string, pack: typeof packMembers): LoadStep {
   const set = new MemberSet(value);
-  return compact(value, read, name, 1, (elements, i) => add(set, elements.range(i, loaded)));
+  return compact(value, read, name, 1, pack, (elements, i) => add(set, elements.range(i, loaded)));
+}
+
+function packMembers({ limits }: Value, elements: CompactElements): boolean {
+  const { length } = elements;
+  if (length > limits.setMaxListpackEntries || !builder.begin(elements, length)) return false;
+  for (let i = 0; i < length; i++) if (!builder.addName(elements, i)) return false;
+  return builder.longestBytes <= limits.setMaxListpackValue;
+}
+
+/** The members of an intset ascend, so the first and the last one decide the width. */
+function packIntegers({ limits }: Value, elements: CompactElements): boolean {
+  const { length } = elements;
+  if (length === 0 || length > limits.setMaxIntsetEntries || !builder.begin(elements, 0)) return false;
+  const width = Math.max(widthFor(elements.at(0) as Integer), widthFor(elements.at(length - 1) as Integer));
+  const view = viewOf(builder.bytes);
+  for (let i = 0; i < length; i++) writeMember(view, i * width, width, elements.at(i) as Integer);
+  builder.length = length * width;
+  return true;
 }
 
 function add(set: MemberSet, member: ByteRange): boolean {

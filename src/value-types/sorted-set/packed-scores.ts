@@ -6,6 +6,7 @@ const WHOLE_SCORE_LIMIT = 2 ** 48;
 
 /** The size of the element for a score. */
 export function packedScoreBytes(score: number): number {
+  if (score > 0 && (score | 0) === score) return 5 - (Math.clz32(score) >> 3);
   const isWhole = Number.isInteger(score) && score >= 0 && score < WHOLE_SCORE_LIMIT && !Object.is(score, -0);
   if (!isWhole) return 1 + DOUBLE_BYTES;
   let sizeBytes = 1;
@@ -18,6 +19,7 @@ export function writeScore(target: Buffer, at: number, score: number): number {
   const length = packedScoreBytes(score) - 1;
   target[at] = length;
   if (length === DOUBLE_BYTES) viewOf(target).setFloat64(at + 1, score, true);
+  else if (length <= 4) for (let i = length, rest = score | 0; i > 0; i--, rest >>= 8) target[at + i] = rest;
   else
     for (let i = length, rest = score; i > 0; i--, rest = Math.floor(rest / 256))
       target[at + i] = rest & 0xff;

@@ -26,6 +26,8 @@ const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
 /** A split at an end of the set gives the new end so many slots. With one, adding and popping in turn would split each time. */
 const END_SLOTS = 8;
+/** The members of a leaf that is added as a whole. */
+export const LOADED_SLOTS = SLOTS - END_SLOTS;
 /** A slot has a score and an address. */
 const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
@@ -166,10 +168,21 @@ export class RankedTree {
     // An insertion at either end of the set is often followed by others beyond it, so the split leaves a leaf almost full.
     const splitSlot = rank === size ? SLOTS - END_SLOTS : rank === 0 ? END_SLOTS : SLOTS / 2;
     const right = this.insertBelow(root, rank, score, address, splitSlot);
-    if (right === null) return;
-    this.root = this.newNode(false);
-    this.root.addChild(0, root, root.size);
-    this.root.addChild(1, right, size + 1);
+    if (right !== null) this.addLevel(root, right);
+  }
+
+  /** Adds {@link LOADED_SLOTS} members that sort before all others. */
+  prependLeaf(addressAt: (slot: number) => number, scoreOf: (address: number) => number): void {
+    const root = this.writableRoot();
+    const leaf = root.count === 0 ? root : this.newNode(true);
+    for (; leaf.count < LOADED_SLOTS; leaf.count++) {
+      const address = addressAt(leaf.count);
+      leaf.put(leaf.count, scoreOf(address), address);
+    }
+    if (leaf === root) return;
+    if (root.isLeaf) return this.addLevel(leaf, root);
+    const right = this.prependBelow(root, leaf);
+    if (right !== null) this.addLevel(root, right);
   }
 
   /** Gives the member at a rank another score or address, which must keep the order. */
@@ -268,10 +281,31 @@ export class RankedTree {
       splitSlot,
     );
     node.update(child, rank, 1);
-    if (right === null) return null;
-    node.addChild(child + 1, right, node.ends[child]);
-    node.ends[child] -= right.size;
-    return node.count < SLOTS ? null : this.split(node, SLOTS / 2);
+    return this.adopt(node, child, right);
+  }
+
+  /** As {@link insertBelow}, for a new first leaf. */
+  private prependBelow(branch: Node, leaf: Node): Node | null {
+    let right: Node | null = null;
+    if (branch.children[0].isLeaf) branch.addChild(0, leaf, 0);
+    else right = this.prependBelow(this.writableChild(branch, 0), leaf);
+    branch.update(0, 0, leaf.count);
+    return this.adopt(branch, 0, right);
+  }
+
+  /** Adds the new right neighbour of a child, if there is one. Returns that of the branch, if it has become full. */
+  private adopt(branch: Node, child: number, right: Node | null): Node | null {
+    if (right !== null) {
+      branch.addChild(child + 1, right, branch.ends[child]);
+      branch.ends[child] -= right.size;
+    }
+    return branch.count < SLOTS ? null : this.split(branch, SLOTS / 2);
+  }
+
+  private addLevel(left: Node, right: Node): void {
+    this.root = this.newNode(false);
+    this.root.addChild(0, left, left.size);
+    this.root.addChild(1, right, left.size + right.size);
   }
 
   private split(node: Node, slot: number): Node {

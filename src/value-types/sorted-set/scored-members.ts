@@ -1,16 +1,18 @@
 /** The large form of a sorted set: a dictionary with the score as the value of each member, and a tree of their order. */
 import type { HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { compareRanges, viewOf } from '../../resp/byte-ranges.js';
 import { ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { searched } from './boundary.js';
-import { RankedTree } from './ranked-tree.js';
+import { LOADED_SLOTS, RankedTree } from './ranked-tree.js';
 
 const SCORE_BYTES = 8;
 
 export class ScoredMembers extends LargeValue {
   readonly dictionary: ByteDictionary;
   readonly order: RankedTree;
+  /** The newest members of the dictionary that {@link load} has not added to the order yet. */
+  private unordered = 0;
 
   /** @param original makes this a frozen value with the same content */
   constructor(
@@ -55,6 +57,43 @@ export class ScoredMembers extends LargeValue {
     const address = this.dictionary.place(bytes, start, end - start, SCORE_BYTES);
     this.writeScore(address, score);
     this.order.insert(isLast ? this.size - 1 : this.rankOf(address, score), score, address);
+  }
+
+  /**
+   * Adds a member of a snapshot. Returns false if it exists. Snapshots begin with the greatest member, so the order gets a
+   * whole leaf at a time, and needs no search.
+   */
+  load(bytes: Buffer, start: number, end: number, score: number): boolean {
+    const { dictionary, size, unordered } = this;
+    const isFirst =
+      size === 0 ||
+      this.precedes(
+        bytes,
+        start,
+        end,
+        score,
+        unordered > 0 ? dictionary.at(size - 1) : this.order.addressAt(0),
+      );
+    if (!isFirst || unordered === LOADED_SLOTS) this.endLoad();
+    const address = dictionary.place(bytes, start, end - start, SCORE_BYTES);
+    if (!dictionary.isNew) return false;
+    this.writeScore(address, score);
+    if (isFirst) this.unordered++;
+    else this.order.insert(this.rankOf(address, score), score, address);
+    return true;
+  }
+
+  /** Completes the order after {@link load}. */
+  endLoad(): void {
+    const { dictionary, order, size, unordered } = this;
+    this.unordered = 0;
+    if (unordered === LOADED_SLOTS)
+      return order.prependLeaf(
+        (slot) => dictionary.at(size - 1 - slot),
+        (address) => this.scoreOf(address),
+      );
+    for (let position = size - unordered; position < size; position++)
+      order.insert(0, this.scoreOf(dictionary.at(position)), dictionary.at(position));
   }
 
   rescore(address: number, score: number): void {
@@ -105,6 +144,22 @@ export class ScoredMembers extends LargeValue {
   free(): void {
     this.dictionary.free();
     this.order.free();
+  }
+
+  private precedes(bytes: Buffer, start: number, end: number, score: number, address: number): boolean {
+    const { entries } = this.dictionary;
+    const other = this.scoreOf(address);
+    if (score !== other) return score < other;
+    return (
+      compareRanges(
+        bytes,
+        start,
+        end,
+        entries.bytesOf(address),
+        entries.keyStart(address),
+        entries.valueStart(address),
+      ) < 0
+    );
   }
 
   private writeScore(address: number, score: number): void {

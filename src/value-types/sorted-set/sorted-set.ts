@@ -17,8 +17,8 @@ import { ScoredMembers } from './scored-members.js';
 export const IS_SKIP_LIST = 1;
 
 /** The limits of the packed form, whatever the encoding. Up to them the large form would take several times the memory. */
-const MOST_PACKED_MEMBERS = 128;
-const MOST_PACKED_BYTES = 32 * 1024;
+export const MOST_PACKED_MEMBERS = 128;
+export const MOST_PACKED_BYTES = 32 * 1024;
 
 /** Members in an order, such as a sorted set after `rewind`. */
 export type Ranked = Readonly<Pick<SortedSet, 'bytes' | 'start' | 'end' | 'score' | 'seek'>>;
@@ -91,6 +91,13 @@ export class SortedSet {
     this.score = scoreAt(bytes, this.end);
   }
 
+  /** Brings the members between two ranks into the processor's cache, which then waits for all of them at once. */
+  prefetch(from: number, to: number): void {
+    const { large } = this;
+    for (let rank = from; large !== null && rank < to; rank++)
+      large.dictionary.entries.touch(large.order.addressAt(rank));
+  }
+
   /** The score at a rank, without reading the member. */
   scoreAt(rank: number): number {
     if (this.large !== null) return this.large.order.scoreAt(rank);
@@ -140,6 +147,28 @@ export class SortedSet {
       source.seek(i);
       this.insert(source.bytes, source.start, source.end, source.score, true);
     }
+  }
+
+  /** Prepares an empty set for so many calls of {@link load}. */
+  expectLoad(count: number): void {
+    this.expect(count, 0);
+    if (count > MOST_PACKED_MEMBERS) this.enlarge();
+  }
+
+  /** Adds a member of a snapshot. Returns false if the set has it. Nothing else may be called before {@link endLoad}. */
+  load(member: Buffer, start: number, end: number, score: number): boolean {
+    const { large } = this;
+    if (large !== null) {
+      this.expect(0, end - start);
+      return large.load(member, start, end, this.stored(score));
+    }
+    if (this.find(member, start, end)) return false;
+    this.insert(member, start, end, score);
+    return true;
+  }
+
+  endLoad(): void {
+    this.large?.endLoad();
   }
 
   /** Changes the score of the member that {@link find} has found. The arguments name it again, outside of this set. */

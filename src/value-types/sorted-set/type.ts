@@ -1,19 +1,27 @@
 /** The entry of the sorted set type. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist } from '../../rdb/compact-encodings.js';
+import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
+import { compareRanges } from '../../resp/byte-ranges.js';
+import { doubleIn } from '../../resp/number-bytes.js';
 import { formatDouble, parseDouble } from '../../resp/numbers.js';
 import { announcing, compact, counted } from '../loading.js';
-import { inGroups, STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { IS_SKIP_LIST, SortedSet } from './sorted-set.js';
+import { builder } from '../packed-builder.js';
+import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { writeScore } from './packed-scores.js';
+import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 
 /** In the oldest form a score is text, and these lengths stand for other values. */
 const SCORES_BY_LENGTH: Partial<Record<number, number>> = { 253: NaN, 254: Infinity, 255: -Infinity };
+
+const PREFETCHED_MEMBERS = 32;
+const NAN_SCORE = 'Zset with NAN score detected';
 
 const loadedMember = new ByteRange();
 
@@ -69,25 +77,29 @@ function rdbType(value: Value): ValueTypeCode {
   return isListpack ? ValueTypeCode.SortedSetListpack : ValueTypeCode.SortedSet2;
 }
 
-function* encode(value: Value, output: RdbOutput): Steps {
+function encode(value: Value, output: RdbOutput): Steps {
   const set = new SortedSet(value);
-  const { size } = set;
-  if (rdbType(value) === ValueTypeCode.SortedSetListpack) {
-    const { listpack } = output;
-    for (let rank = 0; rank < size; rank++) {
-      set.seek(rank);
-      listpack.appendRange(set.bytes, set.start, set.end);
-      listpack.appendScore(set.score);
-    }
-    return output.blob(listpack.finish());
+  if (rdbType(value) === ValueTypeCode.SortedSet2) return encodePairs(set, output);
+  const { listpack } = output;
+  for (let rank = 0; rank < set.size; rank++) {
+    set.seek(rank);
+    listpack.appendRange(set.bytes, set.start, set.end);
+    listpack.appendScore(set.score);
   }
+  output.endListpack();
+  return NO_STEPS;
+}
+
+function* encodePairs(set: SortedSet, output: RdbOutput): Steps {
+  const { size } = set;
   output.lengthOf(size);
   // Redis writes the greatest score first, because its skip list loads fastest in that order.
   for (let rank = size - 1; rank >= 0; rank--) {
+    if (rank % PREFETCHED_MEMBERS === 0) set.prefetch(Math.max(0, rank - PREFETCHED_MEMBERS), rank);
     set.seek(rank);
     output.range(set.bytes, set.start, set.end);
     output.double(set.score);
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
@@ -98,32 +110,64 @@ function readTextScore(input: RdbInput): number {
 
 function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadStep {
   const set = new SortedSet(value);
-  return counted(
-    (input) => {
-      if (!add(set, input.range(loadedMember), readScore(input), false))
-        corrupt('Duplicate zset fields detected');
-    },
-    announcing((count) => set.expect(count, 0)),
+  const step = counted(
+    (input) => add(set, input.range(loadedMember), readScore(input)),
+    announcing((count) => set.expectLoad(count)),
   );
+  return (input) => {
+    const isComplete = step(input);
+    if (isComplete) set.endLoad();
+    return isComplete;
+  };
 }
 
 function loadCompact(value: Value, read: typeof readListpack, name: string): LoadStep {
-  const set = new SortedSet(value);
-  let greatest = -Infinity;
-  return compact(value, read, name, 2, (elements, i) => {
-    const element = elements.at(i + 1);
-    const score = typeof element === 'string' ? parseDouble(element) : Number(element);
-    const isLast = score > greatest;
-    if (isLast) greatest = score;
-    add(set, elements.range(i, loadedMember), score, isLast, true);
+  return compact(value, read, name, 2, pack, (elements, i) => {
+    const set = handleOf(value, SORTED_SET);
+    const score = scoreIn(elements, i + 1);
+    if (Number.isNaN(score)) corrupt(NAN_SCORE);
+    const { bytes, start, end } = elements.range(i, loadedMember);
+    const isLast = i === 0 || score > set.rewind().scoreAt(set.size - 1);
+    set.insert(bytes, start, end, score, isLast);
+    loadedMember.clear();
   });
 }
 
-/** Returns false when the member exists already. */
-function add(set: SortedSet, member: ByteRange, score: number, isLast: boolean, isMissing = false): boolean {
-  if (Number.isNaN(score)) corrupt('Zset with NAN score detected');
-  const isNew = isMissing || !set.find(member.bytes, member.start, member.end);
-  if (isNew) set.insert(member.bytes, member.start, member.end, score, isLast);
+function scoreIn(elements: CompactElements, index: number): number {
+  if (elements.isRange(index))
+    return doubleIn(elements.bytes, elements.startOf(index), elements.endOf(index));
+  const integer = elements.safeIntegerAt(index);
+  return Number.isNaN(integer) ? Number(elements.at(index)) : integer;
+}
+
+function pack({ limits }: Value, elements: CompactElements): boolean {
+  const count = elements.length >> 1;
+  if (count > Math.min(limits.zsetMaxListpackEntries, MOST_PACKED_MEMBERS) || !builder.begin(elements, count))
+    return false;
+  const { bytes } = builder;
+  let lastScore = -Infinity;
+  let lastStart = 0;
+  let lastEnd = 0;
+  for (let i = 0; i < elements.length; i += 2) {
+    if (!builder.addName(elements, i)) return false;
+    const { lastStart: start, length: end } = builder;
+    // The sum has no negative zero, which a listpack cannot hold.
+    const score = scoreIn(elements, i + 1) + 0;
+    if (!(
+      score > lastScore ||
+      (score === lastScore && compareRanges(bytes, start, end, bytes, lastStart, lastEnd) > 0)
+    ))
+      return false;
+    builder.length = writeScore(bytes, end, score);
+    lastScore = score;
+    lastStart = start;
+    lastEnd = end;
+  }
+  return builder.longestBytes <= limits.zsetMaxListpackValue && builder.length <= MOST_PACKED_BYTES;
+}
+
+function add(set: SortedSet, member: ByteRange, score: number): void {
+  if (Number.isNaN(score)) corrupt(NAN_SCORE);
+  if (!set.load(member.bytes, member.start, member.end, score)) corrupt('Duplicate zset fields detected');
   member.clear();
-  return isNew;
 }

@@ -12,7 +12,7 @@ import { StreamEntryFlag, ValueTypeCode } from '../../rdb/format.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { allocateBytes } from '../../resp/byte-ranges.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
-import { STEP_BYTES, type Steps } from '../value-type.js';
+import type { Steps } from '../value-type.js';
 import { exactCounter } from './counter.js';
 import type { EntryCursor } from './entries/cursor.js';
 import { difference, Node, wordIn } from './entries/layout.js';
@@ -40,7 +40,7 @@ export function* encode(value: Value, output: RdbOutput): Steps {
   output.lengthOf(stream.nodeCount);
   for (let has = cursor.first(); has; has = cursor.next()) {
     encodeNode(cursor, output);
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
   output.lengthOf(stream.size);
   for (const id of [stream.lastId, stream.firstId, stream.maxDeletedId]) writeId(output, id);
@@ -80,7 +80,7 @@ function encodeNode(cursor: EntryCursor, output: RdbOutput): void {
   } while (!cursor.isLastOfNode && cursor.next());
   output.lengthOf(ID_BYTES);
   writeRawId(output, baseId);
-  output.blob(listpack.finish());
+  output.endListpack();
 }
 
 function* encodeGroup(group: Group, type: ValueTypeCode, output: RdbOutput): Steps {
@@ -100,7 +100,7 @@ function* encodeGroup(group: Group, type: ValueTypeCode, output: RdbOutput): Ste
   output.lengthOf(pending.releasedCount);
   for (let i = 0; i < pending.releasedCount && (i === 0 ? pending.oldest() : pending.nextOldest()); i++) {
     writeRawId(output, pending.current.id);
-    if (output.length >= STEP_BYTES) yield;
+    if (output.endsStep()) yield;
   }
 }
 
@@ -114,13 +114,13 @@ function* encodePending({ pending }: Group, of: Consumer | null, output: RdbOutp
       output.int64(deliveredAtMs);
       writeCounter(output, deliveryCount);
     }
-    if (output.length < STEP_BYTES) continue;
+    if (!output.endsStep()) continue;
     // Commands choose other entries during the pause.
     const written = new StreamId().set(id);
     yield;
     pending.find(written);
   }
-  if (output.length >= STEP_BYTES) yield;
+  if (output.endsStep()) yield;
 }
 
 function* encodeProducers(producers: Producers, output: RdbOutput): Steps {
@@ -133,7 +133,7 @@ function* encodeProducers(producers: Producers, output: RdbOutput): Steps {
     for (const [{ bytes, start, end }, id] of producers.messagesOf(producer)) {
       output.range(bytes, start, end);
       writeId(output, id);
-      if (output.length >= STEP_BYTES) yield;
+      if (output.endsStep()) yield;
     }
   }
   output.lengthOf(producers.idsAdded);

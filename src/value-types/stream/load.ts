@@ -5,29 +5,24 @@
 import type { Value } from '../../keyspace/value.js';
 import { readListpack } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
-import { StreamEntryFlag, ValueTypeCode } from '../../rdb/format.js';
+import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { scratchBytesOf } from '../../resp/byte-ranges.js';
-import { CommandWriter } from '../../resp/command-writer.js';
-import { Request } from '../../resp/request.js';
 import type { LoadStep } from '../value-type.js';
 import type { Consumer, Group } from './groups/group.js';
 import { entriesAddedUpTo } from './groups/reading-position.js';
+import { loadNode } from './load-node.js';
 import { LONGEST_DURATION_SECONDS, MOST_IDS_PER_PRODUCER } from './producers.js';
-import { ID_BYTES, MIN_ID, StreamId, UINT64_MAX, type Uint64 } from './stream-id.js';
+import { ID_BYTES, MIN_ID, StreamId, UINT64_MAX } from './stream-id.js';
 import { Stream } from './stream.js';
 
 /** Reads one piece, and changes the stream only after that. It runs again if the input ends in the middle. */
 type Piece = (input: RdbInput) => void;
 type Pieces<Result = void> = Generator<Piece, Result>;
 
-const BROKEN_NODE = 'Stream listpack integrity check failed.';
-const NOT_IN_ORDER = 'Stream entries are not in order';
-
-const element = new ByteRange();
-const writer = new CommandWriter();
-const entry = new Request();
+const nodeKey = new ByteRange();
+const baseId = new StreamId();
 const message = new ByteRange();
 
 export function load(value: Value, type: ValueTypeCode): LoadStep {
@@ -59,71 +54,19 @@ function* each(piece: Piece): Pieces<number> {
 
 function* streamPieces(stream: Stream, type: ValueTypeCode): Pieces {
   stream.create();
-  yield* each((input) => addNode(stream, input.string(), input.blob(), input.mayExpand));
+  yield* each((input) => readNode(stream, input));
   yield (input) => readCounters(stream, input, type);
   for (let left = yield* readCount(); left > 0; left--) yield* groupPieces(stream, type);
   if (type >= ValueTypeCode.StreamWithProducers) yield* producerPieces(stream);
   stream.updateVariant();
 }
 
-function addNode(stream: Stream, key: string, blob: Buffer, mayExpand: RdbInput['mayExpand']): void {
-  if (key.length !== ID_BYTES) corrupt('Stream node key entry is not the size of a stream ID');
-  const baseId = idOf(key);
-  if (stream.size > 0 && baseId.compare(stream.lastId) <= 0) corrupt(NOT_IN_ORDER);
-  const elements = readListpack(blob, 'Stream listpack', mayExpand);
-  let at = 0;
-  const wide = (): number | bigint => {
-    const integer = at < elements.length ? elements.at(at++) : '';
-    return typeof integer === 'string' ? corrupt(BROKEN_NODE) : integer;
-  };
-  const count = (): number => {
-    const integer = wide();
-    return integer >= 0 && integer <= elements.length ? Number(integer) : corrupt(BROKEN_NODE);
-  };
-  const copyElement = (index: number): void => {
-    const { bytes, start, end } = elements.range(index, element);
-    writer.bytes(bytes, start, end);
-  };
-  /** Puts an entry into the form in which XADD has it. A request has at least one word, so the fields begin at 1. */
-  const entryOf = (fields: number, fieldAt: number, valueAt: number, step: number): Request => {
-    if (valueAt + (fields - 1) * step >= elements.length) corrupt(BROKEN_NODE);
-    writer
-      .clear()
-      .begin(1 + 2 * fields)
-      .text('');
-    for (let i = 0; i < fields * step; i += step) {
-      copyElement(fieldAt + i);
-      copyElement(valueAt + i);
-    }
-    return writer.locate(entry);
-  };
-  const [live, deleted, nodeFields] = [count(), count(), count()];
-  const nodeFieldsAt = at;
-  // XTRIM of a stock server can leave a node whose entries are all deleted. It is checked, and left out.
-  if (live > 0) stream.beginNode(baseId, entryOf(nodeFields, at, at, 1), 1);
-  at += nodeFields;
-  if (wide() !== 0 || live + deleted === 0) corrupt(BROKEN_NODE);
-  const sizeBefore = stream.size;
-  const id = new StreamId();
-  for (let i = 0; i < live + deleted; i++) {
-    const start = at;
-    const flags = Number(wide());
-    id.setParts(sum(baseId.ms, wide()), sum(baseId.sequence, wide()));
-    const isSame = (flags & StreamEntryFlag.SameFields) !== 0;
-    const fields = isSame ? nodeFields : count();
-    const request = isSame ? entryOf(fields, nodeFieldsAt, at, 1) : entryOf(fields, at, at + 1, 2);
-    at += isSame ? fields : 2 * fields;
-    if (wide() !== at - start - 1) corrupt(BROKEN_NODE);
-    const isDeleted = (flags & StreamEntryFlag.Deleted) !== 0;
-    if (id.compare(baseId) < 0 || (!isDeleted && stream.size > 0 && id.compare(stream.lastId) <= 0))
-      corrupt(NOT_IN_ORDER);
-    if (live > 0) stream.appendToNode(id, request, 1, isDeleted);
-    else if (!isDeleted) corrupt(BROKEN_NODE);
-  }
-  entry.clear();
-  element.clear();
-  writer.clear();
-  if (at !== elements.length || stream.size !== sizeBefore + live) corrupt(BROKEN_NODE);
+function readNode(stream: Stream, input: RdbInput): void {
+  const { bytes, start, length } = input.range(nodeKey);
+  const blob = input.blob();
+  nodeKey.clear();
+  if (length !== ID_BYTES) corrupt('Stream node key entry is not the size of a stream ID');
+  loadNode(stream, baseId.read(bytes, start), readListpack(blob, 'Stream listpack', input.mayExpand));
 }
 
 function readCounters(stream: Stream, input: RdbInput, type: ValueTypeCode): void {
@@ -209,10 +152,4 @@ function idOf(bytes: string): StreamId {
 
 function readId(input: RdbInput): StreamId {
   return new StreamId().setParts(input.uint64(), input.uint64());
-}
-
-/** Adds a signed difference to a part of an id. As in Redis, the sum wraps around at 64 bits. */
-function sum(part: Uint64, delta: number | bigint): Uint64 {
-  const value = typeof part === 'number' && typeof delta === 'number' ? part + delta : -1;
-  return value >= 0 && Number.isSafeInteger(value) ? value : BigInt.asUintN(64, BigInt(part) + BigInt(delta));
 }

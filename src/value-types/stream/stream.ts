@@ -7,7 +7,7 @@
 import { DetachedValue, HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import type { Extension } from '../../rdb/dialect.js';
 import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSizeOfBytes } from '../../rdb/listpack-size.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import { packedElementBytes, writeElement } from '../packed-elements.js';
 import { ByName } from './by-name.js';
@@ -126,8 +126,18 @@ export class Stream {
     this.appendToNode(id, request, first);
   }
 
+  /** Appends a whole node, which lies at the beginning of some bytes. */
+  appendNode(node: Buffer, sizeBytes: number, lastId: StreamId): void {
+    if (this.lastChunk.length >= FULL_CHUNK_BYTES) this.beginChunk();
+    const chunk = this.lastChunk;
+    const entries = wordIn(node, Node.Entries);
+    const at = this.splice(chunk, chunk.length, 0, sizeBytes, entries, 1);
+    copyBytes(node, 0, chunk.bytes, at, sizeBytes);
+    this.setCounters(lastId, this.maxDeletedId, this.entriesAdded + entries);
+  }
+
   /** Adds a node with the fields of an entry. The caller must append at least one entry to it. */
-  beginNode(baseId: StreamId, request: Request, first: number): void {
+  private beginNode(baseId: StreamId, request: Request, first: number): void {
     if (this.lastChunk.length >= FULL_CHUNK_BYTES) this.beginChunk();
     const fields = (request.count - first) >> 1;
     let firstEntry: number = Node.HeaderBytes;
@@ -149,8 +159,7 @@ export class Stream {
     baseId.write(bytes, node + Node.BaseId);
   }
 
-  /** @param isDeleted the entry is marked as deleted in a snapshot, and only counts for the size of its node */
-  appendToNode(id: StreamId, request: Request, first: number, isDeleted = false): void {
+  private appendToNode(id: StreamId, request: Request, first: number): void {
     const chunk = this.lastChunk;
     const nodeBytes = chunk.end - nodeBefore(chunk.bytes, chunk.end);
     const { sizeBytes, listpackBytes } = newEntry.measure(
@@ -160,13 +169,12 @@ export class Stream {
       request,
       first,
     );
-    const end = isDeleted ? chunk.end : this.splice(chunk, chunk.length, 0, sizeBytes, 1, 0);
+    const end = this.splice(chunk, chunk.length, 0, sizeBytes, 1, 0);
     const node = end - nodeBytes;
     const { bytes } = chunk;
-    addToWord(bytes, node + (isDeleted ? Node.Deleted : Node.Entries), 1);
+    addToWord(bytes, node + Node.Entries, 1);
     addToWord(bytes, node + Node.ListpackBytes, listpackBytes);
     id.write(bytes, node + Node.GreatestId);
-    if (isDeleted) return;
     newEntry.write(bytes, end - NODE_TRAILER_BYTES, id, request, first);
     setNodeSize(bytes, node, nodeBytes + sizeBytes);
     this.setCounters(id, this.maxDeletedId, this.entriesAdded + 1);

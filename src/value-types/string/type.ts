@@ -1,10 +1,9 @@
 /** The entry of the string type. Its handle is the value itself; string.ts has the operations. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
-import type { RdbOutput } from '../../rdb/output.js';
+import { STEP_BYTES, type RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { copyBytes } from '../../resp/byte-ranges.js';
-import { STEP_BYTES, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { int64Of, StringVariant, textOf } from './string.js';
 
 /** Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT. */
@@ -36,8 +35,13 @@ export const STRING: ValueType<Value> = {
   commands: stringCommands,
 };
 
-function* encode({ bytes, start, end, length }: Value, output: RdbOutput): Steps {
-  if (length <= LONGEST_AT_ONCE_BYTES) return output.range(bytes, start, end);
+function encode(value: Value, output: RdbOutput): Steps {
+  if (value.length > LONGEST_AT_ONCE_BYTES) return encodePieces(value, output);
+  output.range(value.bytes, value.start, value.end);
+  return NO_STEPS;
+}
+
+function* encodePieces({ bytes, start, end, length }: Value, output: RdbOutput): Steps {
   output.lengthOf(length);
   for (let at = start; at < end; at += STEP_BYTES) {
     output.raw(bytes.subarray(at, Math.min(end, at + STEP_BYTES)));
@@ -53,8 +57,7 @@ function load(value: Value): LoadStep {
       lengthBytes = input.longValueLength();
       if (lengthBytes !== null) return false;
       const { bytes, start, length } = input.range(loaded, true);
-      value.resize(length, 0);
-      copyBytes(bytes, start, value.bytes, value.start, length);
+      value.fill(bytes, start, length, 0, input.lendsBytes);
       loaded.clear();
       return true;
     }

@@ -99,12 +99,9 @@ export class NewEntry {
   measure(bytes: Buffer, node: number, id: StreamId, request: Request, first: number): this {
     const fields = (request.count - first) >> 1;
     const hasOwnFields = !hasFields(bytes, node, request, first);
-    const distanceMs = (id.msLow >>> 0) - (baseId.read(bytes, node + Node.BaseId).msLow >>> 0);
-    const isNear = id.msHigh === baseId.msHigh && distanceMs < LONGEST_DISTANCE_MS;
-    const isNarrow = isNear && id.sequenceHigh === 0 && id.sequenceLow >= 0;
-    this.tag =
-      (isNarrow ? distanceMs << FLAG_BITS : EntryFlag.HasWideId) |
-      (hasOwnFields ? EntryFlag.HasOwnFields : 0);
+    this.tag = tagOf(id, baseId.read(bytes, node + Node.BaseId), hasOwnFields);
+    const isNarrow = (this.tag & EntryFlag.HasWideId) === 0;
+    const distanceMs = this.tag >> FLAG_BITS;
     let length = numberBytes(this.tag) + (isNarrow ? numberBytes(id.sequenceLow) : ID_BYTES);
     let listpackBytes = packedIntegerSize(0) + packedIntegerSize(hasOwnFields ? 2 * fields + 4 : fields + 3);
     listpackBytes +=
@@ -129,19 +126,59 @@ export class NewEntry {
   /** Writes the entry that was measured. */
   write(bytes: Buffer, start: number, id: StreamId, request: Request, first: number): void {
     const { tag, length } = this;
-    let at = writeNumber(bytes, writeElementLength(bytes, start, length), tag);
-    if ((tag & EntryFlag.HasWideId) === 0) at = writeNumber(bytes, at, id.sequenceLow);
-    else {
-      id.write(bytes, at);
-      at += ID_BYTES;
-    }
+    let at = writeEntryHead(
+      bytes,
+      writeElementLength(bytes, start, length),
+      tag,
+      id,
+      (request.count - first) >> 1,
+    );
     const step = (tag & EntryFlag.HasOwnFields) === 0 ? 2 : 1;
-    if (step === 1) at = writeNumber(bytes, at, (request.count - first) >> 1);
     for (let i = first + step - 1; i < request.count; i += step)
       at = writeElement(bytes, at, request.buffer, request.startOf(i), request.endOf(i));
     if (length >= LONG_ENTRY) setWord(bytes, at, length);
     bytes[start + this.sizeBytes - 1] = Math.min(length, LONG_ENTRY);
   }
+}
+
+/** The first number of an entry. Its id must not be below that of the node. */
+export function tagOf(id: StreamId, nodeId: StreamId, hasOwnFields: boolean): number {
+  const distanceMs = (id.msLow >>> 0) - (nodeId.msLow >>> 0);
+  const isNear = id.msHigh === nodeId.msHigh && distanceMs < LONGEST_DISTANCE_MS;
+  const isNarrow = isNear && id.sequenceHigh === 0 && id.sequenceLow >= 0;
+  return (
+    (isNarrow ? distanceMs << FLAG_BITS : EntryFlag.HasWideId) | (hasOwnFields ? EntryFlag.HasOwnFields : 0)
+  );
+}
+
+/** Writes the part of an entry between its length and its elements. Returns the position after it. */
+export function writeEntryHead(
+  bytes: Buffer,
+  start: number,
+  tag: number,
+  id: StreamId,
+  fields: number,
+): number {
+  let at = writeNumber(bytes, start, tag);
+  if ((tag & EntryFlag.HasWideId) === 0) at = writeNumber(bytes, at, id.sequenceLow);
+  else {
+    id.write(bytes, at);
+    at += ID_BYTES;
+  }
+  return (tag & EntryFlag.HasOwnFields) === 0 ? at : writeNumber(bytes, at, fields);
+}
+
+/** Adds both lengths to an entry that was written after one free byte. Returns the position after it. */
+export function endEntry(bytes: Buffer, start: number, end: number): number {
+  const length = end - start - 1;
+  if (length < LONG_ENTRY) {
+    bytes[start] = bytes[end] = length;
+    return end + 1;
+  }
+  bytes.copyWithin(start + 5, start + 1, end);
+  setWord(bytes, writeElementLength(bytes, start, length) + length, length);
+  bytes[end + 8] = LONG_ENTRY;
+  return end + 9;
 }
 
 /** The difference of two parts of ids. As in Redis, it wraps around at 64 bits. */

@@ -21,7 +21,7 @@ function compress(compressor: LzfCompressor, bytes: Buffer, maxBytes: number): B
 }
 
 function elementsOf(listpack: Buffer) {
-  const elements = readListpack(listpack);
+  const elements = readListpack({ bytes: listpack, start: 0, end: listpack.length });
   return Array.from({ length: elements.length }, (_, index) => elements.at(index));
 }
 
@@ -52,23 +52,26 @@ describe('Crc64', () => {
 });
 
 describe('LZF', () => {
-  it('LZF expands to the original bytes, also when one compressor is used for all', () => {
-    const compressor = new LzfCompressor();
-    fc.assert(
-      fc.property(
-        fc.oneof(
-          repetitive,
-          fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
+  it.each(['thorough', 'fast'] as const)(
+    'LZF expands to the original bytes, also when one compressor is used for all: %s',
+    (effort) => {
+      const compressor = new LzfCompressor(effort);
+      fc.assert(
+        fc.property(
+          fc.oneof(
+            repetitive,
+            fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
+          ),
+          (bytes) => {
+            const packed = compress(compressor, bytes, bytes.length - 4);
+            if (packed === null) return;
+            expect(packed.length).toBeLessThanOrEqual(bytes.length - 4);
+            expect(decompressLzf(packed, bytes.length).equals(bytes)).toBe(true);
+          },
         ),
-        (bytes) => {
-          const packed = compress(compressor, bytes, bytes.length - 4);
-          if (packed === null) return;
-          expect(packed.length).toBeLessThanOrEqual(bytes.length - 4);
-          expect(decompressLzf(packed, bytes.length).equals(bytes)).toBe(true);
-        },
-      ),
-    );
-  });
+      );
+    },
+  );
 
   it('a compression that did not save enough leaves no positions for the next input', () => {
     const compressor = new LzfCompressor();
@@ -162,7 +165,7 @@ describe('packed forms made of random bytes', () => {
             blob.writeUInt32LE(blob.length, 0);
           if (blob.length > 0) blob[blob.length - 1] = 0xff;
           try {
-            expect(Array.isArray(read(blob))).toBe(true);
+            expect(read({ bytes: blob, start: 0, end: blob.length }).length).toBeGreaterThanOrEqual(0);
           } catch (error) {
             expect(error).toBeInstanceOf(MalformedPart);
           }

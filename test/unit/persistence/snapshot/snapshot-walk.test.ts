@@ -222,7 +222,7 @@ describe('SnapshotWalk', () => {
     }
   });
 
-  it('the bytes come in slices that are not much larger than 64 KiB', () => {
+  it('the bytes come in slices that are not much larger than 128 KiB', () => {
     const keyspace = newKeyspace();
     callWithItems(keyspace, ['HSET', 'hash'], 100_000, (i) => [`field ${i}`, `value ${i}`]);
     call(keyspace, 'SET', 'string', 'x'.repeat(5_000_000));
@@ -234,7 +234,7 @@ describe('SnapshotWalk', () => {
     while (timers.turn()) turns++;
     expect(collector.outcome).toBe('complete');
     expect(turns).toBeGreaterThan(100);
-    expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(100 * 1024);
+    expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(160 * 1024);
   });
 
   it('a large string is written unchanged, in slices, when it is changed before or during the write', () => {
@@ -250,7 +250,7 @@ describe('SnapshotWalk', () => {
       if (turn % 10 === 0) for (const key of ['a', 'b']) call(keyspace, 'SETRANGE', key, 2_999_000, turn);
       timers.turn();
     }
-    expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(100 * 1024);
+    expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(160 * 1024);
     expect(contentsOfSnapshot(Buffer.concat(collector.pieces))).toEqual(before);
   });
 

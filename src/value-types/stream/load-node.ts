@@ -1,0 +1,107 @@
+/** Turns the listpack of a stream's node (encode.ts) into a node of a chunk (entries/layout.ts). */
+import type { CompactElements } from '../../rdb/compact-elements.js';
+import { corrupt } from '../../rdb/errors.js';
+import { StreamEntryFlag } from '../../rdb/format.js';
+import { packedIntegerSize } from '../../rdb/listpack-size.js';
+import { builder, mostBytesOf } from '../packed-builder.js';
+import {
+  endEntry,
+  Node,
+  NODE_TRAILER_BYTES,
+  setNodeSize,
+  setWord,
+  tagOf,
+  writeEntryHead,
+} from './entries/layout.js';
+import { StreamId, type Uint64 } from './stream-id.js';
+import type { Stream } from './stream.js';
+
+const BROKEN_NODE = 'Stream listpack integrity check failed.';
+const NOT_IN_ORDER = 'Stream entries are not in order';
+
+const id = new StreamId();
+const lastId = new StreamId();
+
+export function loadNode(stream: Stream, baseId: StreamId, elements: CompactElements): void {
+  let hasLast = stream.size > 0;
+  if (hasLast && baseId.compare(lastId.set(stream.lastId)) <= 0) corrupt(NOT_IN_ORDER);
+  const live = countAt(elements, 0);
+  const deleted = countAt(elements, 1);
+  const nodeFields = countAt(elements, 2);
+  let at = 3 + nodeFields;
+  if (countAt(elements, at++) !== 0 || live + deleted === 0) corrupt(BROKEN_NODE);
+  builder.reserve(Node.HeaderBytes + mostBytesOf(elements));
+  const { bytes } = builder;
+  builder.length = Node.HeaderBytes;
+  for (let i = 0; i < nodeFields; i++) builder.add(elements, 3 + i);
+  setWord(bytes, Node.FirstEntry, builder.length);
+  let added = 0;
+  for (let i = 0; i < live + deleted; i++) {
+    const first = at;
+    const flags = Number(integerAt(elements, at));
+    readId(baseId, elements, at + 1);
+    at += 3;
+    const hasOwnFields = (flags & StreamEntryFlag.SameFields) === 0;
+    const fields = hasOwnFields ? countAt(elements, at++) : nodeFields;
+    const end = at + (hasOwnFields ? 2 * fields : fields);
+    if (countAt(elements, end) !== end - first) corrupt(BROKEN_NODE);
+    const isLive = (flags & StreamEntryFlag.Deleted) === 0;
+    if (id.compare(baseId) < 0 || (isLive && hasLast && id.compare(lastId) <= 0)) corrupt(NOT_IN_ORDER);
+    if (isLive) {
+      const start = builder.length;
+      builder.length = writeEntryHead(bytes, start + 1, tagOf(id, baseId, hasOwnFields), id, fields);
+      for (; at < end; at++) builder.add(elements, at);
+      builder.length = endEntry(bytes, start, builder.length);
+      lastId.set(id);
+      hasLast = true;
+      added++;
+    }
+    at = end + 1;
+  }
+  if (at !== elements.length || added !== live) corrupt(BROKEN_NODE);
+  const sizeBytes = builder.length + NODE_TRAILER_BYTES;
+  setNodeSize(bytes, 0, sizeBytes);
+  setWord(bytes, Node.Entries, live);
+  setWord(bytes, Node.Deleted, deleted);
+  setWord(
+    bytes,
+    Node.ListpackBytes,
+    elements.sizeBytes - packedIntegerSize(live) - packedIntegerSize(deleted),
+  );
+  setWord(bytes, Node.Fields, nodeFields);
+  baseId.write(bytes, Node.BaseId);
+  id.write(bytes, Node.GreatestId);
+  // XTRIM of a stock server can leave a node whose entries are all deleted. It is checked, and left out.
+  if (live > 0) stream.appendNode(bytes, sizeBytes, lastId);
+  builder.reserve(0);
+}
+
+function integerAt(elements: CompactElements, index: number): number | bigint {
+  if (index >= elements.length || elements.isRange(index)) corrupt(BROKEN_NODE);
+  return elements.at(index) as number | bigint;
+}
+
+function countAt(elements: CompactElements, index: number): number {
+  const count = index < elements.length ? elements.safeIntegerAt(index) : NaN;
+  return count >= 0 && count <= elements.length ? count | 0 : corrupt(BROKEN_NODE);
+}
+
+/** Sets `id` from its two differences. Mostly they change only the low words. */
+function readId(baseId: StreamId, elements: CompactElements, index: number): void {
+  if (index + 1 >= elements.length) corrupt(BROKEN_NODE);
+  const msLow = (baseId.msLow >>> 0) + elements.safeIntegerAt(index);
+  const sequenceLow = (baseId.sequenceLow >>> 0) + elements.safeIntegerAt(index + 1);
+  if (msLow >>> 0 === msLow && sequenceLow >>> 0 === sequenceLow)
+    id.setWords(baseId.msHigh, msLow | 0, baseId.sequenceHigh, sequenceLow | 0);
+  else
+    id.setParts(
+      sum(baseId.ms, integerAt(elements, index)),
+      sum(baseId.sequence, integerAt(elements, index + 1)),
+    );
+}
+
+/** Adds a signed difference to a part of an id. As in Redis, the sum wraps around at 64 bits. */
+function sum(part: Uint64, delta: number | bigint): Uint64 {
+  const value = typeof part === 'number' && typeof delta === 'number' ? part + delta : -1;
+  return value >= 0 && Number.isSafeInteger(value) ? value : BigInt.asUintN(64, BigInt(part) + BigInt(delta));
+}
