@@ -11,6 +11,9 @@ import { viewOf } from '../resp/byte-ranges.js';
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
+/** V8 compiles a long loop before it has seen the code after it, and then drops the result at the end of each call. */
+const PIECE_BYTES = 1024;
+
 /**
  * Table k gives the effect of a byte followed by k zero bytes. Each table has 256 entries, with the low and high halves
  * in separate arrays.
@@ -49,11 +52,20 @@ export class Crc64 {
   private high = 0;
 
   update(bytes: Buffer, start = 0, end = bytes.length): void {
-    let low = this.low;
-    let high = this.high;
-    let i = start;
     const view = viewOf(bytes);
-    for (; i + 8 <= end; i += 8) {
+    const wordsEnd = end - ((end - start) & 7);
+    for (let at = start; at < wordsEnd; at += PIECE_BYTES)
+      this.addWords(view, at, Math.min(at + PIECE_BYTES, wordsEnd));
+    for (let at = wordsEnd; at < end; at++) {
+      const index = (this.low ^ bytes[at]) & 0xff;
+      this.low = ((this.low >>> 8) | (this.high << 24)) ^ LOW[index];
+      this.high = (this.high >>> 8) ^ HIGH[index];
+    }
+  }
+
+  private addWords(view: DataView, start: number, end: number): void {
+    let { low, high } = this;
+    for (let i = start; i < end; i += 8) {
       low ^= view.getInt32(i, true);
       high ^= view.getInt32(i + 4, true);
       const a = 1792 + (low & 0xff);
@@ -66,11 +78,6 @@ export class Crc64 {
       const h = high >>> 24;
       low = LOW[a] ^ LOW[b] ^ LOW[c] ^ LOW[d] ^ LOW[e] ^ LOW[f] ^ LOW[g] ^ LOW[h];
       high = HIGH[a] ^ HIGH[b] ^ HIGH[c] ^ HIGH[d] ^ HIGH[e] ^ HIGH[f] ^ HIGH[g] ^ HIGH[h];
-    }
-    for (; i < end; i++) {
-      const index = (low ^ bytes[i]) & 0xff;
-      low = ((low >>> 8) | (high << 24)) ^ LOW[index];
-      high = (high >>> 8) ^ HIGH[index];
     }
     this.low = low;
     this.high = high;

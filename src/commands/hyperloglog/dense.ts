@@ -5,7 +5,6 @@
 import { viewOf } from '../../resp/byte-ranges.js';
 import { DENSE_BYTES } from './header.js';
 
-export const GROUP_REGISTERS = 16;
 const GROUP_BYTES = 12;
 /** The highest bit of each of four registers. */
 const HIGH_BITS = 0x82_08_20;
@@ -28,19 +27,6 @@ export function raiseDense(bytes: Buffer, start: number, index: number, value: n
   bytes[at] ^= change;
   if (change > 0xff) bytes[at + 1] ^= change >> 8;
   return old;
-}
-
-/** The first index of the next group that has a register above zero, from the first index of a group on. */
-export function skipEmptyGroups(bytes: Buffer, start: number, index: number): number {
-  const view = viewOf(bytes);
-  const end = start + DENSE_BYTES;
-  let at = start + (index >> 4) * GROUP_BYTES;
-  while (
-    at < end &&
-    (view.getInt32(at, true) | view.getInt32(at + 4, true) | view.getInt32(at + 8, true)) === 0
-  )
-    at += GROUP_BYTES;
-  return ((at - start) / GROUP_BYTES) << 4;
 }
 
 /** Raises each register of the target to that of the source. */

@@ -153,7 +153,7 @@ function pfmerge(client: Client, request: Request): void {
   prepare(client, entry);
   // As in Redis, a value that does not grow stays sparse.
   const mostBytes = Math.max(client.server.config.values['hll-sparse-max-bytes'], entry.length);
-  if (union.hasDense || !setSparse(entry, union.registers, mostBytes)) union.storeDense(entry);
+  if (union.hasDense || !setSparse(entry, union, mostBytes)) union.storeDense(entry);
   markStale(entry);
   entry.changed(PFADD);
   client.reply.ok();

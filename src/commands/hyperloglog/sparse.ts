@@ -4,7 +4,7 @@
  */
 import type { Value } from '../../keyspace/value.js';
 import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
-import { GROUP_REGISTERS, raiseDense, registerAt, skipEmptyGroups } from './dense.js';
+import { raiseDense, registerAt } from './dense.js';
 import { Encoding, HEADER_BYTES, REGISTERS, setEncoding } from './header.js';
 
 const LONG_ZEROS = 0x40;
@@ -97,8 +97,20 @@ function joinRuns(value: Value, from: number): void {
   }
 }
 
-/** Raises dense registers, with their histogram, to those of a sparse value. Returns false if the value is corrupt. */
-export function mergeSparse(registers: Buffer, histogram: Int32Array, { bytes, start, end }: Value): boolean {
+/** Dense registers that only sparse values have raised, with the facts that save a pass over all of them. */
+export interface FewRegisters {
+  readonly registers: Buffer;
+  /** The number of registers for each value. */
+  readonly histogram: Int32Array;
+  /** A bit for each register above zero, the highest bit of a word first. */
+  readonly raised: Int32Array;
+}
+
+/** Raises registers to those of a sparse value. Returns false if the value is corrupt. */
+export function mergeSparse(
+  { registers, histogram, raised }: FewRegisters,
+  { bytes, start, end }: Value,
+): boolean {
   let index = 0;
   let at = start + HEADER_BYTES;
   for (; at < end; at += runBytes(bytes[at])) {
@@ -106,6 +118,7 @@ export function mergeSparse(registers: Buffer, histogram: Int32Array, { bytes, s
     if (next > REGISTERS) return false;
     for (const value = runValue(bytes[at]); value > 0 && index < next; index++) {
       const old = raiseDense(registers, 0, index, value);
+      raised[index >> 5] |= 1 << (31 - (index & 31));
       histogram[old]--;
       histogram[Math.max(old, value)]++;
     }
@@ -115,21 +128,28 @@ export function mergeSparse(registers: Buffer, histogram: Int32Array, { bytes, s
 }
 
 /** Gives a value these dense registers. Returns false, without a change, if they need the dense encoding. */
-export function setSparse(value: Value, registers: Buffer, mostBytes: number): boolean {
+export function setSparse(value: Value, { registers, raised }: FewRegisters, mostBytes: number): boolean {
   let at = 0;
   let current = 0;
+  // The run of equal values that has not been written yet.
   let first = 0;
-  for (let index = 0; index < REGISTERS; index++) {
-    if (current === 0 && index % GROUP_REGISTERS === 0) index = skipEmptyGroups(registers, 0, index);
-    if (index === REGISTERS) break;
-    const register = registerAt(registers, 0, index);
-    if (register === current && (current === 0 || index - first < LONGEST_VALUE_RUN)) continue;
-    if (register > GREATEST_VALUE) return false;
-    at = writeRun(runs, at, current, index - first);
-    current = register;
-    first = index;
+  let end = 0;
+  for (let word = 0; word < raised.length; word++) {
+    for (let bits = raised[word]; bits !== 0;) {
+      const bit = Math.clz32(bits);
+      bits ^= 1 << (31 - bit);
+      const index = (word << 5) + bit;
+      const register = registerAt(registers, 0, index);
+      if (register > GREATEST_VALUE) return false;
+      if (register !== current || index > end || end - first === LONGEST_VALUE_RUN) {
+        at = writeRun(runs, writeRun(runs, at, current, end - first), 0, index - end);
+        current = register;
+        first = index;
+      }
+      end = index + 1;
+    }
   }
-  at = writeRun(runs, at, current, REGISTERS - first);
+  at = writeRun(runs, writeRun(runs, at, current, end - first), 0, REGISTERS - end);
   if (HEADER_BYTES + at > mostBytes) return false;
   const room = setEncoding(value, Encoding.Sparse, at);
   copyBytes(runs, 0, value.bytes, room, at);

@@ -4,19 +4,21 @@ import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
 import { countValues, mergeDense } from './dense.js';
 import { estimate } from './estimate.js';
 import { DENSE_BYTES, Encoding, HEADER_BYTES, isSparse, REGISTERS, setEncoding } from './header.js';
-import { mergeSparse } from './sparse.js';
+import { mergeSparse, type FewRegisters } from './sparse.js';
 
-export class Union {
+export class Union implements FewRegisters {
   /** In the dense encoding. They are undefined while the union is empty. */
   private readonly bytes = allocateBytes(DENSE_BYTES);
-  /** The number of registers for each value. Sparse values keep it up to date, which saves a pass over all registers. */
-  private readonly histogram = new Int32Array(64);
+  /** Only sparse values keep these two up to date. */
+  readonly histogram = new Int32Array(64);
+  readonly raised = new Int32Array(REGISTERS / 32);
   private isEmpty = true;
   hasDense = false;
 
   get registers(): Buffer {
     if (this.isEmpty) {
       this.bytes.fill(0);
+      this.raised.fill(0);
       this.histogram.fill(0)[0] = REGISTERS;
       this.isEmpty = false;
     }
@@ -31,7 +33,7 @@ export class Union {
 
   /** Returns false if the value is corrupt. */
   add(value: Value): boolean {
-    if (isSparse(value)) return mergeSparse(this.registers, this.histogram, value);
+    if (isSparse(value)) return mergeSparse(this, value);
     if (this.isEmpty) copyBytes(value.bytes, value.start + HEADER_BYTES, this.bytes, 0, DENSE_BYTES);
     else mergeDense(this.bytes, 0, value.bytes, value.start + HEADER_BYTES);
     this.isEmpty = false;

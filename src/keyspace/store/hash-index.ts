@@ -101,6 +101,13 @@ class Segment {
     freeBlock(block);
   }
 
+  /** Gives the pairs to two segments, which the next bit of the hash distinguishes. */
+  divide(zero: Segment, one: Segment): void {
+    const { cells, depth } = this;
+    for (let i = 0; i < cells.length; i += 2)
+      if (cells[i + 1] !== 0) (cells[i] << depth >= 0 ? zero : one).insert(cells[i], cells[i + 1]);
+  }
+
   relocate(): void {
     const block = relocateBlock(this.block);
     if (block !== this.block) this.cells = wordsOf((this.block = block));
@@ -284,7 +291,7 @@ export class HashIndex {
 
   /** Replaces a full segment by two, which the next bit of the hash distinguishes. */
   private split(segment: Segment, hash: number): void {
-    const { depth, slotBits, cells } = segment;
+    const { depth, slotBits } = segment;
     if (depth === HASH_BITS - this.directoryShift) {
       this.directory = this.directory.flatMap((each) => [each, each]);
       this.directoryShift--;
@@ -292,10 +299,7 @@ export class HashIndex {
     const zero = new Segment(slotBits, depth + 1);
     const one = new Segment(slotBits, depth + 1);
     this.segmentSlots += 1 << slotBits;
-    for (let i = 0; i < cells.length; i += 2) {
-      if (cells[i + 1] === 0) continue;
-      (cells[i] << depth >= 0 ? zero : one).insert(cells[i], cells[i + 1]);
-    }
+    segment.divide(zero, one);
     freeBlock(segment.block);
     this.segments[this.segments.indexOf(segment)] = zero;
     this.segments.push(one);

@@ -2,15 +2,13 @@
  * CRC-32 (as in gzip) over a range of bytes. It runs over each byte of the log, mostly in short ranges, where a call into zlib
  * would cost more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
  */
-import zlib from 'node:zlib';
+import { crc32 } from '../../platform/node/crc32.js';
 import { viewOf } from '../../resp/byte-ranges.js';
 
 const POLYNOMIAL = 0xedb88320;
 /** Eight tables of 256 entries, for eight bytes at a time. */
 const TABLES = makeTables();
 const SHORTEST_FOR_ZLIB_BYTES = 512;
-/** Node has it from 20.15 on. */
-const { crc32 } = zlib as Partial<typeof zlib>;
 
 export const EMPTY_CHECKSUM = 0;
 

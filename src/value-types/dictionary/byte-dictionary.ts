@@ -115,13 +115,16 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   remove(bytes: Buffer, start: number, length: number): boolean {
     const hash = hashBytes(bytes, start, start + length, this.hashSeed);
     const removed = this.findHashed(hash, bytes, start, length);
-    if (removed === NO_ENTRY) return false;
+    if (removed !== NO_ENTRY) this.removeEntry(removed, hash);
+    return removed !== NO_ENTRY;
+  }
+
+  removeEntry(removed: number, hash = this.hashOf(removed)): void {
     this.index.remove(hash, removed + 1);
     const last = this.addresses.pop();
     this.times?.remove(this.entries.positionOf(removed), this.size);
     if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
     this.freeEntry(removed);
-    return true;
   }
 
   /** The address of the entry at a position below `size`. A removal can change the positions of other entries. */

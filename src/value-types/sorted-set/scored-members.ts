@@ -109,9 +109,8 @@ export class ScoredMembers extends LargeValue {
   }
 
   remove(rank: number, address = this.order.addressAt(rank)): void {
-    const { entries } = this.dictionary;
     this.order.remove(rank);
-    this.dictionary.remove(entries.bytesOf(address), entries.keyStart(address), entries.keyLength(address));
+    this.dictionary.removeEntry(address);
   }
 
   copy(): ScoredMembers {

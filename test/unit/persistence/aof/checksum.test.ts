@@ -9,4 +9,11 @@ describe('the checksum of a log', () => {
       expect(formatChecksum(extendChecksum(first, bytes, at))).toBe('cbf43926');
     }
   });
+
+  it('is the same for a long range as for its short parts', () => {
+    const bytes = Buffer.from(Array.from({ length: 3000 }, (_, i) => (i * i) % 251));
+    let inParts = EMPTY_CHECKSUM;
+    for (let at = 0; at < bytes.length; at += 30) inParts = extendChecksum(inParts, bytes, at, at + 30);
+    expect(extendChecksum(extendChecksum(EMPTY_CHECKSUM, bytes, 0, 7), bytes, 7)).toBe(inParts);
+  });
 });
