@@ -57,6 +57,8 @@ export class LzfCompressor {
       this.base = 1;
     }
     const { table, ignoredBits, stepShift } = this;
+    // A short string uses only a part of the table, which stays in the processor's cache.
+    const hashShift = ignoredBits === 0 ? Math.max(32 - TABLE_BITS, Math.clz32(length) - 2) : 32 - TABLE_BITS;
     const from = viewOf(input);
     const to = viewOf(this.output);
     const base = this.base - start;
@@ -71,7 +73,7 @@ export class LzfCompressor {
     let position = start + 1;
     while (position <= lastStart) {
       const word = from.getInt32(position) >> ignoredBits;
-      const hash = hashOf(word);
+      const hash = hashOf(word, hashShift);
       const candidate = table[hash] - base;
       table[hash] = position + base;
       if (
@@ -101,8 +103,8 @@ export class LzfCompressor {
       literalStart = position += matched;
       if (position > lastStart) break;
       // Only the end of a match becomes a source of later ones, because hashing all of it takes long and gains little.
-      table[hashOf(from.getInt32(position - 2) >> ignoredBits)] = position - 2 + base;
-      table[hashOf(from.getInt32(position - 1) >> ignoredBits)] = position - 1 + base;
+      table[hashOf(from.getInt32(position - 2) >> ignoredBits, hashShift)] = position - 2 + base;
+      table[hashOf(from.getInt32(position - 1) >> ignoredBits, hashShift)] = position - 1 + base;
     }
     const rest = end - literalStart;
     if (out + rest + Math.ceil(rest / LONGEST_LITERAL) > maxBytes) return 0;
@@ -128,8 +130,8 @@ function matchLength(view: DataView, first: number, second: number, limit: numbe
     : matched;
 }
 
-function hashOf(word: number): number {
-  return Math.imul(word, 0x9e3779b1) >>> (32 - TABLE_BITS);
+function hashOf(word: number, shift: number): number {
+  return Math.imul(word, 0x9e3779b1) >>> shift;
 }
 
 /** Expands `input` to exactly `length` bytes. The caller has checked that `length` is plausible. */

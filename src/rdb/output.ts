@@ -27,8 +27,8 @@ const LONGEST_COMPRESSED = 64 * 1024;
 const SHORT_STRING = 24;
 const UINT32_LIMIT = 0x1_0000_0000;
 
-/** The number of buffers kept for reuse. They are written to a file while the next slice is made. */
-const MOST_SPARE_BUFFERS = 4;
+/** The number of buffers kept for reuse. They come back many at a time when a disk or a replica has been behind. */
+const MOST_SPARE_BUFFERS = 128;
 
 export class RdbOutput {
   /** For a value that is written as a listpack. It must be finished within one step. */
@@ -86,7 +86,7 @@ export class RdbOutput {
   /** Returns the collected bytes and starts a new buffer. */
   take(): Buffer {
     const taken = this.bytes.subarray(0, this.used);
-    this.bytes = this.spare.pop() ?? allocateBytes(FIRST_CAPACITY + this.used);
+    this.bytes = this.spare.pop() ?? allocateBytes(FIRST_CAPACITY + this.used + (this.used >>> 2));
     this.clear();
     return taken;
   }

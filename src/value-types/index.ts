@@ -44,10 +44,12 @@ export function* commandsOfKey(entry: Entry): Iterable<readonly string[]> {
   if (expiresAtMs !== null) yield ['PEXPIREAT', key, String(expiresAtMs)];
 }
 
-/** A value that is being read from a snapshot or a payload. */
-export interface Load {
-  readonly value: DetachedValue;
-  readonly step: LoadStep;
+/** A value that is being read from a snapshot or a payload. As a literal V8 would soon allocate it in the old generation. */
+export class Load {
+  constructor(
+    readonly value: DetachedValue,
+    readonly step: LoadStep,
+  ) {}
 }
 
 /** Throws MalformedPart for a type byte that does not exist or is not supported. */
@@ -55,7 +57,7 @@ export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load 
   const loader = BY_RDB_TYPE.get(rdbType);
   if (loader !== undefined) {
     const value = new DetachedValue(loader.code, limits);
-    return { value, step: loader.load(value) };
+    return new Load(value, loader.load(value));
   }
   if (rdbType === ValueTypeCode.ModulePreRelease)
     return unsupported('The value belongs to a module of a Redis pre-release');
