@@ -84,3 +84,10 @@ groups:
           severity: warning
         annotations:
           summary: 'A certificate of {{ $labels.addr }} ends within 14 days.'
+      - alert: VedetteBackupOld
+        expr: vedette_backup_age_seconds > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The backup lacks the writes of the last minutes. vedette status tells why.'

@@ -1,6 +1,7 @@
 /** The live page. It shows what the stream of events sends, and sets all text as text. */
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { backupText } from '../monitoring/model/backup.js';
 import { listed } from '../monitoring/format.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
@@ -57,6 +58,12 @@ function Page() {
           <Topology status={status} lab={lab} act={act} />
         </div>
         <aside>
+          {status.backup !== undefined && (
+            <>
+              <h2>Backup</h2>
+              <p>{backupText(status.backup)}</p>
+            </>
+          )}
           <h2>Findings</h2>
           {status.findings.length === 0 && <p class="quiet">None.</p>}
           {status.findings.map(({ severity, title, members, reason, commands: mend }) => (

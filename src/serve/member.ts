@@ -40,6 +40,8 @@ const READY_GRACE_MS = 5000;
 
 export class Member {
   isReady = false;
+  /** Set by the part that runs the backup, for the report. */
+  backup: Report['backup'];
   private readonly log: Logger;
   private readonly folder: Folder;
   private readonly runId: string;
@@ -104,8 +106,16 @@ export class Member {
       phase: this.phase,
       isReady: this.isReady,
       notes: this.notes.texts,
+      backup: this.backup,
       ...parts,
     };
+  }
+
+  /** The reports of the other members that answer. */
+  get otherReports(): Report[] {
+    return [...this.peers.contacts.values()].flatMap((contact) =>
+      contact.kind === 'answered' ? [contact.report] : [],
+    );
   }
 
   get proxy(): Proxy | null {
@@ -344,7 +354,7 @@ export class Member {
   /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
   private announce(): void {
     const text = JSON.stringify(this.report, (key, value: unknown) =>
-      key === 'offset' || key === 'notes' ? undefined : value,
+      key === 'offset' || key === 'notes' || key === 'newestMs' ? undefined : value,
     );
     if (text === this.announced) return;
     this.announced = text;

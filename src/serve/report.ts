@@ -1,4 +1,5 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
+import type { BackupReport } from '../monitoring/model/backup.js';
 import { isMemberName, type MemberList, type MemberName } from './member-list.js';
 import { isCount, isFlag, isHex, isText, listOf, objectOf, oneOf, orNull } from './shape.js';
 
@@ -84,6 +85,8 @@ export interface Report {
   readonly sentinel: SentinelView | null;
   /** Sentences about all that the member waits for or objects to. */
   readonly notes: readonly string[];
+  /** Only with `--backup`. */
+  readonly backup?: BackupReport;
 }
 
 const isNames = listOf(isMemberName);
@@ -99,6 +102,14 @@ export const isGroup = objectOf<Group>({
       firstOwners: listOf(isHex),
     }),
   ),
+});
+
+const isBackupReport = objectOf<BackupReport>({
+  place: isText,
+  runsSinceMs: orNull(isCount),
+  isStandby: isFlag,
+  newestMs: orNull(isCount),
+  problem: orNull(isText),
 });
 
 export const isReport = objectOf<Report>({
@@ -130,4 +141,5 @@ export const isReport = objectOf<Report>({
     objectOf<SentinelView>({ master: isMemberName, epoch: isCount, servers: isNames, sentinels: isNames }),
   ),
   notes: listOf(isText),
+  backup: (value) => value === undefined || isBackupReport(value),
 });

@@ -55,7 +55,10 @@ export async function accessFrom(platform: Platform, flags: TargetFlags, command
     const { MemberAccess } = await import('./serve/member-access.js');
     const access = new MemberAccess(platform, flags);
     const reports = await access.askAll(parseMemberName(member));
-    const target = { ...targetOfMembers(reports[0].list, access.credentials), timeoutMs: flags.timeout };
+    const target = {
+      ...targetOfMembers(reports[0].list, access.credentials, access.keptCurrent(reports)),
+      timeoutMs: flags.timeout,
+    };
     return { machine: access.machine, target, cli, reports };
   }
   if (seeds === undefined || member !== undefined)

@@ -45,6 +45,7 @@ const HEALTHY = {
   'vedette_replica_lag_bytes{addr="b"}': '100x60',
   'vedette_certificate_expires_in_seconds{addr="a"}': '9000000x60',
   'vedette_proxy_has_master{}': '1x60',
+  'vedette_backup_age_seconds{}': '3x60',
   'redis_up{addr="b"}': '1x60',
   'redis_master_link_up{addr="b"}': '1x60',
   'redis_instance_info{addr="a",role="master"}': '1x60',
@@ -79,6 +80,7 @@ const CASES: readonly [title: string, series: Record<string, string>, firing: st
     { 'vedette_certificate_expires_in_seconds{addr="a"}': '1000x60' },
     ['CertificateEnds'],
   ],
+  ['a backup that has stopped', { 'vedette_backup_age_seconds{}': '3+60x60' }, ['BackupOld']],
   ['a proxy without a master', { 'vedette_proxy_has_master{}': '0x60' }, ['ProxyHasNoMaster']],
   ['a dead watch', DYING, ['WatchDown']],
   [

@@ -21,12 +21,16 @@ export interface FollowerContext extends FollowerSettings {
 }
 
 const HOUR_MS = 3_600_000;
-export const DEFAULT_KEEP_MS = 7 * 24 * HOUR_MS;
+const DEFAULT_KEEP_MS = 7 * 24 * HOUR_MS;
 
-export function followerSettings(keepMs = DEFAULT_KEEP_MS, snapshotIntervalMs?: number): FollowerSettings {
+export function followerSettings(
+  bufferMb: number,
+  keepMs = DEFAULT_KEEP_MS,
+  snapshotIntervalMs?: number,
+): FollowerSettings {
   return {
     keepMs,
     snapshotIntervalMs: snapshotIntervalMs ?? Math.min(6 * HOUR_MS, keepMs / 2),
-    bufferBytes: 128 * 1024 * 1024,
+    bufferBytes: bufferMb * 1024 * 1024,
   };
 }

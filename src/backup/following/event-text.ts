@@ -11,7 +11,7 @@ export function eventText(event: FollowerEvent): string {
     case 'restorable':
       return `Every moment from ${new Date(event.fromMs).toISOString()} on is restorable`;
     case 'gap':
-      return `The backlog of ${event.server} lacks the next writes, so the archive has a gap until the next snapshot`;
+      return `The stream of ${event.server} cannot be continued, so the archive has a gap until the next snapshot`;
     case 'deleted':
       return `Deleted ${counted(event.snapshots, 'snapshot')} and ${counted(event.segments, 'segment')} that have expired`;
     case 'standby':

@@ -27,11 +27,7 @@ export class Follower {
   /** The recent segments at the last look; null before the first one. */
   private seen: ReadonlySet<string> | null = null;
 
-  /** @param standbyMs stands by at the start, and waits this much longer than others before it takes over; null: begins at once */
-  constructor(
-    private readonly context: FollowerContext,
-    private readonly standbyMs: number | null = null,
-  ) {}
+  constructor(private readonly context: FollowerContext) {}
 
   /**
    * Runs until the signal is aborted. Resolves to whether everything that has arrived is stored.
@@ -40,7 +36,6 @@ export class Follower {
   async run(signal: AbortSignal): Promise<boolean> {
     const { machine, place, notes } = this.context;
     let isStored = true;
-    if (this.standbyMs !== null) await this.standBy(signal);
     while (!signal.aborted) {
       const catalog = await this.attempt('catalog', () => readCatalog(place));
       if (catalog === null) {
@@ -87,19 +82,16 @@ export class Follower {
     if (signal.aborted) return;
     notes.clearAll();
     notes.newestMs = null;
-    let hasTold = false;
-    const limitMs = TAKE_OVER_AFTER_MS + (this.standbyMs ?? 0);
+    notes.isStandby = true;
+    notes.tell({ event: 'standby' });
     for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {
       const writers = await this.activeWriters();
       // An outage of the storage says nothing about the other follower.
       if (writers === null || writers.length > 0) heardAtMs = machine.clock.monotonicMs();
-      else if (machine.clock.monotonicMs() - heardAtMs >= limitMs) return;
-      if (!hasTold && (writers?.length ?? 0) > 0) {
-        notes.tell({ event: 'standby' });
-        hasTold = true;
-      }
+      else if (machine.clock.monotonicMs() - heardAtMs >= TAKE_OVER_AFTER_MS) break;
       await delay(machine.timers, LOOK_INTERVAL_MS, signal);
     }
+    notes.isStandby = false;
   }
 
   /** The writers of the segments that have appeared since the last look; null if the storage fails. */

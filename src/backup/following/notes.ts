@@ -10,16 +10,25 @@ export type FollowerEvent =
   | { readonly event: 'standby' }
   | { readonly event: 'problem'; readonly text: string };
 
+export interface FollowerProgress {
+  readonly event: 'progress';
+  readonly newestMs: number | null;
+  readonly isStandby: boolean;
+  /** The oldest problem that lasts. */
+  readonly problem: string | null;
+}
+
 export class Notes {
   /** The newest restorable moment, as far as this process knows. */
   newestMs: number | null = null;
+  isStandby = false;
   private readonly problems = new Map<string, string>();
 
   constructor(readonly tell: (event: FollowerEvent) => void) {}
 
-  /** The oldest problem that lasts. */
-  get lastingProblem(): string | null {
-    return [...this.problems.values()].at(0) ?? null;
+  get progress(): FollowerProgress {
+    const { newestMs, isStandby } = this;
+    return { event: 'progress', newestMs, isStandby, problem: [...this.problems.values()].at(0) ?? null };
   }
 
   /** Tells a problem once, however often an attempt fails. The names of objects differ between attempts. */

@@ -158,6 +158,10 @@ export class ShardStream {
       (source.isMaster && !isHidden && (countsReplicas(source) || isShuttingDown(source)))
     ) {
       connection.close();
+      // A replica that came later lacks the next bytes. Waiting for them would let the gap grow.
+      this.isBroken =
+        !this.isClosed &&
+        (await currentReplica(servers, source, (replica) => !this.canContinueAt(replica))) !== null;
       throw sourceError(
         source.address,
         'this master would count the backup as a replica, and it has no current replica to read from',

@@ -1,6 +1,7 @@
 /** Makes the model of a topology from the answers of its members. Pure. */
 import { counted, listed } from '../format.js';
 import type { Readings } from '../reading/reading.js';
+import { backupStatus } from './backup.js';
 import { clusterTopology } from './cluster-topology.js';
 import { findingsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
@@ -31,7 +32,8 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;
   const summary = summaryOf(health, groups, findings);
-  return { mode, timeMs, health, summary, members: membersOf(topology), groups, findings };
+  const backup = backupStatus(readings.backups ?? [], timeMs);
+  return { mode, timeMs, health, summary, members: membersOf(topology), groups, findings, backup };
 }
 
 function summaryOf(health: Health, groups: readonly GroupStatus[], findings: readonly Finding[]): string {

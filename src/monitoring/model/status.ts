@@ -16,6 +16,16 @@ export interface Status {
   readonly groups: readonly GroupStatus[];
   /** The gravest first. */
   readonly findings: readonly Finding[];
+  /** Only for members of `vedette serve` with `--backup`. */
+  readonly backup?: BackupStatus;
+}
+
+export interface BackupStatus {
+  readonly place: string;
+  /** The newest restorable moment and its age; null if there is none. */
+  readonly newestMs: number | null;
+  readonly ageMs: number | null;
+  readonly problem: string | null;
 }
 
 /**
@@ -110,6 +120,7 @@ export const FINDING_CODES = [
   'left-over-sentinels',
   'passwords-differ',
   'certificate',
+  'old-backup',
   'open-slot',
   'no-persistence',
   'small-backlog',

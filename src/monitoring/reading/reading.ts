@@ -1,6 +1,7 @@
 /** The answers of the members of a topology. The model is made from these values alone. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../failover/checks.js';
+import type { BackupReport } from '../model/backup.js';
 import type { Fields } from './member-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
@@ -112,6 +113,8 @@ export interface Readings {
   readonly mode: Mode;
   /** Present if members of `vedette serve` run the servers and sentinels. */
   readonly served?: Served;
+  /** The reports of those members about their backup. */
+  readonly backups?: readonly BackupReport[];
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The addresses that the user has given. */

@@ -2,6 +2,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
+import type { BackupReport } from '../model/backup.js';
 import { addressIn, listedReplicas } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type { Answer, MemberKind, Mode, Reading, Readings, Served } from './reading.js';
@@ -19,6 +20,8 @@ export interface Target {
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers and sentinels. */
   readonly served?: Served;
+  /** The latest reports of those members about their backup. */
+  readonly backups?: () => readonly BackupReport[];
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -52,7 +55,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
     for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
     const { seeds, names } = this;
     const { mode, served } = this.target;
-    return { mode, served, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+    const backups = this.target.backups?.();
+    return { mode, served, backups, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
   }
 
   /**

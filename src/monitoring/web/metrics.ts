@@ -106,6 +106,10 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
     scrape.add('vedette_voters_working', 'The votes that a failover would get.', voters.working, { name });
     scrape.add('vedette_voters_needed', 'The votes that a failover needs.', voters.needed, { name });
   }
+  if (status.backup !== undefined) {
+    const ageSeconds = (status.backup.ageMs ?? Infinity) / 1000;
+    scrape.add('vedette_backup_age_seconds', 'The age of the newest restorable moment.', ageSeconds);
+  }
   for (const code of FINDING_CODES) {
     scrape.add(
       'vedette_findings',

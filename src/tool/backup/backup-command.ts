@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
+import { countFrom } from '../option-values.js';
 import { Screen } from '../screen.js';
 import { parseDuration } from './durations.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
@@ -11,6 +12,7 @@ export interface BackupFlags extends ServerFlags {
   readonly follow?: true;
   readonly keep?: number;
   readonly snapshotEvery?: number;
+  readonly bufferMb: number;
   readonly json?: true;
 }
 
@@ -28,6 +30,7 @@ export function addBackupCommand(
     .option('--follow', 'go on, and archive every write')
     .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
     .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)
+    .option('--buffer-mb <number>', 'memory for writes while the storage fails', countFrom(1), 128)
     .option('--json', 'print JSON, one object a line');
   addServerOptions(backupCommand).action(async (_member: unknown, flags: BackupFlags, command: Command) => {
     if (flags.snapshotEvery !== undefined && flags.follow === undefined)

@@ -123,17 +123,23 @@ async function follow({ machine, masters, place, screen, flags, signal }: Run): 
     if (screen.isJson) screen.json({ time: formatMoment(clock.nowMs()), ...event });
     else screen.line(isWarning(event) ? screen.colors.yellow(line) : line);
   });
-  const progress = timers.every(PROGRESS_INTERVAL_MS, () => {
-    const { newestMs } = notes;
-    screen.footer(newestMs === null || screen.isJson ? '' : `Restorable up to ${formatMoment(newestMs)}`);
-  });
+  let shown = '';
+  const showProgress = (): void => {
+    const { progress, newestMs } = notes;
+    if (JSON.stringify(progress) === shown) return;
+    shown = JSON.stringify(progress);
+    if (screen.isJson) screen.json(progress);
+    else screen.footer(newestMs === null ? '' : `Restorable up to ${formatMoment(newestMs)}`);
+  };
+  const progress = timers.every(PROGRESS_INTERVAL_MS, showProgress);
   try {
-    const settings = followerSettings(flags.keep, flags.snapshotEvery);
+    const settings = followerSettings(flags.bufferMb, flags.keep, flags.snapshotEvery);
     const isStored = await new Follower({ ...settings, machine, masters, place, archive, notes }).run(signal);
     if (!isStored)
       throw new BackupError('PLACE', `The last writes could not be stored in ${place.description}.`);
   } finally {
     progress.cancel();
+    showProgress();
     screen.footer('');
   }
 }

@@ -11,7 +11,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 
 /** Parses `90s`, `30m`, `6h`, `7d` or `4w` into milliseconds. */
 export function parseDuration(text: string): number {
-  const [, count, unit] = /^([1-9][0-9]{0,4})([smhdw])$/.exec(text) ?? [];
+  const [, count, unit] = /^([1-9][0-9]{0,10})([smhdw])$/.exec(text) ?? [];
   if (count === undefined) throw new InvalidArgumentError('It must be a duration such as 30m, 6h or 7d.');
   return Number(count) * UNITS_MS[unit];
 }

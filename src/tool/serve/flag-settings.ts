@@ -35,6 +35,8 @@ import type { ServeFlags } from './serve-command.js';
 const MIB = 1024 * 1024;
 /** The memory of a member without data. */
 const IDLE_BYTES = 220 * MIB;
+/** The memory of the follower of `--backup`, which any member may have to run. */
+const BACKUP_BYTES = 160 * MIB;
 /** The rest leaves room for the allocator, for replies and for the writes during a snapshot. */
 const DATA_SHARE = 0.55;
 const LEAST_MAX_MEMORY_BYTES = 32 * MIB;
@@ -104,7 +106,8 @@ export function memberSettings(
   const isHere = (other: string): boolean =>
     other === host || (isLoopbackHost(other) && isLoopbackHost(host));
   const neighbours = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
-  const shareBytes = platform.memory.limitBytes() / Math.max(1, neighbours.length);
+  const backupBytes = flags.backup === undefined ? 0 : BACKUP_BYTES;
+  const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
   return {
     ...access,
     self,

@@ -9,7 +9,7 @@ import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
 import type { ServeFlags } from './serve-command.js';
 
-type PartName = PartKind | 'member' | 'proxy';
+type PartName = PartKind | 'member' | 'proxy' | 'backup';
 
 const NAME_WIDTH = 'sentinel'.length;
 /**
@@ -41,7 +41,7 @@ export class LocalMachine implements Machine {
     this.guard = new ProcessGuard(platform.processes);
   }
 
-  logOf(part: 'member' | 'proxy'): Logger {
+  logOf(part: Exclude<PartName, PartKind>): Logger {
     const sink = { write: (line: string) => this.write(part, line) };
     const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
     const { loglevel: level, logFormat: format } = this.flags;
@@ -49,23 +49,30 @@ export class LocalMachine implements Machine {
   }
 
   startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess {
+    const onLine = (line: string): void => this.write(kind, `${line}\n`);
+    return this.startProgram(`vedette-${kind}`, [configPath], HIDDEN_VARIABLES, onLine, onExit);
+  }
+
+  /** Starts an executable of this package that ends with this process. @param onLine gets bytes */
+  startProgram(
+    name: string,
+    args: readonly string[],
+    environment: Readonly<Record<string, string>>,
+    onLine: (line: string) => void,
+    onExit: (how: string) => void,
+  ): RunningProcess {
     const unfinished = { stdout: '', stderr: '' };
     const onOutput = (source: 'stdout' | 'stderr', text: string): void => {
       const lines = `${unfinished[source]}${bytesFromText(text)}`.split('\n');
       unfinished[source] = lines.pop() ?? '';
-      for (const line of lines) if (line !== '') this.write(kind, `${line}\n`);
+      for (const line of lines) if (line !== '') onLine(line);
     };
-    const options = { ...this.guard.options, environment: HIDDEN_VARIABLES, onOutput };
-    const child = this.platform.processes.spawn(
-      executablePath(`vedette-${kind}`),
-      [configPath],
-      options,
-      (error, exit) => {
-        if (child !== null) this.guard.ended(child.pid);
-        for (const source of ['stdout', 'stderr'] as const) onOutput(source, '\n');
-        onExit(error?.message ?? (exit.signal === null ? `status ${exit.code}` : exit.signal));
-      },
-    );
+    const options = { ...this.guard.options, environment, onOutput };
+    const child = this.platform.processes.spawn(executablePath(name), args, options, (error, exit) => {
+      if (child !== null) this.guard.ended(child.pid);
+      for (const source of ['stdout', 'stderr'] as const) onOutput(source, '\n');
+      onExit(error?.message ?? (exit.signal === null ? `status ${exit.code}` : exit.signal));
+    });
     return { kill: (signal) => child?.kill(signal) };
   }
 

@@ -17,6 +17,7 @@ import { changeLog } from '../change-log.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
 
 const TIMEOUT_MS = 2000;
+const REPORT_LIFE_MS = 5000;
 const ORDER_TIMEOUT_MS = 55_000;
 
 export class MemberAccess {
@@ -79,5 +80,21 @@ export class MemberAccess {
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
+  }
+
+  /** For a command that runs for long. The function gives the latest reports, and asks for new ones when they are old. */
+  keptCurrent(first: readonly Report[]): () => readonly Report[] {
+    const { clock } = this.machine;
+    let [reports, askedAtMs] = [first, clock.monotonicMs()];
+    const askAgain = async (): Promise<void> => {
+      askedAtMs = clock.monotonicMs();
+      const outcomes = await Promise.allSettled(reports[0].list.names.map((name) => this.ask(name)));
+      const answers = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+      if (answers.length > 0) reports = answers;
+    };
+    return () => {
+      if (clock.monotonicMs() - askedAtMs > REPORT_LIFE_MS) void askAgain();
+      return reports;
+    };
   }
 }

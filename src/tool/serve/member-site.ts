@@ -4,6 +4,7 @@ import { openSite, respond, type Route } from '../../monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../platform/http.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { addressOf, type MemberName } from '../../serve/member-list.js';
+import type { Report } from '../../serve/report.js';
 import type { AccessSettings, Machine } from '../../serve/settings.js';
 import { targetOfMembers } from './member-target.js';
 
@@ -11,6 +12,8 @@ export interface Service {
   readonly isReady: boolean;
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
+  readonly report?: Report;
+  readonly otherReports?: readonly Report[];
 }
 
 export async function openMemberSite(
@@ -62,7 +65,9 @@ async function watch(
     import('../proxy-site.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
-  const monitor = new Monitor({ ...platform, network }, targetOfMembers(access.list, credentials), [
+  const reports = (): Report[] =>
+    service.report === undefined ? [] : [service.report, ...(service.otherReports ?? [])];
+  const monitor = new Monitor({ ...platform, network }, targetOfMembers(access.list, credentials, reports), [
     'vedette-cli',
   ]);
   await monitor.start();

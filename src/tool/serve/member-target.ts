@@ -3,8 +3,13 @@ import type { Credentials } from '../../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
+import type { Report } from '../../serve/report.js';
 
-export function targetOfMembers({ names, isCluster }: MemberList, credentials: Credentials): Target {
+export function targetOfMembers(
+  { names, isCluster }: MemberList,
+  credentials: Credentials,
+  reports: () => readonly Report[] = () => [],
+): Target {
   return {
     mode: isCluster ? 'cluster' : 'sentinel',
     seeds: names.map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),
@@ -13,5 +18,6 @@ export function targetOfMembers({ names, isCluster }: MemberList, credentials: C
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
     served: { reservedDirectives: RESERVED_DIRECTIVES },
+    backups: () => reports().flatMap(({ backup }) => backup ?? []),
   };
 }

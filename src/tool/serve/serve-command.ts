@@ -4,6 +4,7 @@ import type { LogFormat, LogLevel } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
 import { CLIENT_PORT } from '../../serve/member-list.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../serve/settings.js';
+import { parseDuration } from '../backup/durations.js';
 import { countFrom, portNumber } from '../option-values.js';
 
 export interface ServeFlags {
@@ -25,6 +26,8 @@ export interface ServeFlags {
   readonly cert?: string;
   readonly certKey?: string;
   readonly cacert?: string;
+  readonly backup?: string;
+  readonly backupKeep?: number;
   readonly replicateFrom?: string;
   readonly sourceUser?: string;
   readonly sourcePasswordFile?: string;
@@ -81,6 +84,10 @@ export function addServeCommand(
     new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
     new Option('--cert-key <file>', 'its private key'),
     new Option('--cacert <file>', "the authority of the members' certificates"),
+    new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
+    new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
+      parseDuration,
+    ),
     new Option('--replicate-from <host:port>', 'follow this server until `vedette group take-over`'),
     new Option('--source-user <name>', 'the user at that server'),
     new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),

@@ -12,6 +12,7 @@ import type { AccessSettings } from '../../serve/settings.js';
 import { onAskedToEnd } from '../signals.js';
 import { accessSettings, listOf, memberSettings } from './flag-settings.js';
 import { LocalMachine } from './local-machine.js';
+import type { MemberBackup } from './member-backup.js';
 import { openMemberSite } from './member-site.js';
 import { findSelf, listeningError } from './own-place.js';
 import type { ServeFlags } from './serve-command.js';
@@ -44,16 +45,31 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   await checkPorts(platform, access, self, portsOf(access, self, flags));
   const service =
     settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
+  const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
   const site = await openMemberSite(machine, access, self, service);
-  stop = () => service.stop();
+  stop = () => (backup === null ? service.stop() : backup.stop(() => service.stop()));
   service.start();
+  backup?.start();
   announce(log, access, self, flags);
   const error = await ended;
+  if (backup !== null) await new Promise<void>((resolve) => backup.stop(resolve));
   site.close();
   machine.close();
   if (error !== null) throw error;
   log.notice('Stopped.');
   return 0;
+}
+
+async function backupOf(
+  machine: LocalMachine,
+  flags: ServeFlags,
+  member: Member,
+): Promise<MemberBackup | null> {
+  // A witness is meant for a small machine.
+  const { list, name } = member.report;
+  if (flags.backup === undefined || list.witnesses.includes(name)) return null;
+  const { MemberBackup } = await import('./member-backup.js');
+  return await MemberBackup.open(machine, flags, flags.backup, member);
 }
 
 function portsOf({ list }: AccessSettings, self: MemberName, flags: ServeFlags): PortKind[] {

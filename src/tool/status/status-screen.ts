@@ -1,5 +1,6 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
 import { counted, listed } from '../../monitoring/format.js';
+import { backupText } from '../../monitoring/model/backup.js';
 import type { Finding, GroupStatus, Health, Status } from '../../monitoring/model/status.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
@@ -31,6 +32,8 @@ export function printStatus(screen: Screen, status: Status, showsAll: boolean): 
   const hidden = status.groups.length - groups.length;
   if (hidden > 0)
     screen.line(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
+  if (status.backup !== undefined)
+    screen.line(wrap(`${screen.colors.bold('Backup:')} ${backupText(status.backup)}`, 2, 0));
   if (status.findings.length > 0) screen.line();
   for (const finding of status.findings) printFinding(screen, finding, showsAll);
 }

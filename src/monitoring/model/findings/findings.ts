@@ -1,5 +1,6 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
 import { FINDING_CODES, type Finding } from '../status.js';
+import { BACKUP_RULES } from './backup-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
@@ -7,7 +8,14 @@ import type { Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
 
-const RULES = [...FAILOVER_RULES, ...EVIDENCE_RULES, ...VOTER_RULES, ...MEMBER_RULES, ...SETTING_RULES];
+const RULES = [
+  ...FAILOVER_RULES,
+  ...EVIDENCE_RULES,
+  ...VOTER_RULES,
+  ...MEMBER_RULES,
+  ...SETTING_RULES,
+  ...BACKUP_RULES,
+];
 const SEVERITIES: readonly Finding['severity'][] = ['down', 'at-risk', 'advice'];
 
 export function findingsIn(scene: Scene): Finding[] {

@@ -1,0 +1,31 @@
+/** The state of the backup of `vedette serve`, from the reports of its members. Pure. */
+import { formatDuration } from '../format.js';
+import type { BackupStatus } from './status.js';
+
+/** A follower is at most five seconds behind. A failover or a change of the follower takes less than this. */
+export const OLD_BACKUP_MS = 60_000;
+
+/** The part of a member's report about the backup. */
+export interface BackupReport {
+  readonly place: string;
+  /** Since when this member's follower runs; null if it has none. */
+  readonly runsSinceMs: number | null;
+  /** Its follower waits, because another one writes to the place. */
+  readonly isStandby: boolean;
+  /** The newest restorable moment that this member has heard of. */
+  readonly newestMs: number | null;
+  readonly problem: string | null;
+}
+
+export function backupStatus(reports: readonly BackupReport[], nowMs: number): BackupStatus | undefined {
+  if (reports.length === 0) return undefined;
+  const [{ place, newestMs }] = [...reports].sort((a, b) => (b.newestMs ?? 0) - (a.newestMs ?? 0));
+  const problem = reports.find((report) => report.problem !== null)?.problem ?? null;
+  return { place, newestMs, ageMs: newestMs === null ? null : Math.max(0, nowMs - newestMs), problem };
+}
+
+export function backupText({ place, ageMs }: BackupStatus): string {
+  return ageMs === null
+    ? `No moment is restorable from ${place} yet.`
+    : `The newest restorable moment in ${place} is ${formatDuration(ageMs)} old.`;
+}

@@ -1,0 +1,241 @@
+/** A follower in this process, against real servers: how they see it, and how it gets over faults. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { BackupError } from '../../../src/backup/errors.js';
+import { Follower, followerSettings, Notes } from '../../../src/backup/following/index.js';
+import type { FollowerSettings } from '../../../src/backup/following/context.js';
+import type { FollowerEvent } from '../../../src/backup/following/notes.js';
+import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
+import { planRestore, readSteps } from '../../../src/backup/format/restore-plan.js';
+import { readSnapshot } from '../../../src/backup/format/snapshots.js';
+import { timelineOf } from '../../../src/backup/format/timeline.js';
+import { FolderPlace } from '../../../src/backup/places/folder.js';
+import { findMasters, type Source } from '../../../src/backup/taking/masters.js';
+import { createNodePlatform } from '../../../src/platform/node/index.js';
+import type { Member } from '../../../src/topologies/member.js';
+import type { Engine } from '../../../src/topologies/programs.js';
+import { oracleEngine } from '../../support/oracles.js';
+import { follow, RealServers, settle, syncCounts } from '../../support/real-servers.js';
+import { nameOf } from '../../support/restores.js';
+
+const PLAIN = ['repl-diskless-sync-delay 0', 'rdbcompression no'];
+const STOCK: [string, Engine][] = [
+  ['Redis 7.0', 'stock'],
+  ['Redis 8', oracleEngine('redis8')],
+  ['Valkey', oracleEngine('valkey9')],
+];
+const machine = createNodePlatform();
+const eventually = <Result>(check: () => Result | Promise<Result>) =>
+  vi.waitFor(check, { timeout: 60_000, interval: 50 });
+
+class FailingPlace extends FolderPlace {
+  isDown = false;
+
+  override async create(name: string, bytes: Buffer): Promise<boolean> {
+    if (this.isDown) throw new BackupError('PLACE', 'the storage is down');
+    return await super.create(name, bytes);
+  }
+}
+
+let place: FailingPlace;
+let servers: RealServers;
+let stops: (() => Promise<unknown>)[];
+beforeEach(() => {
+  place = new FailingPlace(mkdtempSync(join(tmpdir(), 'vedette-follow-')), machine.random);
+  servers = new RealServers();
+  stops = [];
+});
+afterEach(async () => {
+  await Promise.allSettled(stops.map((stop) => stop()));
+  await servers.close();
+  rmSync(place.description, { recursive: true, force: true });
+}, 60_000);
+
+async function startFollower(
+  seed: Member,
+  mode: Source['mode'] = 'server',
+  settings: Partial<FollowerSettings> = {},
+) {
+  const logins = { serverCredentials: {}, sentinelCredentials: {} };
+  const masters = await findMasters(machine, {
+    ...logins,
+    mode,
+    seeds: [seed.address],
+    name: null,
+    timeoutMs: 20_000,
+  });
+  const { archive } = await openArchive(machine, place, masters.description);
+  const events: FollowerEvent[] = [];
+  const notes = new Notes((event) => events.push(event));
+  const ending = new AbortController();
+  const context = { ...followerSettings(128), ...settings, machine, masters, place, archive, notes };
+  const running = new Follower(context).run(ending.signal).finally(() => masters.close());
+  const stop = () => (ending.abort(), running);
+  stops.push(stop);
+  return {
+    events,
+    notes,
+    running,
+    stop,
+    /** Resolves to the present time when it is restorable. */
+    async untilCurrent(): Promise<number> {
+      const nowMs = Date.now() + 1;
+      await eventually(() =>
+        expect(notes.newestMs ?? 0, JSON.stringify(events)).toBeGreaterThan(nowMs + 300),
+      );
+      return notes.newestMs!;
+    },
+    untilSource: (server: Member) =>
+      eventually(() =>
+        expect(events.findLast(({ event }) => event === 'following')).toMatchObject({
+          server: nameOf(server),
+        }),
+      ),
+  };
+}
+
+/** The words `<...>` in the snapshot and the stream of a moment. */
+async function writesAt(atMs = Infinity): Promise<string[]> {
+  const [{ snapshot, steps }] = (await planRestore(place, await readCatalog(place), atMs)).parts;
+  let text = '';
+  for (const source of [readSnapshot(place, snapshot), readSteps(place, steps)])
+    for await (const bytes of source) text += bytes.latin1Slice();
+  return [...text.matchAll(/<([a-z]{3,})>/g)].map(([, word]) => word).sort();
+}
+
+const write = (server: Member, word: string, value = '1') => server.call('SET', `<${word}>`, value);
+const timeline = async () => timelineOf(await readCatalog(place));
+
+async function startSentinel(engine: Engine, master: Member): Promise<Member> {
+  const { host } = master.address;
+  const address = { host, port: await servers.freePort() };
+  const configuration = [
+    `bind ${host}`,
+    `port ${address.port}`,
+    `sentinel monitor group ${host} ${master.address.port} 1`,
+  ];
+  return await servers.start(engine, [], { role: 'sentinel', address, configuration });
+}
+
+describe('a follower', { timeout: 180_000 }, () => {
+  it('is no replica for a master of Vedette', async () => {
+    const master = await servers.start('vedette', PLAIN);
+    const follower = await startFollower(master);
+    await follower.untilSource(master);
+    await write(master, 'first');
+    expect(await master.call('WAIT', '1', '100')).toBe(0);
+    expect(await master.info('connected_slaves', 'replication')).toBe('0');
+    expect(await master.call('ROLE')).toEqual(['master', expect.any(Number), []]);
+    await expect(master.call('FAILOVER')).rejects.toThrow('requires connected replicas');
+    await master.call('CONFIG', 'SET', 'min-replicas-to-write', '1');
+    await expect(write(master, 'refused')).rejects.toThrow('NOREPLICAS');
+    expect(await writesAt(await follower.untilCurrent())).toEqual(['first']);
+
+    await master.call('CONFIG', 'SET', 'min-replicas-to-write', '0', 'min-replicas-to-acknowledge', '1');
+    await expect(write(master, 'alone')).rejects.toThrow(/NOREPLICAS|NOTLEADING/);
+  });
+
+  it.each(STOCK)(
+    'is not counted or listed by a master of %s, and moves to its replica',
+    async (_name, engine) => {
+      const master = await servers.start(engine, PLAIN);
+      const follower = await startFollower(master);
+      await follower.untilSource(master);
+      const sentinel = await startSentinel(engine, master);
+      await write(master, 'first');
+      expect(await master.call('WAIT', '1', '700')).toBe(0);
+      const runId = await master.info('run_id', 'server');
+      await eventually(async () =>
+        expect(await sentinel.call('SENTINEL', 'MASTER', 'group')).toContain(runId),
+      );
+      expect(await sentinel.call('SENTINEL', 'REPLICAS', 'group')).toEqual([]);
+
+      await master.call('CONFIG', 'SET', 'min-replicas-to-write', '1');
+      await eventually(() =>
+        expect(follower.notes.progress.problem).toContain('would count the backup as a replica'),
+      );
+      await expect(write(master, 'refused')).rejects.toThrow('NOREPLICAS');
+      const replica = await servers.start(engine, PLAIN);
+      await follow(replica, master);
+      await follower.untilSource(replica);
+      await eventually(() => write(master, 'second'));
+      expect(await master.info('connected_slaves', 'replication')).toBe('1');
+      expect(await writesAt(await follower.untilCurrent())).toEqual(['first', 'second']);
+    },
+  );
+
+  it('leaves out the writes that a failover loses, without a new snapshot', async () => {
+    const [master, replica] = [await servers.start('stock', PLAIN), await servers.start('stock', PLAIN)];
+    await follow(replica, master);
+    const follower = await startFollower(master);
+    await write(master, 'kept');
+    await follower.untilCurrent();
+    await settle(master, replica);
+    await replica.call('REPLICAOF', 'NO', 'ONE');
+    await write(master, 'lost');
+    const splitMs = await follower.untilCurrent();
+    expect(await writesAt(splitMs)).toEqual(['kept', 'lost']);
+    await follower.stop();
+
+    await write(replica, 'later');
+    const next = await startFollower(replica);
+    expect(await writesAt(await next.untilCurrent())).toEqual(['kept', 'later']);
+    expect(await writesAt(splitMs)).toEqual(['kept']);
+    expect((await readCatalog(place)).manifests).toHaveLength(1);
+  });
+
+  it('bridges a short outage of the storage, and shows a gap after one that overflows its buffer', async () => {
+    const master = await servers.start('stock', [...PLAIN, 'repl-backlog-size 16kb']);
+    const follower = await startFollower(master, 'server', { bufferBytes: 1024 * 1024 });
+    await follower.untilCurrent();
+    place.isDown = true;
+    await write(master, 'buffered');
+    await eventually(() => expect(follower.notes.progress.problem).toBe('the storage is down'));
+    place.isDown = false;
+    const beforeMs = await follower.untilCurrent();
+    expect([await writesAt(), (await syncCounts(master)).full]).toEqual([['buffered'], 1]);
+
+    place.isDown = true;
+    await eventually(async () => {
+      await write(master, 'large', 'x'.repeat(2 * 1024 * 1024));
+      expect(await master.info('connected_slaves', 'replication')).toBe('0');
+    });
+    await write(master, 'missed', 'x'.repeat(100_000));
+    await write(master, 'last', 'x'.repeat(100_000));
+    place.isDown = false;
+    await follower.untilCurrent();
+    expect(await writesAt()).toEqual(['buffered', 'large', 'last', 'missed']);
+    expect(await writesAt(beforeMs)).toEqual(['buffered']);
+    expect((await timeline()).gaps.at(-1)?.kind).toBe('missing');
+    expect(follower.events).toContainEqual({ event: 'gap', server: nameOf(master) });
+  });
+
+  it('stands by while an older one runs, takes over without a snapshot, and refuses the place of another system', async () => {
+    const [master, stranger] = [await servers.start('stock', PLAIN), await servers.start('stock', PLAIN)];
+    const older = await startFollower(master);
+    await older.untilCurrent();
+    await expect((await startFollower(stranger)).running).rejects.toMatchObject({ code: 'FOREIGN' });
+    const younger = await startFollower(master);
+    await eventually(() => expect(younger.notes.isStandby).toBe(true));
+    await write(master, 'first');
+    expect(await older.stop()).toBe(true);
+    expect(await writesAt()).toEqual(['first']);
+    await write(master, 'between');
+    expect(await writesAt(await younger.untilCurrent())).toEqual(['between', 'first']);
+    expect((await syncCounts(master)).full).toBe(1);
+  });
+
+  it('takes new snapshots, deletes old ones, and marks FLUSHALL', async () => {
+    const master = await servers.start('stock', PLAIN);
+    const follower = await startFollower(master, 'server', { keepMs: 3000, snapshotIntervalMs: 1500 });
+    const firstMs = await follower.untilCurrent();
+    await eventually(async () => expect((await timeline()).windows[0].fromMs).toBeGreaterThan(firstMs));
+    await write(master, 'precious');
+    await master.call('FLUSHALL');
+    await follower.stop();
+    const [{ atMs, command }] = (await timeline()).marks;
+    expect([command, await writesAt(atMs - 1)]).toEqual(['FLUSHALL', ['precious']]);
+  });
+});

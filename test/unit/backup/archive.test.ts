@@ -1,0 +1,285 @@
+/** The rules of the format, on archives that the test writes into memory. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { BackupError } from '../../../src/backup/errors.js';
+import { deleteExpired, writeIndexes } from '../../../src/backup/following/upkeep.js';
+import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
+import { encodeDocument, sha256Of } from '../../../src/backup/format/documents.js';
+import {
+  idOf,
+  INDEXES,
+  manifestName,
+  segmentName,
+  SEGMENTS,
+  snapshotName,
+  SNAPSHOTS,
+} from '../../../src/backup/format/names.js';
+import { planRestore, readSteps } from '../../../src/backup/format/restore-plan.js';
+import { encodeSegment } from '../../../src/backup/format/segments.js';
+import { writeManifest, writeSnapshot } from '../../../src/backup/format/snapshots.js';
+import { timelineOf } from '../../../src/backup/format/timeline.js';
+import type { SegmentHeader, ShardState } from '../../../src/backup/format/types.js';
+import type { ByteRange, Place } from '../../../src/backup/places/place.js';
+import { createNodePlatform } from '../../../src/platform/node/index.js';
+
+class MemoryPlace implements Place {
+  readonly description = 'memory';
+  readonly objects = new Map<string, Buffer>();
+
+  async list(folder: string, after = '', through = '~'): Promise<string[]> {
+    return [...this.objects.keys()]
+      .filter((name) => name.startsWith(folder) && name > after && name <= through)
+      .sort();
+  }
+
+  async *read(
+    name: string,
+    { start, length }: ByteRange = { start: 0, length: Infinity },
+  ): AsyncIterable<Buffer> {
+    const bytes = this.objects.get(name);
+    if (bytes === undefined) throw new BackupError('MISSING', name);
+    yield bytes.subarray(start, start + length);
+  }
+
+  async create(name: string, bytes: Buffer): Promise<boolean> {
+    return !this.objects.has(name) && Boolean(this.objects.set(name, bytes));
+  }
+
+  async upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void> {
+    const chunks: Buffer[] = [];
+    for await (const chunk of bytes) chunks.push(chunk);
+    this.objects.set(name, Buffer.concat(chunks));
+  }
+
+  async remove(name: string): Promise<void> {
+    this.objects.delete(name);
+  }
+
+  async removeAbandoned(): Promise<void> {}
+}
+
+const machine = createNodePlatform();
+let place: MemoryPlace;
+let archive: string;
+beforeEach(async () => {
+  place = new MemoryPlace();
+  ({ archive } = await openArchive(machine, place, { kind: 'sentinel', name: 'group' }));
+});
+
+const SECOND = 1000;
+const shard = (replid: string, offset: number, more: Partial<ShardState> = {}): ShardState => ({
+  ...{ replid, offset, master: replid, slots: null, arriving: null },
+  ...more,
+});
+
+async function snapshot(second: number, replid: string, offset: number, isWhole = true): Promise<string> {
+  const id = idOf(second * SECOND, replid);
+  const file = await writeSnapshot(place, id, 'dump.rdb', [Buffer.from('data')]);
+  const files = [{ ...file, position: { replid, offset }, slots: null }];
+  await writeManifest(place, archive, { id, atMs: second * SECOND, isWhole, files });
+  return id;
+}
+
+/** The second before `second`. Each byte of a history is the letter of its id. */
+function segment(
+  second: number,
+  from: ShardState[],
+  to: ShardState[],
+  more: Partial<SegmentHeader> = {},
+): string {
+  const ends = to.map(({ offset, arriving }) => arriving?.offset ?? offset);
+  const bytes = to.map(({ replid }, at) => Buffer.alloc(ends[at] - from[at].offset, replid));
+  const pieces = to.map(({ replid }, at) => {
+    const arrivals = [[second * SECOND - 500, from[at].offset + 1] as const];
+    return { replid, from: from[at].offset, to: ends[at], sha256: sha256Of(bytes[at]), arrivals };
+  });
+  const period = to[0].replid;
+  const checkpoints = [from, to].map((shards, at) => ({ atMs: (second - 1 + at) * SECOND, period, shards }));
+  const name = segmentName(idOf(second * SECOND, period));
+  place.objects.set(
+    name,
+    encodeSegment(archive, { pieces, checkpoints, forks: [], marks: [], ...more }, bytes),
+  );
+  return name;
+}
+
+/** A history that has the offset 10 times N at second N. */
+function stream(replid: string, first: number, last: number, more: Partial<SegmentHeader> = {}): string[] {
+  return Array.from({ length: last - first }, (_, at) => first + at + 1).map((second) =>
+    segment(second, [shard(replid, 10 * second - 10)], [shard(replid, 10 * second)], more),
+  );
+}
+
+/** For each part the offset of its snapshot, and the bytes after it. */
+async function restored(second: number): Promise<string[]> {
+  const { parts } = await planRestore(place, await readCatalog(place), second * SECOND);
+  const texts = [];
+  for (const { snapshot: base, steps } of parts) {
+    let text = `${base.position?.offset} `;
+    for await (const bytes of readSteps(place, steps)) text += String(bytes);
+    texts.push(text);
+  }
+  return texts;
+}
+
+async function windows(): Promise<string[]> {
+  const timeline = timelineOf(await readCatalog(place));
+  return timeline.windows.flatMap(({ fromMs, toMs }, at) => [
+    `${fromMs / SECOND}-${toMs / SECOND}`,
+    ...timeline.gaps.slice(at, at + 1).map(({ kind }) => kind),
+  ]);
+}
+
+describe('the moments of an archive', () => {
+  it('begin at a snapshot, use the newest one, and are finer than the checkpoints', async () => {
+    stream('a', 0, 6);
+    await snapshot(1, 'a', 10);
+    await snapshot(4, 'a', 40);
+    expect(await windows()).toEqual(['1-6']);
+    expect([await restored(2.4), await restored(2.6)]).toEqual([
+      [`10 ${'a'.repeat(10)}`],
+      [`10 ${'a'.repeat(11)}`],
+    ]);
+    expect(await restored(Infinity)).toEqual([`40 ${'a'.repeat(20)}`]);
+    await expect(restored(0.5)).rejects.toMatchObject({ code: 'NO_MOMENT' });
+  });
+
+  it('have a gap from a lost segment to the next snapshot', async () => {
+    await place.remove(stream('a', 0, 8)[2]);
+    await snapshot(0, 'a', 0);
+    await snapshot(6, 'a', 60);
+    expect(await windows()).toEqual(['0-2', 'missing', '6-8']);
+    expect(await planRestore(place, await readCatalog(place), 5000)).toMatchObject({
+      atMs: 2000,
+      gap: { kind: 'missing' },
+    });
+  });
+
+  it.each([
+    ['a failover', 'b', 15],
+    ['a restart from an old file', 'a', 30],
+  ])('follow the fork of %s', async (_cause, master, bytesBefore) => {
+    await snapshot(0, 'a', 0);
+    stream('a', 0, 3);
+    const forks = [{ replid: 'b', parent: 'a', offset: 15, master, atMs: 5000 }];
+    segment(6, [shard('b', 15)], [shard('b', 18)], { forks });
+    expect(await windows()).toEqual(['0-3', 'untimed', '5-6']);
+    expect(await restored(6)).toEqual([`0 ${'a'.repeat(15)}bbb`]);
+    expect(await restored(3)).toEqual([`0 ${'a'.repeat(bytesBefore)}`]);
+  });
+
+  it('do not build on a snapshot that has lost writes', async () => {
+    await snapshot(0, 'a', 0);
+    await snapshot(2, 'a', 20);
+    stream('a', 0, 3);
+    segment(6, [shard('b', 15)], [shard('b', 25)], {
+      forks: [{ replid: 'b', parent: 'a', offset: 15, master: 'b', atMs: 5000 }],
+    });
+    expect(await restored(6)).toEqual([`0 ${'a'.repeat(15)}${'b'.repeat(10)}`]);
+  });
+
+  it('end just before a FLUSHALL, even if a checkpoint has it earlier than its late arrival', async () => {
+    await snapshot(0, 'a', 0);
+    const mark = { replid: 'a', command: 'FLUSHALL', database: null } as const;
+    stream('a', 0, 4, {
+      marks: [
+        { ...mark, offset: 7, atMs: 701 },
+        { ...mark, offset: 18, atMs: 2101 },
+      ],
+    });
+    expect([await restored(0.7), await restored(2.1)]).toEqual([
+      [`0 ${'a'.repeat(7)}`],
+      [`0 ${'a'.repeat(18)}`],
+    ]);
+    expect(timelineOf(await readCatalog(place)).marks).toHaveLength(2);
+  });
+
+  it('take a moving slot from its source, and then from a later offset of its target', async () => {
+    await snapshot(0, 'a', 0, false);
+    await snapshot(0, 'b', 0, false);
+    const [low, high] = [{ slots: [[0, 9]] }, { slots: [[10, 16383]] }] as const;
+    const moving = [shard('a', 2, low), shard('b', 3, { ...high, arriving: { offset: 5, slots: [[9, 9]] } })];
+    segment(1, [shard('a', 0, low), shard('b', 0, high)], moving);
+    expect([await restored(0.9), await restored(1)]).toEqual([
+      ['0 ', '0 '],
+      ['0 aa', '0 bbb', '0 bbbbb'],
+    ]);
+    const { parts } = await planRestore(place, await readCatalog(place), 1000);
+    expect(parts.map(({ slots }) => slots)).toEqual([low.slots, high.slots, [[9, 9]]]);
+  });
+});
+
+describe('a catalog', () => {
+  it('leaves out damaged, foreign and later documents, and names them', async () => {
+    const [good, changed, foreign, later] = await Promise.all(
+      [0, 1, 2, 3].map((second) => snapshot(second, 'a', 0)),
+    );
+    const rewrite = (id: string, change: (text: string) => string | Buffer): void => {
+      place.objects.set(manifestName(id), Buffer.from(change(String(place.objects.get(manifestName(id))))));
+    };
+    rewrite(changed, (text) => text.replace('"atMs": 1000', '"atMs": 1001'));
+    rewrite(foreign, () => encodeDocument('manifest', 'other', { id: foreign }));
+    rewrite(later, (text) => text.replace('"version": 1', '"version": 2'));
+    const { manifests, problems } = await readCatalog(place);
+    expect(manifests.map(({ id }) => id)).toEqual([good]);
+    expect(problems.map(({ error }) => error.code).sort()).toEqual(['DAMAGED', 'FOREIGN', 'VERSION']);
+  });
+
+  it('belongs to one system', async () => {
+    for (const source of [
+      { kind: 'cluster', name: null },
+      { kind: 'sentinel', name: 'other' },
+    ] as const)
+      await expect(openArchive(machine, place, source)).rejects.toMatchObject({ code: 'FOREIGN' });
+  });
+
+  it('has the same moments with indexes, and without a lost one', async () => {
+    await snapshot(0, 'a', 0);
+    const names = stream('a', 0, 420);
+    for (const second of [170, 290, 410])
+      await writeIndexes(place, await readCatalog(place), second * SECOND);
+    expect((await readCatalog(place)).summaries).toHaveLength(3 + 71);
+    expect([await windows(), await restored(200)]).toEqual([['0-420'], [`0 ${'a'.repeat(2000)}`]]);
+    for (const name of (await place.list(INDEXES)).slice(1, 2)) await place.remove(name);
+    expect([await windows(), await restored(400)]).toEqual([['0-420'], [`0 ${'a'.repeat(4000)}`]]);
+    await place.remove(names[50]);
+    await expect(restored(60)).rejects.toMatchObject({ code: 'MISSING' });
+  });
+});
+
+describe('retention', () => {
+  const keep = async (seconds: number, nowSecond: number) =>
+    deleteExpired(place, await readCatalog(place), nowSecond * SECOND, seconds * SECOND);
+
+  it('keeps the snapshot and the stream that the oldest kept moment needs', async () => {
+    for (const second of [0, 120, 240]) await snapshot(second, 'a', 10 * second);
+    stream('a', 0, 250);
+    await writeIndexes(place, await readCatalog(place), 170 * SECOND);
+    expect(await keep(50, 250)).toMatchObject({ snapshots: 1, segments: 119 });
+    expect([await windows(), await restored(200)]).toEqual([['120-250'], [`1200 ${'a'.repeat(800)}`]]);
+    expect(await place.list(INDEXES)).toEqual([]);
+  });
+
+  it('keeps the stream behind the snapshot of a replica that lagged', async () => {
+    await snapshot(0, 'a', 0);
+    await snapshot(5, 'a', 20);
+    stream('a', 0, 9);
+    await keep(1, 9);
+    expect([await restored(9), (await place.list(SEGMENTS)).length]).toEqual([[`20 ${'a'.repeat(70)}`], 7]);
+  });
+
+  it('keeps the last backup that has its files, however old, and deletes files without a manifest after a day', async () => {
+    const [, last, lost] = await Promise.all([1, 2, 3].map((second) => snapshot(second, 'a', second)));
+    await place.remove(snapshotName(lost, 'dump.rdb'));
+    const [cutOff, running] = [idOf(4000, 'a'), idOf(999_000 * SECOND, 'a')];
+    for (const id of [cutOff, running]) await writeSnapshot(place, id, 'dump.rdb', []);
+    await keep(1, 1_000_000);
+    expect(await place.list(SNAPSHOTS)).toEqual([
+      ...[
+        snapshotName(last, 'dump.rdb'),
+        manifestName(last),
+        manifestName(lost),
+        snapshotName(running, 'dump.rdb'),
+      ],
+    ]);
+  });
+});

@@ -1,0 +1,114 @@
+/** The small pure parts of taking and following. */
+import { describe, expect, it } from 'vitest';
+import { shardStates } from '../../../src/backup/following/shard-states.js';
+import { bucketUrlOf } from '../../../src/backup/places/s3-client.js';
+import { partBytes } from '../../../src/backup/places/s3.js';
+import type { NodeState } from '../../../src/backup/taking/server-state.js';
+import { withoutSessions } from '../../../src/backup/taking/without-sessions.js';
+import { parseClusterNodes } from '../../../src/client/cluster-nodes.js';
+import type { BackupReport } from '../../../src/monitoring/model/backup.js';
+import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';
+import { backupDuty } from '../../../src/serve/decisions/backup-duty.js';
+import { parseMemberName } from '../../../src/serve/member-list.js';
+
+describe('a checkpoint of a cluster', () => {
+  /** Each node knows its own line only. Later nodes have greater epochs. */
+  const look = (offset: number, ...slots: string[]): NodeState[] =>
+    slots.map((words, at) => {
+      const [id, address] = ['abc'[at], { host: 'host', port: at + 1 }];
+      const nodes = parseClusterNodes(
+        `${id} host:${address.port} myself,master - 0 0 ${at} connected ${words}`,
+      );
+      const server = { address, replid: id, offset, isMaster: true, parent: null, backlogFrom: 0 };
+      return { ...server, replicas: [], info: new Map(), myself: nodes[0], nodes };
+    });
+
+  it('needs one look while no slot moves, and gives a slot with two claims to the greater epoch', () => {
+    expect(shardStates(look(1, '0-9', '9-16383', ''), null)).toMatchObject([
+      { slots: [[0, 8]], arriving: null },
+      { slots: [[9, 16383]], arriving: null },
+    ]);
+  });
+
+  it.each([
+    ['still imports it', ['0-16383 [9->-b]', '[9-<-a]']],
+    ['has got it', ['0-8 10-16383', '9']],
+  ])('reads the target of an open slot at a second look, when it %s', (_state, later) => {
+    const first = look(1, '0-16383 [9->-b]', '[9-<-a]');
+    expect(shardStates(first, null)).toBeNull();
+    expect(shardStates(first, look(2, ...later))).toMatchObject([
+      { offset: 1, slots: [[0, 16383]] },
+      { offset: 1, slots: [], arriving: { offset: 2, slots: [[9, 9]] } },
+    ]);
+  });
+
+  it('is left out if the keys may have moved on to a third node', () => {
+    const first = look(1, '0-16383 [9->-b]', '[9-<-a]', '');
+    expect(shardStates(first, look(2, '0-8 10-16383', '9 [9->-c]', '[9-<-b]'))).toBeNull();
+  });
+});
+
+describe('a stored snapshot', () => {
+  function snapshotWith(...aux: [string, string][]): Buffer {
+    const frame = new SnapshotFrame({ version: 10, aux, functions: ['source'], checksum: true });
+    return Buffer.concat([frame.header(), frame.trailer()]);
+  }
+
+  it.each([1, 5, 1000])('has no sessions and a right checksum, from chunks of %i bytes', async (size) => {
+    const plain = snapshotWith(['ctime', '12'], ['last', 'field']);
+    for (const bytes of [plain, snapshotWith(['ctime', '12'], ['sessions', 'replies'], ['last', 'field'])]) {
+      async function* chunks(): AsyncIterable<Buffer> {
+        for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
+      }
+      const stored: Buffer[] = [];
+      for await (const chunk of withoutSessions(chunks())) stored.push(chunk);
+      expect(Buffer.concat(stored)).toEqual(plain);
+    }
+  });
+});
+
+describe('S3', () => {
+  it('has parts of at least 5 MiB, of which 10 000 hold the largest object', () => {
+    const sizes = Array.from({ length: 10_000 }, (_, index) => partBytes(index));
+    expect([sizes[0] >= 5 * 2 ** 20, sizes[9999] <= 5 * 2 ** 30]).toEqual([true, true]);
+    expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(5 * 2 ** 40);
+  });
+
+  it('names a bucket of AWS in the host, and others in the path', () => {
+    expect(bucketUrlOf('plain', 'eu-west-1', undefined)).toBe('https://plain.s3.eu-west-1.amazonaws.com');
+    expect(bucketUrlOf('a.b', 'eu-west-1', undefined)).toBe('https://s3.eu-west-1.amazonaws.com/a.b');
+    expect(bucketUrlOf('plain', 'any', 'http://127.0.0.1:9000/')).toBe('http://127.0.0.1:9000/plain');
+    expect(() => bucketUrlOf('plain', 'any', '127.0.0.1:9000')).toThrow('AWS_ENDPOINT_URL must be');
+  });
+});
+
+describe('the duty to back up', () => {
+  const group = {
+    id: 'a',
+    founder: parseMemberName('a'),
+    size: { acknowledgements: 1, quorum: 2 },
+    layout: null,
+  };
+  const member = (name: string, change: Partial<BackupReport> = {}) => ({
+    name: parseMemberName(name),
+    phase: 'running' as const,
+    group,
+    backup: { place: 'place', runsSinceMs: null, isStandby: false, newestMs: null, problem: null, ...change },
+  });
+
+  it('goes to the first member that answers, and stays with one that works', () => {
+    expect(backupDuty(member('b'), [member('c')])).toEqual({ kind: 'start', afterMs: 0 });
+    expect(backupDuty(member('b'), [member('a')])).toEqual({ kind: 'start', afterMs: 3000 });
+    expect(backupDuty(member('a'), [member('c', { runsSinceMs: 1 })])).toEqual({ kind: 'none' });
+  });
+
+  it('goes to a second member while the first one fails, and ends for the younger of two that work', () => {
+    const [older, younger] = [member('c', { runsSinceMs: 1 }), member('a', { runsSinceMs: 2 })];
+    expect(backupDuty(member('a'), [member('c', { runsSinceMs: 1, problem: 'down' })]).kind).toBe('relieve');
+    expect([backupDuty(older, [younger]).kind, backupDuty(younger, [older]).kind]).toEqual(['go-on', 'none']);
+  });
+
+  it('is done for each place while the members have different ones', () => {
+    expect(backupDuty(member('b'), [member('a', { place: 'old', runsSinceMs: 1 })]).kind).toBe('start');
+  });
+});
