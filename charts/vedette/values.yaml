@@ -43,9 +43,17 @@ tls:
   # The certificate needs the names NAME.NAMESPACE.svc.cluster.local and *.NAME-members.NAMESPACE.svc.cluster.local.
   existingSecret: ''
 
+backup:
+  # s3://BUCKET/PREFIX, in which the members archive every write. Empty: no backups.
+  place: ''
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and with AWS_REGION or AWS_ENDPOINT_URL if the storage needs them.
+  # Members read it at their start.
+  existingSecret: ''
+
 # Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''
-# Further variables of `vedette serve`, such as VEDETTE_DOWN_AFTER or VEDETTE_LOG_FORMAT. Without IPv4 set VEDETTE_BIND to "::".
+# Further variables of `vedette serve`, such as VEDETTE_DOWN_AFTER, VEDETTE_BACKUP_KEEP or VEDETTE_LOG_FORMAT.
+# Without IPv4 set VEDETTE_BIND to "::".
 env: {}
 
 networkPolicy:

@@ -45,6 +45,7 @@ const EVERYTHING = {
   storage: { size: '1Ti', className: 'fast' },
   password: { existingSecret: 'login', key: 'redis-password' },
   tls: { existingSecret: 'certificate' },
+  backup: { place: 's3://bucket/shop', existingSecret: 'storage' },
   config: 'maxmemory-policy allkeys-lru\nnotify-keyspace-events "Ex"\n',
   env: { VEDETTE_DOWN_AFTER: 1_000_000, VEDETTE_BIND: '::' },
   networkPolicy: { enabled: true },
@@ -190,7 +191,11 @@ describe('the chart', () => {
       VEDETTE_DOWN_AFTER: '1000000',
       VEDETTE_BIND: '::',
       VEDETTE_CACERT: '/secrets/ca.crt',
+      VEDETTE_BACKUP: 's3://bucket/shop',
     });
+    expect(
+      podsIn(manifests).filter((pod) => JSON.stringify(pod).includes('"secretRef":{"name":"storage"}')),
+    ).toEqual(podsIn(ofKind(manifests, 'StatefulSet')));
     expect(ofKind(manifests, 'Secret')).toEqual([]);
     expect(ofKind(manifests, 'NetworkPolicy')).toHaveLength(1);
     const conf = (name: string): string => readFileSync(join(ROOT, 'conf', name), 'utf8');
@@ -253,6 +258,8 @@ describe('the chart', () => {
     [{ mode: 'cluster', shards: 2 }, '/shards'],
     [{ proxies: 0 }, '/proxies'],
     [{ storage: { size: '8GB' } }, '/storage/size'],
+    [{ backup: { place: '/backups', existingSecret: 'storage' } }, '/backup/place'],
+    [{ backup: { place: 's3://bucket' } }, '/backup/existingSecret'],
     [{ tls: { enabled: true } }, '/tls'],
     [{ resources: { limits: { memory: '128Mi' } } }, '/resources/limits/memory'],
     [{ resources: { limits: { memory: null } } }, '/resources/limits'],

@@ -14,6 +14,9 @@
   "VEDETTE_SHARD" (dict "value" (toString $shard))
   "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))) }}
 {{- end }}
+{{- with $.Values.backup.place }}
+{{- $env = set $env "VEDETTE_BACKUP" (dict "value" .) }}
+{{- end }}
 {{- $selector := printf "%s\n%s" (include "vedette.selector" $) $own }}
 ---
 apiVersion: apps/v1
@@ -43,6 +46,9 @@ spec:
           {{- include "vedette.container" $ | nindent 10 }}
           command: [vedette, serve]
           env: {{- include "vedette.env" (list $ $env) | nindent 12 }}
+          {{- if $.Values.backup.place }}
+          envFrom: [{ secretRef: { name: {{ quote $.Values.backup.existingSecret }} } }]
+          {{- end }}
           ports:
             - { name: redis, containerPort: 6379 }
             - { name: http, containerPort: 8379 }

@@ -23,7 +23,7 @@ metadata:
     helm.sh/hook: {{ $hook }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
-  backoffLimit: 1
+  backoffLimit: 2
   template:
     metadata:
       labels:
