@@ -1,5 +1,6 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { BackupError } from '../backup/errors.js';
 import { loginOptions, LoginSource, PasswordFileError, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
@@ -144,6 +145,7 @@ export async function runVedette(
     const isExplained =
       error instanceof LabError ||
       error instanceof ServeError ||
+      error instanceof BackupError ||
       error instanceof RangeError ||
       error instanceof TlsFileError ||
       error instanceof PasswordFileError;

@@ -12,7 +12,16 @@ import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join, resolve } from 'node:path';
 import { encode } from './support/connection.mjs';
-import { cpuNs, endedChildrenCpuNs, engineOf, median, printTable, readOptions, until, withPool } from './support/harness.mjs';
+import {
+  cpuNs,
+  endedChildrenCpuNs,
+  engineOf,
+  median,
+  printTable,
+  readOptions,
+  until,
+  withPool,
+} from './support/harness.mjs';
 
 const VEDETTE = resolve(import.meta.dirname, '../../bin/vedette');
 const KEYS_PER_WRITE = 10_000;
@@ -24,7 +33,11 @@ function commandOf(index, value) {
   const key = `key:${index}`;
   if (index % 10 === 1) return ['SET', key, value, 'PXAT', LATER_MS];
   if (index % 10 !== 0) return ['SET', key, value];
-  return ['HSET', key, ...[0, 1, 2, 3, 4].flatMap((field) => [`field${field}`, value.slice(12 * field, 12 * field + 12)])];
+  return [
+    'HSET',
+    key,
+    ...[0, 1, 2, 3, 4].flatMap((field) => [`field${field}`, value.slice(12 * field, 12 * field + 12)]),
+  ];
 }
 
 function writeCommands(path, count) {
@@ -32,7 +45,12 @@ function writeCommands(path, count) {
   for (let first = 0; first < count; first += KEYS_PER_WRITE) {
     const text = randomBytes(48 * KEYS_PER_WRITE).toString('base64');
     const length = Math.min(KEYS_PER_WRITE, count - first);
-    writeSync(file, Array.from({ length }, (_, i) => encode(commandOf(first + i, text.slice(64 * i, 64 * i + 64)))).join(''));
+    writeSync(
+      file,
+      Array.from({ length }, (_, i) => encode(commandOf(first + i, text.slice(64 * i, 64 * i + 64)))).join(
+        '',
+      ),
+    );
   }
   closeSync(file);
 }
@@ -45,7 +63,9 @@ async function measure(server, program, args, inputPath = '/dev/null') {
   child.stderr.on('data', (text) => (errors += text));
   // A process that has ended has no such line.
   const poll = setInterval(() => {
-    peakKb = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'latin1'))?.[1] ?? peakKb);
+    peakKb = Number(
+      /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'latin1'))?.[1] ?? peakKb,
+    );
   }, MEMORY_POLL_MS);
   const [status] = await once(child, 'exit');
   clearInterval(poll);
@@ -64,7 +84,8 @@ async function compare(pool, count) {
   const { host, port } = server.address;
   const [commands, file, place] = ['commands', 'dump.rdb', 'place'].map((name) => join(pool.directory, name));
   const cli = (args, input) => measure(server, 'redis-cli', ['-p', port, ...args], input);
-  const vedette = (...args) => measure(server, process.execPath, [VEDETTE, ...args, '--server', `${host}:${port}`]);
+  const vedette = (...args) =>
+    measure(server, process.execPath, [VEDETTE, ...args, '--server', `${host}:${port}`]);
   const intoEmptyServer = async (load) => {
     await server.call('FLUSHALL', 'ASYNC');
     await until(async () => (await server.info('lazyfree_pending_objects', 'memory')) === '0');
@@ -79,11 +100,18 @@ async function compare(pool, count) {
     const pipe = await intoEmptyServer(() => cli(['--pipe', '--pipe-timeout', 0], commands));
     const [rdb, backup] = [await cli(['--rdb', file]), await vedette('backup', '--to', place)];
     const restore = await intoEmptyServer(() => vedette('restore', '--from', place));
-    results.push({ 'redis-cli --rdb': rdb, 'vedette backup': backup, 'redis-cli --pipe': pipe, 'vedette restore': restore });
+    results.push({
+      'redis-cli --rdb': rdb,
+      'vedette backup': backup,
+      'redis-cli --pipe': pipe,
+      'vedette restore': restore,
+    });
   }
   const rows = Object.entries(results[0]).map(([command, figures]) => ({
     command,
-    ...Object.fromEntries(Object.keys(figures).map((name) => [name, median(results, (round) => round[command][name])])),
+    ...Object.fromEntries(
+      Object.keys(figures).map((name) => [name, median(results, (round) => round[command][name])]),
+    ),
   }));
   for (const ours of [1, 3]) rows[ours].ratio = rows[ours].seconds / rows[ours - 1].seconds;
   printTable(`${count} keys on ${engine}, load ${loadavg()[0].toFixed(1)}`, rows);

@@ -1,22 +1,29 @@
-/** Runs the procedures of docs/persistence.md as they are written, while a client writes. */
+/** Runs the procedures of docs/persistence.md and docs/backups.md as they are written, while a client writes. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { startCommand } from '../support/commands.js';
 import { codeBlocks, GuideProject } from '../support/documentation.js';
 import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
-const BLOCKS = ['docs/persistence.md', 'docs/troubleshooting.md']
+const BLOCKS = ['docs/backups.md', 'docs/persistence.md', 'docs/troubleshooting.md']
   .flatMap(codeBlocks)
   .filter(({ language }) => language === 'sh');
+const blockOf = (name: string): string => BLOCKS.find((block) => block.name === name)!.text;
 const PATIENCE = { timeout: 60_000, interval: 20 };
 const project = new GuideProject();
 const run = promisify(execFile);
 let site: Site;
 let running: Site | null = null;
+
+interface Listing {
+  readonly windows: readonly { readonly toMs: number }[];
+  readonly marks: readonly { readonly before: string }[];
+}
 
 /** The server of the page, in a directory of its own, with a client that counts up all the time. */
 class Site {
@@ -50,10 +57,17 @@ class Site {
 
   /** Runs the block with this name. */
   async follow(name: string, replacements: Readonly<Record<string, string>> = {}): Promise<void> {
-    await this.shell(BLOCKS.find((block) => block.name === name)!.text, replacements);
+    await this.shell(blockOf(name), replacements);
   }
 
-  async shell(text: string, further: Readonly<Record<string, string>> = {}): Promise<void> {
+  /** Resolves to the output. */
+  async shell(text: string, further: Readonly<Record<string, string>> = {}): Promise<string> {
+    const options = { cwd: this.root, env: project.environment() };
+    return (await run('sh', ['-ec', this.localized(text, further)], options)).stdout;
+  }
+
+  /** Replaces the paths and the port of the page. */
+  localized(text: string, further: Readonly<Record<string, string>> = {}): string {
     const { root, data, port } = this;
     const places: Record<string, string> = {
       '/var/lib/vedette': data,
@@ -62,8 +76,7 @@ class Site {
       '6379': String(port),
       ...further,
     };
-    const script = text.replace(new RegExp(Object.keys(places).join('|'), 'g'), (found) => places[found]!);
-    await run('sh', ['-ec', script], { cwd: root, env: project.environment() });
+    return text.replace(new RegExp(Object.keys(places).join('|'), 'g'), (found) => places[found]!);
   }
 
   /** Begins to write, and waits for the first replies. */
@@ -111,42 +124,36 @@ afterEach(async () => {
 });
 afterAll(() => project.remove());
 
-/** Makes a backup under writes, writes more, and restores it. The counter is then that of a moment during the backup. */
-async function backUpAndRestore(what: string): Promise<void> {
-  const least = site.acknowledged;
-  await site.follow(`back up ${what}`);
+test('a server is backed up once and restored, and a follower leads back to the moment before FLUSHALL', async () => {
+  site = await Site.start();
   await site.stopWriting();
-  const most = site.acknowledged;
-  await site.client.incrby('counter', 1_000_000);
-  await site.follow(`restore ${what}`);
-  expect(await site.counter()).toBeGreaterThanOrEqual(least);
-  expect(await site.counter()).toBeLessThanOrEqual(most);
-  expect(await site.client.dbsize()).toBe(5001);
-}
+  await site.follow('once', { 'vedette backups': `vedette-cli -p ${site.port} FLUSHALL; vedette backups` });
+  expect([await site.counter(), await site.client.dbsize()]).toEqual([site.acknowledged, 5001]);
 
-test('a snapshot is backed up and restored, the log is switched on, and that is backed up and restored', async () => {
-  site = await Site.start('appendonly yes');
-  await backUpAndRestore('a snapshot');
+  await startCommand(site.localized(blockOf('follow')), project.environment(), /estorable/);
   await site.write();
+  await site.stopWriting();
+  const listing = async (): Promise<Listing> =>
+    JSON.parse(await site.shell('vedette backups /backup --json')) as Listing;
+  const untilArchived = (timeMs: number) =>
+    vi.waitUntil(async () => (await listing()).windows.at(-1)!.toMs > timeMs, {
+      ...PATIENCE,
+      interval: 1000,
+    });
+  await untilArchived(Date.now());
+  await site.client.flushall();
+  await untilArchived(Date.now() + 1000);
+  await site.follow('go back', { '2031-05-17T14:30:00.000Z': (await listing()).marks.at(-1)!.before });
+  expect([await site.counter(), await site.client.dbsize()]).toEqual([site.acknowledged, 5001]);
+});
+
+test('the log is switched on, and a damaged one is repaired', async () => {
+  site = await Site.start();
   await site.follow('switch on');
   await site.stopWriting();
   await site.kill();
   await site.shell('vedette-server /etc/vedette/redis.conf');
   expect(await site.counter()).toBe(site.acknowledged);
-  await site.write();
-  await site.client.bgrewriteaof();
-  await backUpAndRestore('the log');
-});
-
-test('a log goes back to a time, and a damaged one is repaired', async () => {
-  site = await Site.start('appendonly yes', 'aof-timestamp-enabled yes');
-  const least = site.acknowledged;
-  const second = Number((await site.client.time())[0]);
-  await vi.waitUntil(async () => Number((await site.client.time())[0]) > second, PATIENCE);
-  await site.client.flushall();
-  await site.stopWriting();
-  await site.follow('go back', { '1700000000': String(second) });
-  expect(await site.counter()).toBeGreaterThanOrEqual(least);
 
   const beforeDamage = await site.counter();
   await site.client.set('damaged', 'here');
@@ -187,12 +194,10 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
 
 test('the page has no procedure that is not run above', () => {
   expect(BLOCKS.map(({ name }) => name).sort()).toEqual([
-    'back up a snapshot',
-    'back up the log',
+    'follow',
     'go back',
+    'once',
     'repair',
-    'restore a snapshot',
-    'restore the log',
     'skip',
     'switch on',
     'synchronise again',

@@ -4,10 +4,17 @@ import type { Contents } from '../format/histories.js';
 import { manifestName, snapshotName, SNAPSHOTS } from '../format/names.js';
 import { snapshotsOf, type StoredSnapshot } from '../format/snapshots.js';
 import { joinRanges } from '../format/summaries.js';
-import { timelineOf, type Timeline, type Window } from '../format/timeline.js';
+import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
+import type { Mark } from '../format/types.js';
 import type { Place } from '../places/place.js';
 
+export interface Flush extends Mark {
+  /** The last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
+  readonly beforeMs: number | null;
+}
+
 export interface Overview extends Timeline {
+  readonly marks: readonly Flush[];
   readonly snapshots: readonly StoredSnapshot[];
   readonly streamBytes: number;
   /** Messages for users. */
@@ -33,6 +40,7 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
   const ranges = joinRanges(catalog.summaries.flatMap((summary) => summary.ranges));
   return {
     ...timeline,
+    marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
     snapshots,
     streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),
     problems,

@@ -96,6 +96,11 @@ export async function walk(
   return contents;
 }
 
+/** For a second walk, which need not calculate the checksums of the snapshots again. */
+export function asChecked(dataset: Dataset): Dataset {
+  return { ...dataset, parts: dataset.parts.map((part) => ({ ...part, isChecked: true })) };
+}
+
 /** 1 for each slot of the ranges, whose ends are included. */
 export function slotMask(ranges: readonly (readonly [first: number, last: number])[]): Uint8Array {
   const mask = new Uint8Array(SLOT_COUNT);

@@ -14,7 +14,7 @@ import { DEFAULT_RDB_VERSION, Opcode } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { versionOf } from './conversion.js';
-import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
+import { asChecked, Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from './entry-scanner.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
@@ -38,7 +38,7 @@ export async function restoreToFile(
     await publish(platform, path, async (file) => {
       const written = new Contents();
       const writer = new FileWriter(file, version, contents, () => observer.onProgress(written, contents));
-      await walk(dataset, selection, writer, written);
+      await walk(asChecked(dataset), selection, writer, written);
       writer.finish();
     });
   }

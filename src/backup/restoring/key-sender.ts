@@ -106,7 +106,11 @@ export class KeySender implements Visitor {
   }
 
   async afterChunk(): Promise<void> {
-    for (const pipeline of this.pipelines) pipeline.endPairs();
+    for (const pipeline of this.pipelines) {
+      pipeline.endPairs();
+      // A master may get no keys for a long time, and would close an idle connection.
+      if (pipeline.link.output.length === 0) pipeline.link.send(['PING']);
+    }
     await this.masters.each(({ link }) => link.flush());
     this.onProgress();
   }

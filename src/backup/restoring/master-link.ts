@@ -14,6 +14,8 @@ import { CommandWriter } from '../../resp/command-writer.js';
 import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
 import { RestoreError } from './errors.js';
 
+/** FUNCTION RESTORE and a large payload keep a master busy for some time. */
+const SILENCE_LIMIT_MS = 60_000;
 const CONNECT_LIMIT_MS = 5000;
 /** These errors end when a failover, a start or the move of a slot is over. */
 const PASSING_ERROR =
@@ -40,10 +42,10 @@ export class MasterLink {
   private failure: RestoreError | null = null;
   private wake: (() => void) | null = null;
 
-  private constructor({ network, timers }: ClientPlatform, address: HostAndPort, silenceLimitMs: number) {
+  private constructor({ network, timers }: ClientPlatform, address: HostAndPort) {
     this.name = formatAddress(address);
     const onSilence = (): void => this.lose('it does not answer');
-    this.silence = new SilenceLimit(timers, silenceLimitMs, onSilence);
+    this.silence = new SilenceLimit(timers, SILENCE_LIMIT_MS, onSilence);
     this.connecting = new SilenceLimit(timers, CONNECT_LIMIT_MS, onSilence);
     this.connecting.start();
     this.connection = network.connect(
@@ -67,13 +69,8 @@ export class MasterLink {
   }
 
   /** @throws RestoreError */
-  static async open(
-    platform: ClientPlatform,
-    address: HostAndPort,
-    login: Credentials,
-    silenceLimitMs: number,
-  ): Promise<MasterLink> {
-    const link = new MasterLink(platform, address, silenceLimitMs);
+  static async open(platform: ClientPlatform, address: HostAndPort, login: Credentials): Promise<MasterLink> {
+    const link = new MasterLink(platform, address);
     await link.until(() => link.isConnected);
     const { username, password } = login;
     if (password === undefined) return link;

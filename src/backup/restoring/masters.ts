@@ -1,58 +1,52 @@
-/** Finds the masters of a server, a Sentinel group or a cluster, and connects to them. */
-import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { parseClusterNodes, type SlotRange } from '../../client/cluster-nodes.js';
-import type { ClientPlatform } from '../../client/connection.js';
-import type { Credentials } from '../../client/credentials.js';
+/** The connections to the present masters of a server, a Sentinel group or a cluster. */
+import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
-import { SlotMap } from '../../client/slot-map.js';
-import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
+import { hasCode } from '../errors.js';
+import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
+import { isNode, type ServerState } from '../taking/server-state.js';
+import { NO_OWNER, ownersOf } from '../taking/slot-owners.js';
 import { RestoreError } from './errors.js';
-import { itemsOf, MasterLink, textOf } from './master-link.js';
+import { MasterLink, textOf } from './master-link.js';
 
-export interface RestoreTarget {
-  readonly mode: 'server' | 'sentinel' | 'cluster';
-  readonly seeds: readonly HostAndPort[];
-  /** The master's name at the sentinels; null for their only master. */
-  readonly name: string | null;
-  readonly serverCredentials: Credentials;
-  readonly sentinelCredentials: Credentials;
-}
-
-interface Owner {
-  readonly address: HostAndPort;
-  readonly slots: readonly SlotRange[];
-}
+export type { MasterFinder, RestoreTarget };
 
 export interface Master {
+  readonly address: HostAndPort;
   readonly link: MasterLink;
-  /** A slot that it owns. */
+  /** A slot that it owns; -1 without one. */
   readonly slot: number;
   /** INFO at the time of the connection. */
   readonly info: InfoFields;
 }
 
-const SEED_LIMIT_MS = 5000;
-/** FUNCTION RESTORE and a large payload keep a master busy for some time. */
-const MASTER_LIMIT_MS = 60_000;
-const ALL_SLOTS = [{ first: 0, last: SLOT_COUNT - 1 }];
-
 export class Masters {
+  /** In a cluster also the masters without slots, because they keep functions. */
   readonly all: Master[] = [];
-  /** For each slot, the index of its master in {@link all}. */
-  readonly indexBySlot = new Uint16Array(SLOT_COUNT);
 
+  /** @param indexBySlot for each slot, the index of its master in {@link all} */
   private constructor(
-    private readonly platform: ClientPlatform,
-    private readonly target: RestoreTarget,
-    private readonly owners: readonly Owner[],
+    private readonly finder: MasterFinder,
+    readonly indexBySlot: Int16Array,
   ) {}
 
   /** @throws RestoreError */
-  static async open(platform: ClientPlatform, target: RestoreTarget): Promise<Masters> {
-    const masters = new Masters(platform, target, await findOwners(platform, target));
+  static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
+    const states = await readMasters(finder);
+    // A backup takes a named replica for its master. A restore writes only where it is told to.
+    if (target.mode === 'server' && !sameAddress(states[0].address, target.seeds[0]))
+      throw new RestoreError(
+        'REFUSED',
+        `${formatAddress(target.seeds[0])} is a replica of ${formatAddress(states[0].address)}`,
+      );
+    const masters = new Masters(finder, indexBySlotOf(states));
     try {
-      for (const owner of masters.owners) await masters.add(owner);
+      for (const [index, { address }] of states.entries()) {
+        const link = await MasterLink.open(finder.servers.platform, address, target.serverCredentials);
+        const info = new Map<string, string>();
+        masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
+        for (const [name, value] of infoFields(textOf(await link.call('INFO')))) info.set(name, value);
+      }
       return masters;
     } catch (error) {
       masters.close();
@@ -61,7 +55,7 @@ export class Masters {
   }
 
   get isCluster(): boolean {
-    return this.target.mode === 'cluster';
+    return this.finder.description.kind === 'cluster';
   }
 
   linkOf(key: string): MasterLink {
@@ -77,93 +71,36 @@ export class Masters {
 
   /** A replaced master accepts writes until it learns of its successor, and they are lost. @throws RestoreError */
   async expectNoFailover(): Promise<void> {
-    const addressesOf = (owners: readonly Owner[]): Set<string> =>
-      new Set(owners.map(({ address }) => formatAddress(address)));
-    const present = addressesOf(await findOwners(this.platform, this.target));
-    const replaced = [...addressesOf(this.owners)].find((address) => !present.has(address));
-    if (replaced !== undefined) throw new RestoreError('UNAVAILABLE', `${replaced} was replaced as master`);
+    const present = await readMasters(this.finder);
+    const replaced = this.all.find(
+      ({ address, slot }) => slot !== -1 && !present.some((state) => sameAddress(state.address, address)),
+    );
+    if (replaced !== undefined)
+      throw new RestoreError('UNAVAILABLE', `${replaced.link.name} was replaced as master`);
   }
 
   close(): void {
     for (const { link } of this.all) link.close();
   }
+}
 
-  private async add({ address, slots }: Owner): Promise<void> {
-    const link = await MasterLink.open(
-      this.platform,
-      address,
-      this.target.serverCredentials,
-      MASTER_LIMIT_MS,
-    );
-    const info = new Map<string, string>();
-    const index = this.all.push({ link, slot: slots[0].first, info }) - 1;
-    for (const { first, last } of slots) this.indexBySlot.fill(index, first, last + 1);
-    for (const [name, value] of infoFields(textOf(await link.call('INFO')))) info.set(name, value);
-    const mode = info.get('redis_mode') ?? info.get('server_mode');
-    if ((mode === 'cluster' || mode === 'sentinel') && mode !== this.target.mode)
-      throw new RestoreError('REFUSED', `${link.name} runs in ${mode} mode. Name it with --${mode}.`);
-    if (info.get('role') !== 'master')
-      throw new RestoreError(
-        this.target.mode === 'server' ? 'REFUSED' : 'UNAVAILABLE',
-        `${link.name} is a replica`,
-      );
+async function readMasters(finder: MasterFinder): Promise<ServerState[]> {
+  try {
+    return await finder.read();
+  } catch (error) {
+    throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
   }
 }
 
-async function findOwners(platform: ClientPlatform, target: RestoreTarget): Promise<readonly Owner[]> {
-  if (target.mode === 'server') return [{ address: target.seeds[0], slots: ALL_SLOTS }];
-  if (target.mode === 'cluster') return await findShards(platform, target);
-  const views = await askSeeds(platform, target.seeds, target.sentinelCredentials, (link) =>
-    masterAtSentinel(link, target.name),
-  );
-  const { address } = views.reduce((newest, view) => (view.configEpoch > newest.configEpoch ? view : newest));
-  return [{ address, slots: ALL_SLOTS }];
-}
-
-async function masterAtSentinel(link: MasterLink, name: string | null) {
-  const masters = itemsOf(await link.call('SENTINEL', 'MASTERS')).map((master) => {
-    const words = itemsOf(master).map(textOf);
-    return new Map(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]] as const] : [])));
-  });
-  const named = masters.filter((fields) => name === null || fields.get('name') === bytesFromText(name));
-  if (named.length !== 1) {
-    const names = textFromBytes(masters.map((fields) => fields.get('name')).join(', '));
-    const problem = masters.length === 0 ? 'no master' : `${names}. Choose one with --name.`;
-    throw new RestoreError('REFUSED', `${link.name} monitors ${problem}`);
+function indexBySlotOf(states: readonly ServerState[]): Int16Array {
+  if (!states.every(isNode)) return new Int16Array(SLOT_COUNT);
+  for (const { myself, address } of states) {
+    const [slot] = [...myself.migrating.keys(), ...myself.importing.keys()];
+    if (slot !== undefined)
+      throw new RestoreError('UNAVAILABLE', `slot ${slot} is moving at ${formatAddress(address)}`);
   }
-  const [fields] = named;
-  if (fields.get('flags')?.includes('failover_in_progress'))
-    throw new RestoreError('UNAVAILABLE', `${link.name} runs a failover`);
-  const address = { host: fields.get('ip') ?? '', port: Number(fields.get('port')) };
-  return { address, configEpoch: Number(fields.get('config-epoch')) };
-}
-
-async function findShards(platform: ClientPlatform, target: RestoreTarget): Promise<readonly Owner[]> {
-  const map = new SlotMap();
-  await askSeeds(platform, target.seeds, target.serverCredentials, async (link, address) =>
-    map.take(parseClusterNodes(textOf(await link.call('CLUSTER', 'NODES'))), address),
-  );
-  for (let slot = 0; slot < SLOT_COUNT; slot++)
-    if (map.ownerOf(slot) === null) throw new RestoreError('UNAVAILABLE', `slot ${slot} has no master`);
-  return [...map.owners().values()];
-}
-
-/** The answers of the seeds that give one. @throws the first error if there is no answer */
-async function askSeeds<Answer>(
-  platform: ClientPlatform,
-  seeds: readonly HostAndPort[],
-  login: Credentials,
-  ask: (link: MasterLink, address: HostAndPort) => Promise<Answer>,
-): Promise<Answer[]> {
-  const attempts = seeds.map(async (address) => {
-    const link = await MasterLink.open(platform, address, login, SEED_LIMIT_MS);
-    try {
-      return await ask(link, address);
-    } finally {
-      link.close();
-    }
-  });
-  const outcomes = await Promise.allSettled(attempts);
-  const answers = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
-  return answers.length > 0 ? answers : await Promise.all(attempts);
+  const owners = ownersOf(states);
+  if (owners.includes(NO_OWNER))
+    throw new RestoreError('UNAVAILABLE', `slot ${owners.indexOf(NO_OWNER)} has no master`);
+  return owners;
 }

@@ -5,8 +5,10 @@ import { isSystemError, systemErrorText } from '../../platform/system-errors.js'
 import type { Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 
+/** @throws RestoreError */
 export function plainFile(disk: Disk, path: string): Source {
   const version = disk.versionSync(path);
+  if (version === null) throw new RestoreError('SOURCE', `${path}: No such file or directory`);
   async function* read(): AsyncIterable<Buffer> {
     // A server replaces its file at each save. The second pass must read the file that was checked.
     if (disk.versionSync(path) !== version)
@@ -22,7 +24,7 @@ export function plainFile(disk: Disk, path: string): Source {
     open: (untilMs) =>
       untilMs === null
         ? Promise.resolve({
-            identity: version ?? '',
+            identity: version,
             timeMs: null,
             parts: [{ name: path, slots: null, isChecked: false, read }],
           })

@@ -10,13 +10,21 @@ import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
 import type { Platform } from '../../platform/platform.js';
-import { Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
+import { findMasters } from '../taking/masters.js';
+import { asChecked, Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type MasterLink } from './master-link.js';
-import { Masters, type Master, type RestoreTarget } from './masters.js';
+import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
-import { checkDataset, keyCounts, scanKeys, type CheckedDataset } from './target-checks.js';
+import {
+  acceptedVersions,
+  checkDataset,
+  checkMasters,
+  keyCounts,
+  scanKeys,
+  type CheckedDataset,
+} from './target-checks.js';
 
 /** After a failover the restore begins again, because the new master may lack acknowledged writes. */
 const MOST_ATTEMPTS = 5;
@@ -45,22 +53,40 @@ export class ServerRestore {
     this.selection = { pattern: request.pattern, nowMs: platform.clock.nowMs() };
   }
 
-  /** @throws RestoreError */
+  /** @throws RestoreError, BackupError */
   async run(): Promise<RestoreResult> {
-    const { request, observer } = this;
-    const masters = await Masters.open(this.platform, this.target);
+    const finder = await findMasters(this.platform, this.target);
     try {
-      const marker = await readMarker(masters);
-      const dataset = await request.source.open(request.untilMs ?? this.interruptedTimeMs(marker));
-      const isRepeated = marker === this.markerOf(dataset);
-      if (!isRepeated && !request.replaces) refuseData(await this.presentData(masters), request.pattern);
-      const read = new Contents();
-      const onProgress = (): void => observer.onProgress(read, null);
-      const checked = await checkDataset(dataset, this.selection, masters, read, onProgress);
-      // Clients may have written during the check.
+      return await this.checkAndWrite(finder);
+    } finally {
+      finder.close();
+    }
+  }
+
+  private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
+    const { request, observer } = this;
+    const [marker, versions, first] = await closing(
+      await Masters.open(finder, this.target),
+      async (masters) =>
+        [
+          await readMarker(masters),
+          await acceptedVersions(masters),
+          await this.presentData(masters),
+        ] as const,
+    );
+    const dataset = await request.source.open(request.untilMs ?? this.interruptedTimeMs(marker));
+    const isRepeated = marker === this.markerOf(dataset);
+    const needsEmptyTarget = !isRepeated && !request.replaces;
+    if (needsEmptyTarget) refuseData(first, request.pattern);
+    const checked = await checkDataset(dataset, this.selection, versions, (read) =>
+      observer.onProgress(read, null),
+    );
+    // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
+    return await closing(await this.reopen(finder, 0), async (masters) => {
+      await checkMasters(masters, checked);
       const present = await this.presentData(masters);
-      if (!isRepeated && !request.replaces) refuseData(present, request.pattern);
-      if (!request.isDryRun) await this.writeWithRetries(masters, dataset, checked);
+      if (needsEmptyTarget) refuseData(present, request.pattern);
+      if (!request.isDryRun) await this.writeWithRetries(finder, masters, dataset, checked);
       return {
         timeMs: dataset.timeMs,
         contents: checked.contents,
@@ -68,9 +94,7 @@ export class ServerRestore {
         replacedKeys: request.replaces ? present.keys : 0,
         isRepeated,
       };
-    } finally {
-      masters.close();
-    }
+    });
   }
 
   /** The moment comes first, so that a later run can read it. */
@@ -97,7 +121,12 @@ export class ServerRestore {
     return all.reduce((a, b) => ({ keys: a.keys + b.keys, libraries: Math.max(a.libraries, b.libraries) }));
   }
 
-  private async writeWithRetries(first: Masters, dataset: Dataset, checked: CheckedDataset): Promise<void> {
+  private async writeWithRetries(
+    finder: MasterFinder,
+    first: Masters,
+    dataset: Dataset,
+    checked: CheckedDataset,
+  ): Promise<void> {
     let masters = first;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -108,17 +137,17 @@ export class ServerRestore {
       } finally {
         masters.close();
       }
-      masters = await this.reopen(attempt * RETRY_PAUSE_MS);
+      masters = await this.reopen(finder, attempt * RETRY_PAUSE_MS);
     }
   }
 
-  private async reopen(firstPauseMs: number): Promise<Masters> {
+  private async reopen(finder: MasterFinder, firstPauseMs: number): Promise<Masters> {
     const { clock } = this.platform;
     const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;
     for (let pauseMs = firstPauseMs; ; pauseMs = RETRY_PAUSE_MS) {
       await this.pause(pauseMs);
       try {
-        return await Masters.open(this.platform, this.target);
+        return await Masters.open(finder, this.target);
       } catch (error) {
         if (!isPassing(error) || clock.monotonicMs() > endMs) throw error;
       }
@@ -141,7 +170,7 @@ export class ServerRestore {
     if (replaces) await masters.each((master) => this.deleteKeys(master, master.link === markerLink));
     const sent = new Contents();
     const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
-    await walk(dataset, this.selection, sender, sent);
+    await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
     await masters.each(refuseEvictions);
     await masters.expectNoFailover();
@@ -189,6 +218,17 @@ export class ServerRestore {
       this.observer.onWarning(
         `${current} of the ${counted(replicas, 'replica')} of ${link.name} have the data so far.`,
       );
+  }
+}
+
+async function closing<Result>(
+  masters: Masters,
+  use: (masters: Masters) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await use(masters);
+  } finally {
+    masters.close();
   }
 }
 

@@ -8,7 +8,7 @@ import { quoteBytes } from '../../resp/ascii.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { keySlot } from '../../resp/key-slot.js';
 import { Conversion, isForeign, withValue } from './conversion.js';
-import { MARKER_KEY, walk, type Contents, type Dataset, type Selection, type Visitor } from './dataset.js';
+import { Contents, MARKER_KEY, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from './entry-scanner.js';
 import { RestoreError } from './errors.js';
 import { payloadOf } from './key-sender.js';
@@ -23,19 +23,25 @@ const SCAN_COUNT = '5000';
 export interface CheckedDataset {
   readonly contents: Contents;
   readonly conversion: Conversion;
+  /** The first key of each foreign type, with its payload. */
+  readonly samples: ReadonlyMap<string, Sample>;
 }
 
-/** Reads the whole dataset. @throws RestoreError */
+interface Sample {
+  readonly key: string;
+  readonly payload: string;
+}
+
+/** Reads the whole dataset. @param versions see {@link acceptedVersions} @throws RestoreError */
 export async function checkDataset(
   dataset: Dataset,
   selection: Selection,
-  masters: Masters,
-  contents: Contents,
-  onProgress: () => void,
+  versions: readonly number[],
+  onProgress: (contents: Contents) => void,
 ): Promise<CheckedDataset> {
-  const conversion = new Conversion(await acceptedVersions(masters));
-  /** The first key of each foreign type, with its payload. */
-  const samples = new Map<string, { readonly key: string; readonly payload: string }>();
+  const conversion = new Conversion(versions);
+  const contents = new Contents();
+  const samples = new Map<string, Sample>();
   const visitor: Visitor = {
     onEntry(entry) {
       if (!conversion.isAcceptedAsItIs(entry)) return conversion.check(entry);
@@ -45,11 +51,17 @@ export async function checkDataset(
       const { bytes, start, end } = payloadOf(entry, new ByteRange());
       samples.set(type, { key: entry.keyText, payload: bytes.latin1Slice(start, end) });
     },
-    afterChunk: () => Promise.resolve(onProgress()),
+    afterChunk: () => Promise.resolve(onProgress(contents)),
   };
   await walk(dataset, selection, visitor, contents);
   if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
+  return { contents, conversion, samples };
+}
+
+/** @throws RestoreError */
+export async function checkMasters(masters: Masters, { contents, samples }: CheckedDataset): Promise<void> {
   await masters.each(async (master) => {
+    if (master.slot === -1) return;
     for (const [type, { key, payload }] of samples) {
       if (await accepts(master, payload)) continue;
       throw new RestoreError(
@@ -60,7 +72,6 @@ export async function checkDataset(
     await checkDatabases(master.link, contents.databases);
   });
   checkMemory(masters, contents);
-  return { contents, conversion };
 }
 
 /** Finds the damage inside of a value. Throws MalformedPart. */
@@ -69,8 +80,9 @@ export function decode(entry: RawEntry): void {
 }
 
 /** The versions of payloads that all masters accept. The attempts also show that each master takes writes. */
-async function acceptedVersions(masters: Masters): Promise<number[]> {
+export async function acceptedVersions(masters: Masters): Promise<number[]> {
   const lists = await masters.each(async (master) => {
+    if (master.slot === -1) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
     // With `rdb-version-check relaxed` Valkey accepts the versions of Redis, but not their types.
     const candidates = SHARED_VERSIONS.concat(master.info.has('valkey_version') ? [] : REDIS_VERSIONS);
     const accepted: number[] = [];

@@ -1,8 +1,7 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readCatalog, type Catalog } from '../../backup/format/catalog.js';
 import type { Gap, Window } from '../../backup/format/timeline.js';
-import type { Mark } from '../../backup/format/types.js';
-import { formatMoment, overviewOf, type Overview } from '../../backup/listing/overview.js';
+import { formatMoment, overviewOf, type Flush, type Overview } from '../../backup/listing/overview.js';
 import { Verification } from '../../backup/listing/verification.js';
 import { openPlace } from '../../backup/places/open-place.js';
 import { counted, formatBytes, formatDuration } from '../../monitoring/format.js';
@@ -87,8 +86,9 @@ function gapText({ fromMs, toMs, kind }: Gap): string {
   return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
 }
 
-function markText({ command, database, atMs }: Mark): string {
-  return `${command}${database === null ? '' : ` ${database}`}; before it: --until ${formatMoment(atMs - 1)}`;
+function markText({ command, database, beforeMs }: Flush): string {
+  const before = beforeMs === null ? '' : `; before it: --until ${formatMoment(beforeMs)}`;
+  return `${command}${database === null ? '' : ` ${database}`}${before}`;
 }
 
 function jsonOf({ windows, gaps, marks, snapshots, streamBytes }: Overview) {
@@ -100,12 +100,12 @@ function jsonOf({ windows, gaps, marks, snapshots, streamBytes }: Overview) {
   return {
     windows: windows.map(withTexts),
     gaps: gaps.map(withTexts),
-    marks: marks.map(({ command, database, atMs }) => ({
+    marks: marks.map(({ command, database, atMs, beforeMs }) => ({
       command,
       database,
       at: formatMoment(atMs),
       atMs,
-      before: formatMoment(atMs - 1),
+      before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
     snapshots: snapshots.map(({ id, name, atMs, sizeBytes }) => ({
       id,

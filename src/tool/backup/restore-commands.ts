@@ -1,15 +1,12 @@
 /** The command lines of `vedette backups` and `vedette restore`. Their code is loaded when they run. */
 import { Option, type Command } from 'commander';
-import type { HostAndPort } from '../../client/address.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { addressesWithPort, SERVER_PORT } from '../option-values.js';
 import { Screen } from '../screen.js';
-import { addTargetOptions, type TargetFlags } from '../target-flags.js';
 import { parseMoment } from './moments.js';
+import { addServerOptions, type ServerFlags } from './server-flags.js';
 
-export interface RestoreFlags extends TargetFlags {
-  readonly server?: readonly HostAndPort[];
+export interface RestoreFlags extends ServerFlags {
   readonly from: string;
   readonly until?: number;
   readonly toFile?: string;
@@ -49,13 +46,8 @@ export function addRestoreCommands(
     .option('--json', 'print one JSON object')
     .addOption(
       new Option('--to-file <file>', 'write an RDB file').conflicts(['server', 'sentinel', 'cluster']),
-    )
-    .addOption(
-      new Option('--server <host:port>', 'a single server')
-        .argParser((text) => addressesWithPort(SERVER_PORT)(text))
-        .conflicts(['sentinel', 'cluster', 'name']),
     );
-  addTargetOptions(restoreCommand).action(async (_member: unknown, flags: RestoreFlags, command: Command) => {
+  addServerOptions(restoreCommand).action(async (_member: unknown, flags: RestoreFlags, command: Command) => {
     const { restore } = await import('./restore.js');
     onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
   });

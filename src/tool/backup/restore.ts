@@ -7,7 +7,6 @@ import { archiveSource } from '../../backup/restoring/archive-source.js';
 import { MARKER_KEY, type Contents, type Source } from '../../backup/restoring/dataset.js';
 import { RestoreError } from '../../backup/restoring/errors.js';
 import { restoreToFile } from '../../backup/restoring/file-restore.js';
-import type { RestoreTarget } from '../../backup/restoring/masters.js';
 import { plainFile } from '../../backup/restoring/plain-file.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from '../../backup/restoring/request.js';
 import { ServerRestore } from '../../backup/restoring/server-restore.js';
@@ -15,8 +14,8 @@ import { counted, formatBytes, formatDuration, listed } from '../../monitoring/f
 import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { Screen } from '../screen.js';
-import { accessFrom } from '../target-flags.js';
 import type { RestoreFlags } from './restore-commands.js';
+import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
 
@@ -41,10 +40,11 @@ export async function restore(
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
     };
+    if (!screen.isJson) screen.footer('reading the backup');
     let result: RestoreResult;
     if (flags.toFile === undefined) {
-      const { machine, target } = await targetFrom(platform, flags, command);
-      intoServers = new ServerRestore(machine, target, request, observer);
+      const { machine, servers } = await serversFrom(platform, flags, command);
+      intoServers = new ServerRestore(machine, servers, request, observer);
       result = await intoServers.run();
     } else result = await restoreToFile(platform, flags.toFile, request, observer);
     screen.footer('');
@@ -72,19 +72,6 @@ async function sourceAt(platform: Platform, from: string, observer: RestoreObser
   const { disk } = platform;
   if (!from.includes('://') && disk.statusSync(from)?.isDirectory !== true) return plainFile(disk, from);
   return archiveSource(platform, await openPlace(platform, from), (text) => observer.onWarning(text));
-}
-
-async function targetFrom(
-  platform: Platform,
-  flags: RestoreFlags,
-  command: Command,
-): Promise<{ machine: Platform; target: RestoreTarget }> {
-  const { machine, target } = await accessFrom(
-    platform,
-    { ...flags, cluster: flags.server ?? flags.cluster },
-    command,
-  );
-  return { machine, target: flags.server === undefined ? target : { ...target, mode: 'server' } };
 }
 
 function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {

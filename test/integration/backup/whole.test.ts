@@ -61,7 +61,8 @@ class Site {
   startFollower(): void {
     const args = [VEDETTE, 'backup', '--follow', '--to', this.place, ...this.flags];
     this.follower = spawn(process.execPath, args, { env: { ...process.env, ...this.minio?.environment } });
-    for (const output of [this.follower.stdout, this.follower.stderr]) output?.on('data', (text) => (this.log += text));
+    for (const output of [this.follower.stdout, this.follower.stderr])
+      output?.on('data', (text) => (this.log += text));
   }
 
   async killFollower(): Promise<void> {
@@ -100,7 +101,11 @@ class Site {
     return vedette(args, this.minio?.environment);
   }
 
-  async expectRestore({ atMs, data }: Moment, flags: readonly string[], masters: readonly Member[]): Promise<void> {
+  async expectRestore(
+    { atMs, data }: Moment,
+    flags: readonly string[],
+    masters: readonly Member[],
+  ): Promise<void> {
     const until = new Date(atMs).toISOString();
     const outcome = await this.run('restore', '--from', this.place, '--until', until, '--replace', ...flags);
     expect(outcome, outcome.errors).toMatchObject({ status: 0, output: expect.stringContaining(until) });
@@ -128,121 +133,177 @@ class Site {
 async function startCluster(masters: number, replicas: number): Promise<RealCluster> {
   const engines = repeatEngine('vedette', masters + replicas);
   // On a busy machine only the test may cause a failover.
-  const cluster = closing(await RealCluster.start({ engines, directives: ['cluster-replica-no-failover yes'] }));
+  const cluster = closing(
+    await RealCluster.start({ engines, directives: ['cluster-replica-no-failover yes'] }),
+  );
   await cluster.form(masters);
   return cluster;
 }
 
-test('a cluster of three shards is restored into four, into a Sentinel group and into Valkey', { timeout: LIMIT_MS }, async () => {
-  needs('valkey9');
-  const cluster = await startCluster(3, 1);
-  const [first, second, third, replica] = cluster.nodes;
-  const site = new Site(join(cluster.directory, 'backups'), ['--cluster', nameOf(second)], cluster.nodes);
-  for (const master of [first, second, third]) await master.call('FUNCTION', 'LOAD', LIBRARY);
-  const moving = Array.from({ length: 20 }, (_, index) => `{c}${index}`);
-  await second.call('MSET', ...moving.flatMap((key) => [key, key]));
-  await site.writeDuring(() => Promise.resolve(site.startFollower()));
-  const early = await site.moment();
+test(
+  'a cluster of three shards is restored into four, into a Sentinel group and into Valkey',
+  { timeout: LIMIT_MS },
+  async () => {
+    needs('valkey9');
+    const cluster = await startCluster(3, 1);
+    const [first, second, third, replica] = cluster.nodes;
+    const site = new Site(join(cluster.directory, 'backups'), ['--cluster', nameOf(second)], cluster.nodes);
+    for (const master of [first, second, third]) await master.call('FUNCTION', 'LOAD', LIBRARY);
+    const moving = Array.from({ length: 20 }, (_, index) => `{c}${index}`);
+    await second.call('MSET', ...moving.flatMap((key) => [key, key]));
+    await site.writeDuring(() => Promise.resolve(site.startFollower()));
+    const early = await site.moment();
 
-  await site.writeDuring(async () => {
-    await first.kill();
-    await replica.call('CLUSTER', 'FAILOVER', 'FORCE');
-    await vi.waitUntil(async () => (await ownLine(replica)).slots.length > 0, PATIENCE);
-  });
-  const afterFailover = await site.moment();
+    await site.writeDuring(async () => {
+      await first.kill();
+      await replica.call('CLUSTER', 'FAILOVER', 'FORCE');
+      await vi.waitUntil(async () => (await ownLine(replica)).slots.length > 0, PATIENCE);
+    });
+    const afterFailover = await site.moment();
 
-  const [slot, from, to] = [String(keySlot('c')), await idOf(second), await idOf(third)];
-  const migrate = (keys: string[]) => second.call('MIGRATE', third.address.host, String(third.address.port), '', '0', '60000', 'KEYS', ...keys);
-  await third.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
-  await second.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
-  await migrate(moving.slice(0, 10));
-  const inMove = { atMs: await site.archivedMs(), data: afterFailover.data };
-  await migrate((await second.call('CLUSTER', 'GETKEYSINSLOT', slot, '1000')) as string[]);
-  for (const node of [third, second, replica]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
+    const [slot, from, to] = [String(keySlot('c')), await idOf(second), await idOf(third)];
+    const migrate = (keys: string[]) =>
+      second.call(
+        'MIGRATE',
+        third.address.host,
+        String(third.address.port),
+        '',
+        '0',
+        '60000',
+        'KEYS',
+        ...keys,
+      );
+    await third.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
+    await second.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
+    await migrate(moving.slice(0, 10));
+    const inMove = { atMs: await site.archivedMs(), data: afterFailover.data };
+    await migrate((await second.call('CLUSTER', 'GETKEYSINSLOT', slot, '1000')) as string[]);
+    for (const node of [third, second, replica]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
 
-  await first.restart(PATIENCE.timeout);
-  await cluster.untilUp(3);
-  await site.killFollower();
-  await site.writeDuring(async () => {
+    await first.restart(PATIENCE.timeout);
+    await cluster.untilUp(3);
+    await site.killFollower();
+    await site.writeDuring(async () => {
+      site.startFollower();
+      await site.archivedMs();
+      const move = ['--cluster-from', from, '--cluster-to', to, '--cluster-slots', '2000', '--cluster-yes'];
+      await promisify(execFile)(process.execPath, [CLI, '--cluster', 'reshard', nameOf(second), ...move]);
+    });
+    const late = await site.moment();
+    for (const master of await site.masters()) await master.call('FLUSHALL');
+    const beforeFlush = { atMs: await site.beforeFlushMs('FLUSHALL'), data: late.data };
+    await site.killFollower();
+    for (const node of cluster.nodes) await node.kill();
+
+    const four = await startCluster(4, 0);
+    for (const moment of [inMove, beforeFlush])
+      await site.expectRestore(moment, ['--cluster', nameOf(four.nodes[0])], four.nodes);
+
+    const group = closing(
+      await startSentinelTopology(platform, {
+        servers: repeatEngine('vedette', 2),
+        sentinels: ['vedette'],
+        quorum: 1,
+        isDurable: true,
+        downAfterMs: LIMIT_MS,
+      }),
+    );
+    await site.expectRestore(early, ['--sentinel', nameOf(group.sentinels[0])], [group.firstMaster]);
+    expect(differences(await dataOf([group.servers[1]]), early.data)).toEqual([]);
+
+    const valkey = await four.start(oracleEngine('valkey9'));
+    for (const moment of [afterFailover, late])
+      await site.expectRestore(moment, ['--server', nameOf(valkey)], [valkey]);
+  },
+);
+
+test(
+  'a Sentinel group in MinIO goes back to moments around a failover, and to the one before FLUSHDB',
+  { timeout: LIMIT_MS },
+  async () => {
+    needs('minio');
+    const minio = closing(await Minio.start());
+    const group = closing(
+      await startSentinelTopology(platform, {
+        servers: repeatEngine('vedette', 2),
+        sentinels: ['vedette'],
+        quorum: 1,
+        downAfterMs: LIMIT_MS,
+      }),
+    );
+    const [[first, second], [sentinel]] = [group.servers, group.sentinels];
+    const flags = ['--sentinel', nameOf(sentinel)];
+    const site = new Site(`s3://${BUCKET}/group`, flags, group.servers, minio);
     site.startFollower();
     await site.archivedMs();
-    const move = ['--cluster-from', from, '--cluster-to', to, '--cluster-slots', '2000', '--cluster-yes'];
-    await promisify(execFile)(process.execPath, [CLI, '--cluster', 'reshard', nameOf(second), ...move]);
-  });
-  const late = await site.moment();
-  for (const master of await site.masters()) await master.call('FLUSHALL');
-  const beforeFlush = { atMs: await site.beforeFlushMs('FLUSHALL'), data: late.data };
-  await site.killFollower();
-  for (const node of cluster.nodes) await node.kill();
+    await site.writeDuring(() => first.call('FUNCTION', 'LOAD', LIBRARY));
+    await first.call(
+      'EVAL',
+      "redis.call('select', 7) redis.call('set', 'saved', 1, 'px', 1000) redis.call('persist', 'saved')",
+      '0',
+    );
+    const early = await site.moment();
 
-  const four = await startCluster(4, 0);
-  for (const moment of [inMove, beforeFlush]) await site.expectRestore(moment, ['--cluster', nameOf(four.nodes[0])], four.nodes);
+    await site.writeDuring(async () => {
+      await vi.waitFor(() => sentinel.call('SENTINEL', 'FAILOVER', group.masterName), PATIENCE);
+      // The sentinel disconnects the clients of both servers.
+      await expect.poll(() => first.info('master_link_status', 'replication'), PATIENCE).toBe('up');
+    });
+    const { data } = await site.moment();
+    await second.call('FLUSHDB');
+    const beforeFlush = { atMs: await site.beforeFlushMs('FLUSHDB 0'), data };
+    // The follower goes on, and archives the restores too.
+    for (const moment of [early, beforeFlush]) await site.expectRestore(moment, flags, [second]);
+    await settle(second, first);
+    expect(differences(await dataOf([first]), data)).toEqual([]);
+  },
+);
 
-  const group = closing(await startSentinelTopology(platform, { servers: repeatEngine('vedette', 2), sentinels: ['vedette'], quorum: 1, isDurable: true, downAfterMs: LIMIT_MS }));
-  await site.expectRestore(early, ['--sentinel', nameOf(group.sentinels[0])], [group.firstMaster]);
-  expect(differences(await dataOf([group.servers[1]]), early.data)).toEqual([]);
+test.each(CURRENT_ORACLES)(
+  'the stream of %s is replayed, and faults of its place change no target',
+  { timeout: LIMIT_MS },
+  async (oracle) => {
+    const servers = closing(new RealServers());
+    const start = () => servers.start(oracleEngine(oracle), ['repl-diskless-sync-delay 0']);
+    const [master, replica, target] = [await start(), await start(), await start()];
+    await follow(replica, master);
+    const site = new Site(join(servers.directory, 'backups'), ['--server', nameOf(master)], [master]);
+    await site.writeDuring();
+    site.startFollower();
+    await site.archivedMs();
+    await sendAll(master, 'SELECT 3', 'SET other database', 'SELECT 0');
+    await site.writeDuring();
+    const moment = await site.moment();
+    await site.killFollower();
+    await site.expectRestore(moment, ['--server', nameOf(target)], [target]);
 
-  const valkey = await four.start(oracleEngine('valkey9'));
-  for (const moment of [afterFailover, late]) await site.expectRestore(moment, ['--server', nameOf(valkey)], [valkey]);
-});
-
-test('a Sentinel group in MinIO goes back to moments around a failover, and to the one before FLUSHDB', { timeout: LIMIT_MS }, async () => {
-  needs('minio');
-  const minio = closing(await Minio.start());
-  const group = closing(await startSentinelTopology(platform, { servers: repeatEngine('vedette', 2), sentinels: ['vedette'], quorum: 1, downAfterMs: LIMIT_MS }));
-  const [[first, second], [sentinel]] = [group.servers, group.sentinels];
-  const flags = ['--sentinel', nameOf(sentinel)];
-  const site = new Site(`s3://${BUCKET}/group`, flags, group.servers, minio);
-  site.startFollower();
-  await site.archivedMs();
-  await site.writeDuring(() => first.call('FUNCTION', 'LOAD', LIBRARY));
-  await first.call('EVAL', "redis.call('select', 7) redis.call('set', 'saved', 1, 'px', 1000) redis.call('persist', 'saved')", '0');
-  const early = await site.moment();
-
-  await site.writeDuring(async () => {
-    await vi.waitFor(() => sentinel.call('SENTINEL', 'FAILOVER', group.masterName), PATIENCE);
-    await vi.waitUntil(async () => (await first.info('master_link_status', 'replication')) === 'up', PATIENCE);
-  });
-  const { data } = await site.moment();
-  await second.call('FLUSHDB');
-  const beforeFlush = { atMs: await site.beforeFlushMs('FLUSHDB 0'), data };
-  // The follower goes on, and archives the restores too.
-  for (const moment of [early, beforeFlush]) await site.expectRestore(moment, flags, [second]);
-  await settle(second, first);
-  expect(differences(await dataOf([first]), data)).toEqual([]);
-});
-
-test.each(CURRENT_ORACLES)('the stream of %s is replayed, and faults of its place change no target', { timeout: LIMIT_MS }, async (oracle) => {
-  const servers = closing(new RealServers());
-  const start = () => servers.start(oracleEngine(oracle), ['repl-diskless-sync-delay 0']);
-  const [master, replica, target] = [await start(), await start(), await start()];
-  await follow(replica, master);
-  const site = new Site(join(servers.directory, 'backups'), ['--server', nameOf(master)], [master]);
-  await site.writeDuring();
-  site.startFollower();
-  await site.archivedMs();
-  await sendAll(master, 'SELECT 3', 'SET other database', 'SELECT 0');
-  await site.writeDuring();
-  const moment = await site.moment();
-  await site.killFollower();
-  await site.expectRestore(moment, ['--server', nameOf(target)], [target]);
-
-  const copy = join(servers.directory, 'copy');
-  const files = (ending: string): string[] =>
-    readdirSync(copy, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith(ending)).map((name) => join(copy, name));
-  const damage = (path: string): void => writeFileSync(path, readFileSync(path, 'latin1').replace('database', 'databasE'), 'latin1');
-  const faults: [() => void, RegExp][] =
-    oracle === 'redis8'
-      ? [[() => files('.segment').forEach(damage), /segment is damaged/]]
-      : [
-          [() => files('.rdb').forEach((path) => rmSync(path)), /\.rdb is missing/],
-          [() => writeFileSync(join(copy, 'archive.json'), '{}'), /archive\.json is no archive/],
-        ];
-  for (const [inflict, message] of faults) {
-    cpSync(site.place, copy, { recursive: true });
-    inflict();
-    const { status, errors } = await vedette(['restore', '--from', copy, '--server', nameOf(target), '--replace']);
-    expect({ status, errors }).toEqual({ status: 1, errors: expect.stringMatching(message) });
-    expect(differences(await dataOf([target]), moment.data)).toEqual([]);
-  }
-});
+    const copy = join(servers.directory, 'copy');
+    const files = (ending: string): string[] =>
+      readdirSync(copy, { recursive: true, encoding: 'utf8' })
+        .filter((name) => name.endsWith(ending))
+        .map((name) => join(copy, name));
+    const damage = (path: string): void =>
+      writeFileSync(path, readFileSync(path, 'latin1').replace('database', 'databasE'), 'latin1');
+    const faults: [() => void, RegExp][] =
+      oracle === 'redis8'
+        ? [[() => files('.segment').forEach(damage), /segment is damaged/]]
+        : [
+            [() => files('.rdb').forEach((path) => rmSync(path)), /\.rdb is missing/],
+            [() => writeFileSync(join(copy, 'archive.json'), '{}'), /archive\.json is no archive/],
+          ];
+    for (const [inflict, message] of faults) {
+      cpSync(site.place, copy, { recursive: true });
+      inflict();
+      const { status, errors } = await vedette([
+        'restore',
+        '--from',
+        copy,
+        '--server',
+        nameOf(target),
+        '--replace',
+      ]);
+      expect({ status, errors }).toEqual({ status: 1, errors: expect.stringMatching(message) });
+      expect(differences(await dataOf([target]), moment.data)).toEqual([]);
+    }
+  },
+);

@@ -1,22 +1,22 @@
-/** `vedette restore` from plain RDB files into real servers. backups.test.ts restores from places. */
+/** `vedette restore` from plain RDB files into real servers. whole.test.ts restores from places. */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Source } from '../../src/backup/restoring/dataset.js';
-import { plainFile } from '../../src/backup/restoring/plain-file.js';
-import { ServerRestore } from '../../src/backup/restoring/server-restore.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { fill } from '../support/every-type.js';
-import { oracleEngine } from '../support/oracles.js';
-import { sendAll } from '../support/procedures.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { digest, RealServers } from '../support/real-servers.js';
-import { dataOf, differences, nameOf, vedette } from '../support/restores.js';
-import { LATER_MS, writeRound } from '../support/varied-writer.js';
+import type { Source } from '../../../src/backup/restoring/dataset.js';
+import { plainFile } from '../../../src/backup/restoring/plain-file.js';
+import { ServerRestore } from '../../../src/backup/restoring/server-restore.js';
+import { createNodePlatform } from '../../../src/platform/node/index.js';
+import type { Member } from '../../../src/topologies/member.js';
+import type { Engine } from '../../../src/topologies/programs.js';
+import { startSentinelTopology } from '../../../src/topologies/sentinel-topology.js';
+import { fill } from '../../support/every-type.js';
+import { oracleEngine } from '../../support/oracles.js';
+import { sendAll } from '../../support/procedures.js';
+import { RealCluster } from '../../support/real-cluster.js';
+import { digest, RealServers } from '../../support/real-servers.js';
+import { dataOf, differences, nameOf, vedette } from '../../support/restores.js';
+import { LATER_MS, writeRound } from '../../support/varied-writer.js';
 
 const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
 const PATIENCE = { timeout: 60_000, interval: 200 };
@@ -237,6 +237,7 @@ describe('with a file of plain keys', () => {
         mode: 'sentinel',
         seeds: group.sentinelAddresses,
         name: null,
+        timeoutMs: 10_000,
         serverCredentials: {},
         sentinelCredentials: {},
       },
