@@ -19,7 +19,7 @@ const SILENCE_LIMIT_MS = 60_000;
 const CONNECT_LIMIT_MS = 5000;
 /** These errors end when a failover, a start or the move of a slot is over. */
 const PASSING_ERROR =
-  /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNBLOCKED)\b/;
+  /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED)\b/;
 
 interface Question {
   /** The number of commands before it. */

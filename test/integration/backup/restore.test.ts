@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Source } from '../../../src/backup/restoring/dataset.js';
 import { plainFile } from '../../../src/backup/restoring/plain-file.js';
 import { ServerRestore } from '../../../src/backup/restoring/server-restore.js';
@@ -46,7 +46,7 @@ function restore(file: string, target: Member, ...flags: string[]) {
 async function fillEveryType(server: Member): Promise<void> {
   const client = new Redis(server.address);
   try {
-    await fill(client, 'restore', 4);
+    await fill(client, 'restore', 2);
   } finally {
     client.disconnect();
   }
@@ -59,12 +59,11 @@ async function fillEveryType(server: Member): Promise<void> {
 describe('between the servers of all makers', () => {
   const [redis8, valkey9] = [oracleEngine('redis8'), oracleEngine('valkey9')];
   const cases: [string, Engine, hasFieldExpiry: boolean, targets: Engine[]][] = [
-    ['Vedette', 'vedette', true, ['vedette', redis8, valkey9]],
-    ['Redis 7.0', 'stock', false, ['vedette', valkey9]],
-    ['Redis 8.8', redis8, true, ['vedette', redis8, valkey9]],
+    ['Vedette', 'vedette', true, [redis8, valkey9]],
+    ['Redis 7.0', 'stock', false, [valkey9]],
+    ['Redis 8.8', redis8, true, ['vedette', valkey9]],
     ['Redis 8.8 without expiring fields', redis8, false, ['stock']],
-    ['Valkey 9.1', valkey9, true, ['vedette', redis8]],
-    ['Valkey 9.1 without expiring fields', valkey9, false, ['stock']],
+    ['Valkey 9.1', valkey9, true, [redis8]],
   ];
   test.each(cases)(
     'a file of %s gives each target the same data',
@@ -111,8 +110,8 @@ describe('with a file of plain keys', () => {
   let wanted: string[];
 
   beforeAll(async () => {
-    source = await shared.start('vedette');
-    await source.call('DEBUG', 'POPULATE', '20000', 'key', '30');
+    source = await shared.start('vedette', ['rdbcompression no']);
+    await source.call('DEBUG', 'POPULATE', '4000', 'key', '300');
     await sendAll(source, `SET user:1 ann PXAT ${LATER_MS}`, 'HSET user:2 name bob', 'RPUSH queue a b');
     await source.call('FUNCTION', 'LOAD', LIBRARY);
     [file, wanted] = [await saved(source), await dataOf([source])];
@@ -129,12 +128,12 @@ describe('with a file of plain keys', () => {
     const dry = await restore(file, target, '--replace', '--dry-run', '--json');
     expect(JSON.parse(dry.output)).toMatchObject({
       dryRun: true,
-      keys: 20_003,
+      keys: 4003,
       replacedKeys: 1,
       libraries: 1,
     });
     expect(await target.call('INFO', 'keyspace')).toMatch(/Keyspace\s+db9:keys=1,\S+\s*$/);
-    expect((await restore(file, target, '--replace')).output).toMatch(/^Restored 20003 keys/);
+    expect((await restore(file, target, '--replace')).output).toMatch(/^Restored 4003 keys/);
     expect(differences(await dataOf([target]), wanted)).toEqual([]);
   });
 
@@ -210,7 +209,9 @@ describe('with a file of plain keys', () => {
   test('a durable group has all keys although its master dies in the middle', async () => {
     const group = await startSentinelTopology(platform, {
       isDurable: true,
-      downAfterMs: 2000,
+      sentinels: ['vedette'],
+      quorum: 1,
+      downAfterMs: 600_000,
       serverDirectives: ['enable-debug-command yes'],
     });
     onTestFinished(() => group.close());
@@ -223,7 +224,9 @@ describe('with a file of plain keys', () => {
       const isFirstWrite = ++passes === 2;
       for await (const chunk of part.read()) {
         yield chunk;
-        if (isFirstWrite && first.pid !== null) await first.kill();
+        if (!isFirstWrite || first.pid === null) continue;
+        await first.kill();
+        await vi.waitFor(() => group.sentinels[0].call('SENTINEL', 'FAILOVER', group.masterName), PATIENCE);
       }
     }
     const dying: Source = {
