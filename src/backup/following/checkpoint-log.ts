@@ -54,7 +54,7 @@ export class CheckpointLog {
       )
         return;
       if (own.some(({ hasBase }) => !hasBase)) return;
-      this.add(observation, own);
+      this.add(observation, own, new Set(streams.values()));
     }
   }
 
@@ -66,15 +66,21 @@ export class CheckpointLog {
     return taken !== null && taken.period === settled.at(0)?.period ? [taken, ...settled] : settled;
   }
 
-  private add({ atMs, shards }: Observation, streams: readonly Coverage[]): void {
+  private add(
+    { atMs, shards }: Observation,
+    streams: readonly Coverage[],
+    live: ReadonlySet<Coverage>,
+  ): void {
     const { last } = this;
     const stepMs = atMs - (last?.checkpoint.atMs ?? -Infinity);
+    const isClose = last !== null && stepMs >= 0 && stepMs <= LONGEST_STEP_MS;
     const goesOn =
-      last !== null &&
-      stepMs >= 0 &&
-      stepMs <= LONGEST_STEP_MS &&
+      isClose &&
       streams.length === last.streams.length &&
       streams.every((stream, at) => stream === last.streams[at]);
+    // A shard has got its first slots or has lost its last ones. As in any move, a checkpoint counts until the next one.
+    if (isClose && !goesOn && last.streams.every((stream) => live.has(stream)))
+      this.settled.push({ ...last.checkpoint, atMs });
     const period = goesOn ? last.checkpoint.period : `${this.writer}-${++this.periods}`;
     this.last = { checkpoint: { atMs, period, shards }, streams };
     this.settled.push(this.last.checkpoint);

@@ -5,15 +5,17 @@
  * afterwards.
  */
 import type { HostAndPort } from '../../client/address.js';
+import { parseClusterNodes, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { FOOTER_BYTES } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import { BytesSet } from '../../resp/bytes-map.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { BackupError } from '../errors.js';
 import { delay } from '../waiting.js';
 import type { Masters } from './masters.js';
-import { isNode, type NodeState } from './server-state.js';
+import { isNode } from './server-state.js';
 import { sourceError, type Words } from './servers.js';
 import { RawWriter } from './slot-filter.js';
 import { NO_OWNER, ownersOf, settledSlots, targetOf } from './slot-owners.js';
@@ -25,7 +27,8 @@ const MOST_ROUNDS = 100;
 const ROUND_DELAY_MS = 50;
 const REPLY_LIMIT_MS = 60_000;
 const ALL_KEYS = String(2 ** 31 - 1);
-const PASSING_CODES: ReadonlySet<string> = new Set(['MOVED', 'TRYAGAIN', 'CLUSTERDOWN']);
+const NO_SUCH_KEY = -2;
+const PASSING_CODES: ReadonlySet<string> = new Set(['MOVED', 'ASK', 'TRYAGAIN', 'CLUSTERDOWN']);
 
 export class MovingSlots {
   /** A file holds the values of one version of the format. */
@@ -57,82 +60,94 @@ export class MovingSlots {
 
   /** Resolves to the slots that need another round. */
   private async round(slots: readonly number[]): Promise<number[]> {
-    const before = await this.readLayout();
-    const read = await this.copyFrom(slots, (slot) => before.ownerOf(slot));
-    const between = await this.readLayout();
-    const stayed = read.filter(
-      (slot) => between.ownerOf(slot)?.myself.id === before.ownerOf(slot)?.myself.id,
-    );
-    const done = new Set(stayed.filter((slot) => between.targetOf(slot) === undefined));
-    const moving = await this.copyFrom(stayed, (slot) => between.targetOf(slot));
-    const after = await this.readLayout();
-    for (const slot of moving) {
-      const holder = after.targetOf(slot) ?? after.ownerOf(slot);
-      if (holder !== undefined && holder.myself.id === between.targetOf(slot)?.myself.id) done.add(slot);
+    const nodes = (await this.masters.read()).filter(isNode);
+    const owners = ownersOf(nodes);
+    const done = new Set<number>();
+    const open = new Map<number, number>();
+    for (const [index, { address }] of nodes.entries()) {
+      const own = slots.filter((slot) => owners[slot] === index);
+      for (const [slot, lister] of await this.copyFrom(address, own, 'owner')) {
+        const target = lister.migrating.has(slot) ? targetOf(nodes, lister, slot) : NO_OWNER;
+        if (target === NO_OWNER) done.add(slot);
+        else open.set(slot, target);
+      }
+    }
+    for (const [index, { address }] of nodes.entries()) {
+      const arriving = slots.filter((slot) => open.get(slot) === index);
+      for (const slot of (await this.copyFrom(address, arriving, 'target')).keys()) done.add(slot);
     }
     return slots.filter((slot) => !done.has(slot));
   }
 
-  private async readLayout() {
-    const nodes = (await this.masters.read()).filter(isNode);
-    const [owners, settled] = [ownersOf(nodes), nodes.map(settledSlots)];
-    return {
-      ownerOf: (slot: number): NodeState | undefined => nodes[owners[slot]],
-      targetOf: (slot: number): NodeState | undefined => {
-        const owner = owners[slot];
-        if (owner === NO_OWNER || settled[owner][slot] === 1) return undefined;
-        return nodes[targetOf(nodes, nodes[owner].myself, slot)];
-      },
-    };
-  }
-
-  /** Resolves to the slots whose node has answered for all keys. */
+  /**
+   * The node lists its keys and its slots in one transaction, because a slot may leave and return between two commands.
+   * Resolves to the slots of which the node has given all its keys, each with the node's line at the listing.
+   */
   private async copyFrom(
+    address: HostAndPort,
     slots: readonly number[],
-    nodeOf: (slot: number) => NodeState | undefined,
-  ): Promise<number[]> {
-    const complete: number[] = [];
-    for (const node of new Set(slots.flatMap((slot) => nodeOf(slot) ?? []))) {
-      const [keyspace] = await this.masters.servers.call(node.address, ['INFO', 'keyspace']);
-      const databases = new Set([
-        0,
-        ...[...infoFields(keyspace).keys()].map((name) => Number(name.slice('db'.length))),
-      ]);
-      for (const slot of slots.filter((each) => nodeOf(each) === node)) {
-        let isComplete = true;
-        for (const database of databases) isComplete &&= await this.copySlot(node.address, database, slot);
-        if (isComplete) complete.push(slot);
+    role: 'owner' | 'target',
+  ): Promise<Map<number, NodeView>> {
+    const complete = new Map<number, NodeView>();
+    if (slots.length === 0) return complete;
+    const [keyspace] = await this.ask(address, 0, [['INFO', 'keyspace']]);
+    const databases = [...infoFields(keyspace).keys()].map((name) => Number(name.slice('db'.length)));
+    const listings = slots.map((slot) => ['CLUSTER', 'GETKEYSINSLOT', String(slot), ALL_KEYS]);
+    const failed = new Set<number>();
+    for (const database of new Set([0, ...databases])) {
+      const replies = (
+        await this.ask(address, database, [['MULTI'], ['CLUSTER', 'NODES'], ...listings, ['EXEC']])
+      ).at(-1);
+      const [lines, ...lists] = Array.isArray(replies) ? replies : [];
+      const myself = parseClusterNodes(String(lines)).find(({ flags }) => flags.has('myself'));
+      if (myself === undefined) return new Map();
+      const settled = settledSlots({ myself });
+      const open = role === 'owner' ? myself.migrating : myself.importing;
+      const keys = slots.flatMap((slot, at) => {
+        const list = lists[at];
+        if (!Array.isArray(list) || (settled[slot] === 0 && !open.has(slot))) failed.add(slot);
+        if (!Array.isArray(list) || failed.has(slot)) return [];
+        complete.set(slot, myself);
+        return list.map(String).filter((key) => !this.copied.has(`${database} ${key}`));
+      });
+      for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
+        for (const { slot, code } of await this.copyKeys(
+          address,
+          database,
+          keys.slice(at, at + KEYS_AT_ONCE),
+        )) {
+          // The target of an open slot is read next.
+          if (code !== 'ASK' || role === 'target' || !open.has(slot)) failed.add(slot);
+        }
       }
     }
+    for (const slot of failed) complete.delete(slot);
     return complete;
   }
 
-  private async copySlot(address: HostAndPort, database: number, slot: number): Promise<boolean> {
-    const [listed] = await this.ask(address, database, [
-      ['CLUSTER', 'GETKEYSINSLOT', String(slot), ALL_KEYS],
-    ]);
-    if (!Array.isArray(listed)) return false;
-    const keys = listed.map(String).filter((key) => !this.copied.has(`${database} ${key}`));
-    for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
-      const batch = keys.slice(at, at + KEYS_AT_ONCE);
-      const commands = batch.flatMap((key) => [
-        ['ASKING'],
-        ['MULTI'],
-        ['DUMP', key],
-        ['PEXPIRETIME', key],
-        ['EXEC'],
-      ]);
-      const replies = await this.ask(address, database, commands);
-      if (replies.some((reply) => reply instanceof ReplyError && PASSING_CODES.has(reply.code))) return false;
-      for (const [index, key] of batch.entries()) {
-        const reply = replies[5 * index + 4];
-        const [payload, expiresAtMs] = Array.isArray(reply) ? reply : [];
-        if (typeof payload === 'string')
-          this.add(database, key, Buffer.from(payload, 'latin1'), Number(expiresAtMs));
-      }
-      await this.storeFiles(FILE_BYTES);
-    }
-    return true;
+  /** Resolves to the redirections. */
+  private async copyKeys(
+    address: HostAndPort,
+    database: number,
+    keys: readonly string[],
+  ): Promise<{ slot: number; code: string }[]> {
+    const commandsOf = (key: string): Words[] => [
+      ['ASKING'],
+      ['DUMP', key],
+      ['ASKING'],
+      ['PEXPIRETIME', key],
+    ];
+    const replies = await this.ask(address, database, keys.flatMap(commandsOf));
+    const redirections = keys.flatMap((key, at) => {
+      const [payload, expiresAtMs] = [replies[4 * at + 1], replies[4 * at + 3]];
+      const refusal = [payload, expiresAtMs].find((reply) => reply instanceof ReplyError);
+      if (refusal !== undefined) return [{ slot: keySlot(key), code: refusal.code }];
+      if (typeof payload === 'string' && expiresAtMs !== NO_SUCH_KEY)
+        this.add(database, key, Buffer.from(payload, 'latin1'), Number(expiresAtMs));
+      return [];
+    });
+    await this.storeFiles(FILE_BYTES);
+    return redirections;
   }
 
   /** @throws BackupError for an error that no move explains */
@@ -140,11 +155,7 @@ export class MovingSlots {
     const all = database === 0 ? commands : [['SELECT', String(database)], ...commands, ['SELECT', '0']];
     const replies = await this.masters.servers.pipeline(address, all, REPLY_LIMIT_MS);
     for (const reply of replies.flat()) {
-      if (
-        reply instanceof ReplyError &&
-        !PASSING_CODES.has(reply.code) &&
-        !['ASK', 'EXECABORT'].includes(reply.code)
-      )
+      if (reply instanceof ReplyError && !PASSING_CODES.has(reply.code))
         throw sourceError(address, reply.message);
     }
     return database === 0 ? replies : replies.slice(1, -1);

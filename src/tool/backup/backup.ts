@@ -16,6 +16,8 @@ import type { BackupFlags } from './backup-command.js';
 import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
+/** A late reply costs a single backup all its work, and a server that forks for a snapshot is late. */
+const PATIENT_TIMEOUT_MS = 10_000;
 
 interface Run {
   readonly machine: Platform;
@@ -34,6 +36,7 @@ export async function backup(
   command: Command,
 ): Promise<number> {
   const { machine, servers } = await serversFrom(platform, flags, command);
+  const isPatient = flags.follow === undefined && command.getOptionValueSource('timeout') === 'default';
   const ending = new AbortController();
   let failure = 1;
   const stopListening = onAskedToEnd(platform, (signal) => {
@@ -45,7 +48,10 @@ export async function backup(
   let masters: Masters | null = null;
   try {
     const place = await openPlace(platform, flags.to);
-    masters = await findMasters(machine, servers);
+    masters = await findMasters(machine, {
+      ...servers,
+      timeoutMs: isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs,
+    });
     const run = { machine, masters, place, screen, flags, signal: ending.signal };
     await (flags.follow ? follow(run) : once(run));
     return 0;

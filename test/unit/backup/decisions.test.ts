@@ -1,5 +1,6 @@
 /** The small pure parts of taking and following. */
 import { describe, expect, it } from 'vitest';
+import { CheckpointLog } from '../../../src/backup/following/checkpoint-log.js';
 import { shardStates } from '../../../src/backup/following/shard-states.js';
 import { bucketUrlOf } from '../../../src/backup/places/s3-client.js';
 import { partBytes } from '../../../src/backup/places/s3.js';
@@ -45,6 +46,39 @@ describe('a checkpoint of a cluster', () => {
   it('is left out if the keys may have moved on to a third node', () => {
     const first = look(1, '0-16383 [9->-b]', '[9-<-a]', '');
     expect(shardStates(first, look(2, '0-8 10-16383', '9 [9->-c]', '[9-<-b]'))).toBeNull();
+  });
+});
+
+describe('the log of checkpoints', () => {
+  const shard = (replid: string, offset: number) => ({
+    replid,
+    offset,
+    master: replid,
+    slots: null,
+    arriving: null,
+  });
+  const stream = (offset: number, hasBase = true) => ({ firstOffset: 0, scanner: { offset }, hasBase });
+  const taken = (log: CheckpointLog): string[] => log.take().map(({ period, atMs }) => `${period} ${atMs}`);
+
+  it('holds a checkpoint until its bytes and a snapshot are there, and drops it when its history ends', () => {
+    const [log, first] = [new CheckpointLog('w'), stream(5, false)];
+    log.observe(100, [shard('a', 5)]);
+    log.observe(200, [shard('a', 9)]);
+    log.settle(new Map([['a', first]]));
+    expect(taken(log)).toEqual([]);
+    first.hasBase = true;
+    log.settle(new Map([['a', first]]));
+    log.observe(300, [shard('b', 5)]);
+    log.settle(new Map([['b', stream(5)]]));
+    expect(taken(log)).toEqual(['w-1 100', 'w-2 300']);
+  });
+
+  it('has a gap after a long silence, and none for a new shard', () => {
+    const log = new CheckpointLog('w');
+    for (const atMs of [0, 9000]) log.observe(atMs, [shard('a', 0)]);
+    log.observe(9250, [shard('a', 0), shard('b', 0)]);
+    log.settle(new Map(['a', 'b'].map((replid) => [replid, stream(0)])));
+    expect(taken(log)).toEqual(['w-1 0', 'w-2 9000', 'w-2 9250', 'w-3 9250']);
   });
 });
 
