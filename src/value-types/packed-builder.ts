@@ -27,8 +27,8 @@ class PackedBuilder {
   private nameBits = 0;
 
   /** Begins a collection with so many distinct names. Returns false if it is too large. */
-  begin(elements: CompactElements, names: number): boolean {
-    if (names > MOST_NAMES || mostBytesOf(elements) > SHARED_BYTES) return false;
+  begin(mostBytes: number, names: number): boolean {
+    if (names > MOST_NAMES || mostBytes > SHARED_BYTES) return false;
     this.reserve(0);
     this.nameBits = 33 - Math.clz32(names);
     for (let slot = 0; slot < 1 << this.nameBits; slot++) nameHashes[slot] = 0;
@@ -65,13 +65,25 @@ class PackedBuilder {
 
   /** As {@link add}, for a field or a member. Returns false if an earlier one may be equal. */
   addName(elements: CompactElements, index: number): boolean {
-    let at = this.length;
+    const at = this.length;
     this.add(elements, index);
+    return this.isNewName(at);
+  }
+
+  /** As {@link addName}, for a string of its own. */
+  addPlainName({ bytes, start, end }: ByteRange): boolean {
+    const at = this.length;
+    this.length = writeElement(this.bytes, at, bytes, start, end);
+    return this.isNewName(at);
+  }
+
+  /** Notes the hash of the last element, which begins at a position. */
+  private isNewName(start: number): boolean {
     const view = viewOf(shared);
     const end = this.length;
     view.setInt32(end, 0);
     let hash = 0;
-    for (; at < end; at += 4)
+    for (let at = start; at < end; at += 4)
       hash = Math.imul(((hash << 15) | (hash >>> 17)) ^ view.getInt32(at, true), 0x9e3779b1);
     hash |= 1;
     const mask = (1 << this.nameBits) - 1;

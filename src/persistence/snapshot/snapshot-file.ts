@@ -11,7 +11,7 @@ import type { SnapshotFrame } from './snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot-walk.js';
 
 /** With `rdb-save-incremental-fsync` the file is synced after this many bytes, so that the last fsync is short. */
-const SYNC_INTERVAL_BYTES = 32 * 1024 * 1024;
+export const SYNC_INTERVAL_BYTES = 8 * 1024 * 1024;
 
 /**
  * The header, the checksum and the trailer that make a file of a snapshot's bytes. {@link SnapshotFrame} makes an RDB

@@ -10,6 +10,7 @@ import type { DatasetProblem } from '../../persistence/errors.js';
 import type { SnapshotFacts } from '../../persistence/loading/keyspace-loader.js';
 import type { FileLoad } from '../../persistence/loading/file-load.js';
 import { refusalOf, SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
+import { SYNC_INTERVAL_BYTES } from '../../persistence/snapshot/snapshot-file.js';
 import { RdbError } from '../../rdb/errors.js';
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -22,8 +23,8 @@ import {
 } from './dataset-replacement.js';
 
 /** With more unwritten bytes than this the link stops reading from the master. */
-const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
-const RESUME_BELOW_BYTES = 1024 * 1024;
+const MAX_UNWRITTEN_BYTES = 8 * 1024 * 1024;
+const RESUME_BELOW_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
@@ -37,6 +38,7 @@ export class DiskLoad implements SnapshotLoad {
   private filledBytes = 0;
   private readonly spareBlocks: Buffer[] = [];
   private unwrittenBytes = 0;
+  private unsyncedBytes = 0;
   private isPaused = false;
   private fileLoad: FileLoad | null = null;
 
@@ -111,6 +113,12 @@ export class DiskLoad implements SnapshotLoad {
       this.spareBlocks.push(block);
       this.written(filledBytes, error);
     });
+    // The last fsync delays the load, so it should have little to do.
+    this.unsyncedBytes += filledBytes;
+    if (this.unsyncedBytes >= SYNC_INTERVAL_BYTES) {
+      this.unsyncedBytes = 0;
+      handle.sync((error) => this.written(0, error));
+    }
     if (!this.isPaused && this.unwrittenBytes > MAX_UNWRITTEN_BYTES) this.setPaused(true);
   }
 

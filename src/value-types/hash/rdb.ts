@@ -10,7 +10,7 @@ import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.j
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { builder } from '../packed-builder.js';
+import { builder, mostBytesOf } from '../packed-builder.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
 
@@ -143,7 +143,11 @@ function loadCompact(value: Value, read: CompactReader, name: string, stride: 2 
 
 function pack({ variant, limits }: Value, elements: CompactElements): boolean {
   const count = elements.length >> 1;
-  if (variant === HAD_TIMES || count > limits.hashMaxListpackEntries || !builder.begin(elements, count))
+  if (
+    variant === HAD_TIMES ||
+    count > limits.hashMaxListpackEntries ||
+    !builder.begin(mostBytesOf(elements), count)
+  )
     return false;
   for (let i = 0; i < elements.length; i += 2) {
     if (!builder.addName(elements, i)) return false;

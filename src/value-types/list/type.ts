@@ -14,7 +14,7 @@ import {
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { counted } from '../loading.js';
-import { builder } from '../packed-builder.js';
+import { builder, mostBytesOf } from '../packed-builder.js';
 import { inGroups, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import {
   IS_QUICKLIST,
@@ -151,7 +151,7 @@ function readNode(list: List, input: RdbInput): void {
 }
 
 function pushAll(list: List, elements: CompactElements): void {
-  if (list.size === 0 && elements.sizeBytes <= MOST_PACKED_BYTES && builder.begin(elements, 0)) {
+  if (list.size === 0 && elements.sizeBytes <= MOST_PACKED_BYTES && builder.begin(mostBytesOf(elements), 0)) {
     for (let i = 0; i < elements.length; i++) {
       builder.add(elements, i);
       builder.length = endFrame(builder.bytes, builder.length, builder.length - builder.lastStart);

@@ -4,14 +4,16 @@ import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
 import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { builder } from '../packed-builder.js';
+import { builder, mostBytesOf } from '../packed-builder.js';
+import { packedElementBytes } from '../packed-elements.js';
 import { inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { widthOf, widthFor, writeMember, type Integer } from './intset.js';
+import { parseMember, widthOf, widthFor, writeMember, type Integer } from './intset.js';
 import { IS_INTSET, IS_LISTPACK, IS_TABLE, MemberSet } from './member-set.js';
 
 const ENCODINGS = ['intset', 'listpack', 'hashtable'];
@@ -92,13 +94,39 @@ function* encodeMembers(set: MemberSet, output: RdbOutput): Steps {
 }
 
 function loadMembers(value: Value): LoadStep {
-  const set = new MemberSet(value);
-  return counted(
-    (input) => {
-      if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
-    },
-    announcing((count) => set.expect(count, true)),
-  );
+  let step: LoadStep | null = null;
+  return (input) => {
+    if (step !== null) return step(input);
+    const { mark } = input;
+    if (readPacked(value, input)) return true;
+    input.rewind(mark);
+    const set = new MemberSet(value);
+    step = counted(
+      (input) => {
+        if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
+      },
+      announcing((count) => set.expect(count, true)),
+    );
+    return false;
+  };
+}
+
+/** Before version 11 a snapshot has a small set member by member. Returns false if they have to be added one by one. */
+function readPacked(value: Value, input: RdbInput): boolean {
+  const { setMaxListpackEntries, setMaxListpackValue } = value.limits;
+  const count = input.lengthOf();
+  const mostBytes = (count + 1) * packedElementBytes(setMaxListpackValue + 4);
+  if (count === 0 || count > setMaxListpackEntries || !builder.begin(mostBytes, count)) return false;
+  for (let i = 0; i < count; i++) {
+    const { bytes, start, end } = input.range(loaded);
+    // A set that begins with an integer may be an intset.
+    if (i === 0 && parseMember(bytes, start, end) !== null) return false;
+    if (end - start > setMaxListpackValue || !builder.addPlainName(loaded)) return false;
+  }
+  loaded.clear();
+  value.setVariant(IS_LISTPACK);
+  value.fill(builder.bytes, 0, builder.length, count, input.lendsBytes);
+  return true;
 }
 
 function loadCompact(value: Value, read: CompactReader, name: string, pack: typeof packMembers): LoadStep {
@@ -108,7 +136,7 @@ function loadCompact(value: Value, read: CompactReader, name: string, pack: type
 
 function packMembers({ limits }: Value, elements: CompactElements): boolean {
   const { length } = elements;
-  if (length > limits.setMaxListpackEntries || !builder.begin(elements, length)) return false;
+  if (length > limits.setMaxListpackEntries || !builder.begin(mostBytesOf(elements), length)) return false;
   for (let i = 0; i < length; i++) if (!builder.addName(elements, i)) return false;
   return builder.longestBytes <= limits.setMaxListpackValue;
 }
@@ -116,7 +144,8 @@ function packMembers({ limits }: Value, elements: CompactElements): boolean {
 /** The members of an intset ascend, so the first and the last one decide the width. */
 function packIntegers({ limits }: Value, elements: CompactElements): boolean {
   const { length } = elements;
-  if (length === 0 || length > limits.setMaxIntsetEntries || !builder.begin(elements, 0)) return false;
+  if (length === 0 || length > limits.setMaxIntsetEntries || !builder.begin(mostBytesOf(elements), 0))
+    return false;
   const width = Math.max(widthFor(elements.at(0) as Integer), widthFor(elements.at(length - 1) as Integer));
   const view = viewOf(builder.bytes);
   for (let i = 0; i < length; i++) writeMember(view, i * width, width, elements.at(i) as Integer);

@@ -12,7 +12,7 @@ import { compareRanges } from '../../resp/byte-ranges.js';
 import { doubleIn } from '../../resp/number-bytes.js';
 import { formatDouble, parseDouble } from '../../resp/numbers.js';
 import { announcing, compact, counted } from '../loading.js';
-import { builder } from '../packed-builder.js';
+import { builder, mostBytesOf } from '../packed-builder.js';
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { writeScore } from './packed-scores.js';
 import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
@@ -142,7 +142,10 @@ function scoreIn(elements: CompactElements, index: number): number {
 
 function pack({ limits }: Value, elements: CompactElements): boolean {
   const count = elements.length >> 1;
-  if (count > Math.min(limits.zsetMaxListpackEntries, MOST_PACKED_MEMBERS) || !builder.begin(elements, count))
+  if (
+    count > Math.min(limits.zsetMaxListpackEntries, MOST_PACKED_MEMBERS) ||
+    !builder.begin(mostBytesOf(elements), count)
+  )
     return false;
   const { bytes } = builder;
   let lastScore = -Infinity;
