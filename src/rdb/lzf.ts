@@ -25,11 +25,16 @@ export const LARGEST_LZF_EXPANSION = LONGEST_MATCH / 3;
 /**
  * - `thorough` finds the matches that Redis finds, so that payloads of DUMP have the same bytes.
  * - `fast` leaves out matches of three bytes, which save at most one, and takes longer steps through bytes without matches.
+ *   When many short strings of about one length have been incompressible, it tries only some of the next ones.
  */
 export type LzfEffort = 'thorough' | 'fast';
 
-/** With `fast` the step grows by one byte for every 16 bytes since the last match. */
-const FAST_STEP_SHIFT = 4;
+/** With `fast` the step grows by one byte for every 32 bytes since the last match. */
+const FAST_STEP_SHIFT = 5;
+/** After so many failures in a row, one in {@link SAMPLE_INTERVAL} strings is tried. Longer strings are always tried. */
+const FAILURES_TO_SAMPLE = 64;
+const SAMPLE_INTERVAL = 8;
+const LONGEST_SAMPLED = 255;
 
 /** Compresses strings; keeps its tables between calls. */
 export class LzfCompressor {
@@ -39,17 +44,30 @@ export class LzfCompressor {
   /** The bits of a word that are not a part of the shortest match. */
   private readonly ignoredBits: number;
   private readonly stepShift: number;
+  /** The strings since the last success, by the leading zeros of their length. Null: all are tried. */
+  private readonly failures: Uint32Array | null;
   /** The result of the last call. */
   output = allocateBytes(1024);
 
   constructor(effort: LzfEffort = 'thorough') {
     this.ignoredBits = effort === 'fast' ? 0 : 8;
+    this.failures = effort === 'fast' ? new Uint32Array(33) : null;
     this.stepShift = effort === 'fast' ? FAST_STEP_SHIFT : 31;
   }
 
   /** Compresses some bytes into at most `maxBytes` of {@link output}. Returns their number, or 0 when they do not fit. */
   compress(input: Buffer, start: number, length: number, maxBytes: number): number {
     if (length < 4 || maxBytes < 1) return 0;
+    const { failures } = this;
+    if (failures === null || length > LONGEST_SAMPLED) return this.attempt(input, start, length, maxBytes);
+    const failed = failures[Math.clz32(length)]++;
+    if (failed >= FAILURES_TO_SAMPLE && failed % SAMPLE_INTERVAL !== 0) return 0;
+    const packedBytes = this.attempt(input, start, length, maxBytes);
+    if (packedBytes > 0) failures[Math.clz32(length)] = 0;
+    return packedBytes;
+  }
+
+  private attempt(input: Buffer, start: number, length: number, maxBytes: number): number {
     // The output is never much longer than the input, so the loop need not check its room.
     if (this.output.length < 2 * length + SLACK_BYTES) this.output = allocateBytes(3 * length + SLACK_BYTES);
     if (this.base + length > 0x3fff_0000) {

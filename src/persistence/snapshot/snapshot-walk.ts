@@ -101,7 +101,8 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private sectionNumber = -1;
   private isSectionScanned = true;
-  private cursor = 0;
+  /** It outgrows V8's small integers half-way, which would drop the compiled code. Negative zero is a double from the start. */
+  private cursor = -0;
   /** The work of this slice for finding keys, in bytes. */
   private searchBytes = 0;
   /** Keys of the current section that were found together with a large value, or with the end of a slice. */

@@ -84,6 +84,17 @@ describe('LZF', () => {
     expect(packed === null ? null : decompressLzf(packed, next.length).equals(next)).toBe(true);
   });
 
+  it('the fast effort returns to short strings when they become compressible', () => {
+    const compressor = new LzfCompressor('fast');
+    const distinct = Buffer.from(Array.from({ length: 60 }, (_, i) => i));
+    for (let i = 0; i < 100; i++) expect(compress(compressor, distinct, 56)).toBeNull();
+    const results = Array.from(
+      { length: 20 },
+      () => compress(compressor, Buffer.alloc(60, 'x'), 56) !== null,
+    );
+    expect(results.slice(8)).not.toContain(false);
+  });
+
   it('runs are compressed well', () => {
     expect(compress(new LzfCompressor(), Buffer.alloc(10_000, 'x'), 9_996)?.length).toBeLessThan(150);
     expect(compress(new LzfCompressor(), Buffer.from('abc'.repeat(100)), 296)?.length).toBeLessThan(20);
