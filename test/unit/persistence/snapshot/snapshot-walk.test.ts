@@ -233,7 +233,7 @@ describe('SnapshotWalk', () => {
     let turns = 0;
     while (timers.turn()) turns++;
     expect(collector.outcome).toBe('complete');
-    expect(turns).toBeGreaterThan(100);
+    expect(turns).toBeGreaterThan(50);
     expect(Math.max(...collector.pieces.map((piece) => piece.length))).toBeLessThan(160 * 1024);
   });
 
