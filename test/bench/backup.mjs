@@ -1,6 +1,6 @@
 /**
- * Measures `vedette backup` against `redis-cli --rdb`, and `vedette restore` against `redis-cli --pipe` of the same data, on one
- * server and in turn. Of ten keys eight are strings of 64 bytes, one is such a string with an expire time, and one is a hash of
+ * Measures `vedette backup` against `redis-cli --rdb`, and `vedette restore` against `redis-cli --pipe` of the same data. Each
+ * load goes into a new server. Of ten keys eight are strings of 64 bytes, one is such a string with an expire time, and one is a hash of
  * five fields. The table has the medians of the rounds.
  *
  *   npm run bench:backup -- [--keys 1000000,10000000] [--rounds 3] [--engine vedette]
@@ -19,18 +19,19 @@ import {
   median,
   printTable,
   readOptions,
-  until,
   withPool,
 } from './support/harness.mjs';
 
 const VEDETTE = resolve(import.meta.dirname, '../../bin/vedette');
-const KEYS_PER_WRITE = 10_000;
+const KEYS_PER_BLOCK = 10_000;
+/** Stands for the number of the block in a key. */
+const BLOCK = '#####';
 const LATER_MS = 4_102_444_800_000;
 const MEMORY_POLL_MS = 20;
 const { keys, rounds, engine } = readOptions({ keys: [1_000_000, 10_000_000], rounds: 3, engine: 'vedette' });
 
 function commandOf(index, value) {
-  const key = `key:${index}`;
+  const key = `key:${BLOCK}:${index}`;
   if (index % 10 === 1) return ['SET', key, value, 'PXAT', LATER_MS];
   if (index % 10 !== 0) return ['SET', key, value];
   return [
@@ -41,16 +42,13 @@ function commandOf(index, value) {
 }
 
 function writeCommands(path, count) {
+  const commands = Array.from({ length: KEYS_PER_BLOCK }, (_, index) =>
+    encode(commandOf(index, randomBytes(48).toString('base64'))),
+  );
   const file = openSync(path, 'w');
-  for (let first = 0; first < count; first += KEYS_PER_WRITE) {
-    const text = randomBytes(48 * KEYS_PER_WRITE).toString('base64');
-    const length = Math.min(KEYS_PER_WRITE, count - first);
-    writeSync(
-      file,
-      Array.from({ length }, (_, i) => encode(commandOf(first + i, text.slice(64 * i, 64 * i + 64)))).join(
-        '',
-      ),
-    );
+  for (let block = 0; block * KEYS_PER_BLOCK < count; block++) {
+    const text = commands.slice(0, count - block * KEYS_PER_BLOCK).join('');
+    writeSync(file, text.replaceAll(BLOCK, String(block).padStart(BLOCK.length, '0')));
   }
   closeSync(file);
 }
@@ -79,34 +77,40 @@ async function measure(server, program, args, inputPath = '/dev/null') {
   };
 }
 
-async function compare(pool, count) {
-  const server = await pool.start(engineOf(engine), ['repl-diskless-sync-delay 0']);
-  const { host, port } = server.address;
-  const [commands, file, place] = ['commands', 'dump.rdb', 'place'].map((name) => join(pool.directory, name));
-  const cli = (args, input) => measure(server, 'redis-cli', ['-p', port, ...args], input);
-  const vedette = (...args) =>
-    measure(server, process.execPath, [VEDETTE, ...args, '--server', `${host}:${port}`]);
-  const intoEmptyServer = async (load) => {
-    await server.call('FLUSHALL', 'ASYNC');
-    await until(async () => (await server.info('lazyfree_pending_objects', 'memory')) === '0');
-    const figures = await load();
+async function measureRound(pool, count, commands) {
+  const [file, place] = ['dump.rdb', 'place'].map((name) => join(pool.directory, name));
+  for (const path of [file, place]) rmSync(path, { recursive: true, force: true });
+  const start = () => pool.start(engineOf(engine), ['repl-diskless-sync-delay 0']);
+  const cli = (server, args, input) =>
+    measure(server, 'redis-cli', ['-p', server.address.port, ...args], input);
+  const vedette = (server, ...args) =>
+    measure(server, process.execPath, [VEDETTE, ...args, '--server', `127.0.0.1:${server.address.port}`]);
+  const end = async (server) => {
     if ((await server.call('DBSIZE')) !== count) throw new Error('Keys are missing');
-    return figures;
+    await server.kill();
   };
+  const source = await start();
+  const pipe = await cli(source, ['--pipe', '--pipe-timeout', 0], commands);
+  // The first snapshot of a server runs before V8 has compiled its code. That disadvantage goes to vedette.
+  const backup = await vedette(source, 'backup', '--to', place);
+  const rdb = await cli(source, ['--rdb', file]);
+  await end(source);
+  const target = await start();
+  const restore = await vedette(target, 'restore', '--from', place);
+  await end(target);
+  return {
+    'redis-cli --rdb': rdb,
+    'vedette backup': backup,
+    'redis-cli --pipe': pipe,
+    'vedette restore': restore,
+  };
+}
+
+async function compare(pool, count) {
+  const commands = join(pool.directory, 'commands');
   writeCommands(commands, count);
   const results = [];
-  while (results.length < rounds) {
-    for (const path of [file, place]) rmSync(path, { recursive: true, force: true });
-    const pipe = await intoEmptyServer(() => cli(['--pipe', '--pipe-timeout', 0], commands));
-    const [rdb, backup] = [await cli(['--rdb', file]), await vedette('backup', '--to', place)];
-    const restore = await intoEmptyServer(() => vedette('restore', '--from', place));
-    results.push({
-      'redis-cli --rdb': rdb,
-      'vedette backup': backup,
-      'redis-cli --pipe': pipe,
-      'vedette restore': restore,
-    });
-  }
+  while (results.length < rounds) results.push(await measureRound(pool, count, commands));
   const rows = Object.entries(results[0]).map(([command, figures]) => ({
     command,
     ...Object.fromEntries(

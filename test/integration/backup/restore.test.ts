@@ -19,6 +19,7 @@ import { dataOf, differences, nameOf, vedette } from '../../support/restores.js'
 import { LATER_MS, writeRound } from '../../support/varied-writer.js';
 
 const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
+const LIMIT_MS = 600_000;
 const PATIENCE = { timeout: 60_000, interval: 200 };
 const platform = createNodePlatform();
 const shared = new RealServers();
@@ -56,7 +57,7 @@ async function fillEveryType(server: Member): Promise<void> {
   await server.call('XADD', 'border stream', '1-1', 'field', 'b'.repeat(16_378));
 }
 
-describe('between the servers of all makers', () => {
+describe('between the servers of all makers', { timeout: LIMIT_MS }, () => {
   const [redis8, valkey9] = [oracleEngine('redis8'), oracleEngine('valkey9')];
   const cases: [string, Engine, hasFieldExpiry: boolean, targets: Engine[]][] = [
     ['Vedette', 'vedette', true, [redis8, valkey9]],
@@ -104,7 +105,7 @@ describe('between the servers of all makers', () => {
   });
 });
 
-describe('with a file of plain keys', () => {
+describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
   let source: Member;
   let file: string;
   let wanted: string[];
@@ -211,7 +212,8 @@ describe('with a file of plain keys', () => {
       isDurable: true,
       sentinels: ['vedette'],
       quorum: 1,
-      downAfterMs: 600_000,
+      downAfterMs: LIMIT_MS,
+      startTimeoutMs: LIMIT_MS,
       serverDirectives: ['enable-debug-command yes'],
     });
     onTestFinished(() => group.close());

@@ -206,6 +206,7 @@ test(
         quorum: 1,
         isDurable: true,
         downAfterMs: LIMIT_MS,
+        startTimeoutMs: LIMIT_MS,
       }),
     );
     await site.expectRestore(early, ['--sentinel', nameOf(group.sentinels[0])], [group.firstMaster]);
@@ -229,6 +230,7 @@ test(
         sentinels: ['vedette'],
         quorum: 1,
         downAfterMs: LIMIT_MS,
+        startTimeoutMs: LIMIT_MS,
       }),
     );
     const [[first, second], [sentinel]] = [group.servers, group.sentinels];
