@@ -30,6 +30,7 @@ const LARGE_STRING_BYTES = 1024 * 1024;
 /** A compressed string up to this size is expanded in a buffer that all inputs share. */
 const expansion = allocateBytes(66 * 1024);
 
+const LARGEST_SPARE_BYTES = 2 * 1024 * 1024;
 const UINT32_LIMIT = 0x1_0000_0000;
 
 export class RdbInput {
@@ -45,6 +46,8 @@ export class RdbInput {
   private end = 0;
   /** Whether the window is memory of this class, to which bytes can be appended. */
   private isOwn = false;
+  /** The last own window, unless it was very large. */
+  private spare = NO_BYTES;
   private discardedBytes = 0;
   private readonly blobRange = { bytes: NO_BYTES, start: 0, end: 0 };
   /** The compressed length of the string that is being read. */
@@ -312,8 +315,9 @@ export class RdbInput {
   private makeRoom(addedBytes: number): void {
     const left = this.availableBytes;
     const needed = left + addedBytes;
-    const fits = this.isOwn && needed * 2 <= this.window.length;
-    const target = fits ? this.window : allocateBytes(Math.max(needed * 2, 1024));
+    const own = this.isOwn ? this.window : this.spare;
+    const target = needed * 2 <= own.length ? own : allocateBytes(Math.max(needed * 2, 1024));
+    if (target.length <= LARGEST_SPARE_BYTES) this.spare = target;
     this.window.copy(target, 0, this.position, this.end);
     this.discardedBytes += this.position;
     this.setWindow(target);
