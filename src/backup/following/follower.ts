@@ -5,9 +5,9 @@
  * younger one stands by while the segments of the older one appear, and takes over when they stop.
  */
 import { BackupError } from '../errors.js';
-import { readCatalog, type Catalog } from '../format/catalog.js';
+import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
-import { idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
 import { timelineOf } from '../format/timeline.js';
 import { delay } from '../waiting.js';
 import type { FollowerContext } from './context.js';
@@ -23,21 +23,26 @@ const TAKE_OVER_AFTER_MS = 6000;
 const UPKEEP_INTERVAL_MS = 10 * 60_000;
 const FIRST_UPKEEP_MS = 30_000;
 
+type StopReason = 'aborted' | 'older-writer' | 'archive-lost';
+
 export class Follower {
   /** The recent segments at the last look; null before the first one. */
   private seen: ReadonlySet<string> | null = null;
+  private archive: string;
 
-  constructor(private readonly context: FollowerContext) {}
+  constructor(private readonly context: FollowerContext) {
+    this.archive = context.archive;
+  }
 
   /**
    * Runs until the signal is aborted. Resolves to whether everything that has arrived is stored.
    * @throws BackupError if another system is backed up to the place
    */
   async run(signal: AbortSignal): Promise<boolean> {
-    const { machine, place, notes } = this.context;
+    const { machine, notes } = this.context;
     let isStored = true;
     while (!signal.aborted) {
-      const catalog = await this.attempt('catalog', () => readCatalog(place));
+      const catalog = await this.attempt('catalog', () => this.openCatalog());
       if (catalog === null) {
         await delay(machine.timers, LOOK_INTERVAL_MS, signal);
         continue;
@@ -45,36 +50,65 @@ export class Follower {
       await this.expectNoOtherSystem(catalog, signal);
       notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
       if (signal.aborted) break;
-      isStored = await this.record(catalog, signal);
-      await this.standBy(signal);
+      let reason: StopReason;
+      [isStored, reason] = await this.record(catalog, signal);
+      if (reason === 'archive-lost') notes.newestMs = null;
+      else await this.standBy(signal);
     }
     return isStored;
   }
 
-  private async record(catalog: Catalog, signal: AbortSignal): Promise<boolean> {
-    const recorder = new Recorder(this.context, catalog);
+  /** The place may have been emptied or exchanged since the start. */
+  private async openCatalog(): Promise<Catalog> {
+    const { machine, place, masters } = this.context;
+    await openArchive(machine, place, masters.description, this.archive);
+    const catalog = await readCatalog(place);
+    this.archive = catalog.archive;
+    return catalog;
+  }
+
+  private async record(catalog: Catalog, signal: AbortSignal): Promise<[isStored: boolean, StopReason]> {
+    const recorder = new Recorder({ ...this.context, archive: this.archive }, catalog);
     const ending = new AbortController();
     const end = (): void => ending.abort();
     signal.addEventListener('abort', end);
-    const [isStored] = await Promise.all([
+    const [isStored, reason] = await Promise.all([
       recorder.run(ending.signal),
-      this.untilOlderWriter(recorder.writer, ending.signal).then(end),
+      this.untilReasonToStop(recorder.writer, ending.signal).finally(end),
       this.keepUp(recorder, ending.signal),
     ]);
     signal.removeEventListener('abort', end);
-    return isStored;
+    return [isStored, reason];
   }
 
-  private async untilOlderWriter(writer: string, signal: AbortSignal): Promise<void> {
+  private async untilReasonToStop(writer: string, signal: AbortSignal): Promise<StopReason> {
     this.seen = null;
     for (let looks = 0; !signal.aborted; looks++) {
-      if ((await this.activeWriters())?.some((other) => other < writer)) return;
+      const writers = await this.activeWriters();
+      if (writers?.some((other) => other < writer)) return 'older-writer';
+      if (writers !== null && (await this.isArchiveLost())) return 'archive-lost';
       await delay(
         this.context.machine.timers,
         looks < FIRST_LOOKS ? LOOK_INTERVAL_MS : LATER_LOOK_INTERVAL_MS,
         signal,
       );
     }
+    return 'aborted';
+  }
+
+  /** Segments can still be stored then, but no restore could use them. */
+  private async isArchiveLost(): Promise<boolean> {
+    const { place, notes } = this.context;
+    try {
+      if ((await readArchive(place)).archive === this.archive) return false;
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      // An outage says nothing about the archive.
+      if (error.code === 'PLACE') return false;
+    }
+    const text = `${ARCHIVE_NAME} in ${place.description} was deleted or replaced. Older backups may be lost too`;
+    notes.tell({ event: 'problem', text });
+    return true;
   }
 
   private async standBy(signal: AbortSignal): Promise<void> {

@@ -15,6 +15,7 @@ import {
   SNAPSHOTS,
 } from './names.js';
 import { readSegment } from './segments.js';
+import { record, text } from './shapes.js';
 import { readManifest } from './snapshots.js';
 import { summaryOf } from './summaries.js';
 import { isArchive, isSummary, type Archive, type SourceDescription, type Summary } from './types.js';
@@ -45,16 +46,23 @@ export async function readArchive(place: Place): Promise<Archive> {
   }
 }
 
-/** Begins an archive, or continues that of the same system. @throws BackupError */
+/**
+ * Begins an archive, or continues that of the same system. A lost archive.json gets its id back, because a new one would make
+ * all remaining objects foreign.
+ * @param formerId the id that the place had before, if the caller knows it
+ * @throws BackupError
+ */
 export async function openArchive(
   { clock, random }: Pick<Platform, 'clock' | 'random'>,
   place: Place,
   source: SourceDescription,
+  formerId?: string,
 ): Promise<Archive> {
   const found = await readArchive(place).catch(async (error: unknown) => {
     if (!hasCode(error, 'MISSING')) throw error;
     const content = { createdAtMs: clock.nowMs(), source };
-    await place.create(ARCHIVE_NAME, encodeDocument('archive', random.hex(32), content));
+    const id = (await idInManifests(place)) ?? formerId ?? random.hex(32);
+    await place.create(ARCHIVE_NAME, encodeDocument('archive', id, content));
     return await readArchive(place);
   });
   const { kind, name } = found.source;
@@ -67,6 +75,17 @@ export async function openArchive(
     );
   }
   return found;
+}
+
+/** The id of the archive in the newest manifest that can be read. */
+async function idInManifests(place: Place): Promise<string | null> {
+  const read = async (name: string): Promise<string> =>
+    decodeDocument('manifest', record({ archive: text }), null, name, await readWhole(place, name)).archive;
+  for (const name of (await place.list(SNAPSHOTS)).reverse()) {
+    const id = MANIFEST_NAME.test(name) ? await readListed(name, read, []) : null;
+    if (id !== null) return id;
+  }
+  return null;
 }
 
 /** @throws BackupError */

@@ -224,6 +224,13 @@ describe('a catalog', () => {
     expect(problems.map(({ error }) => error.code).sort()).toEqual(['DAMAGED', 'FOREIGN', 'VERSION']);
   });
 
+  it('keeps its backups when a lost archive.json is written again', async () => {
+    await snapshot(0, 'a', 0);
+    await place.remove('archive.json');
+    await openArchive(machine, place, { kind: 'sentinel', name: 'group' });
+    expect(await readCatalog(place)).toMatchObject({ archive, manifests: [{ atMs: 0 }], problems: [] });
+  });
+
   it('belongs to one system', async () => {
     for (const source of [
       { kind: 'cluster', name: null },
