@@ -20,7 +20,10 @@ export async function beginShardSnapshot(
   tried: Set<string>,
   signal: AbortSignal,
 ): Promise<ShardSnapshot> {
-  const replica = await currentReplica(servers, master, ({ address }) => !tried.has(formatAddress(address)));
+  // A replica that takes writes of its own may have other data than its master.
+  const isUsable = ({ address, info }: ServerState): boolean =>
+    info.get('slave_read_only') !== '0' && !tried.has(formatAddress(address));
+  const replica = await currentReplica(servers, master, isUsable);
   const { address } = replica ?? master;
   tried.add(formatAddress(address));
   const download = await beginDownload(servers, replica ?? master, signal);

@@ -1,5 +1,5 @@
 /** A follower in this process, against real servers: how they see it, and how it gets over faults. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -225,6 +225,35 @@ describe('a follower', { timeout: 180_000 }, () => {
     await write(master, 'between');
     expect(await writesAt(await younger.untilCurrent())).toEqual(['between', 'first']);
     expect((await syncCounts(master)).full).toBe(1);
+  });
+
+  it('writes a lost archive.json again, and begins anew in a place that was emptied', async () => {
+    const master = await servers.start('stock', PLAIN);
+    const follower = await startFollower(master);
+    await write(master, 'first');
+    const firstMs = await follower.untilCurrent();
+    rmSync(join(place.description, 'archive.json'));
+    await eventually(async () => expect(await writesAt(firstMs)).toEqual(['first']));
+    expect(follower.events).toContainEqual({
+      event: 'problem',
+      text: expect.stringContaining('was deleted'),
+    });
+
+    // One step removes the folder, so that it cannot meet a new segment.
+    renameSync(place.description, join(servers.directory, 'former place'));
+    await write(master, 'second');
+    await eventually(async () => expect(await writesAt()).toEqual(['first', 'second']));
+    expect((await readCatalog(place)).problems).toEqual([]);
+  });
+
+  it('takes no snapshot from a replica that has writes of its own', async () => {
+    const master = await servers.start('stock', PLAIN);
+    const replica = await servers.start('stock', [...PLAIN, 'replica-read-only no']);
+    await follow(replica, master);
+    await write(master, 'shared');
+    await settle(master, replica);
+    await write(replica, 'local');
+    expect(await writesAt(await (await startFollower(master)).untilCurrent())).toEqual(['shared']);
   });
 
   it('takes new snapshots, deletes old ones, and marks FLUSHALL', async () => {
