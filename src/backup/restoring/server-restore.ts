@@ -20,6 +20,7 @@ import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.j
 import {
   acceptedVersions,
   checkDataset,
+  checkFlush,
   checkMasters,
   keyCounts,
   scanKeys,
@@ -84,6 +85,7 @@ export class ServerRestore {
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
     return await closing(await this.reopen(finder, 0), async (masters) => {
       await checkMasters(masters, checked);
+      if (request.replaces && request.pattern === null) await masters.each(checkFlush);
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
       if (!request.isDryRun) await this.writeWithRetries(finder, masters, dataset, checked);

@@ -74,6 +74,13 @@ export async function checkMasters(masters: Masters, { contents, samples }: Chec
   checkMemory(masters, contents);
 }
 
+/** FLUSHALL is often renamed or denied. A server that permits it answers a wrong argument with a syntax error. @throws RestoreError */
+export async function checkFlush({ link }: Master): Promise<void> {
+  const reply = await link.ask(['FLUSHALL', 'NOTHING']);
+  if (reply.type === 'error' && /^(NOPERM|ERR unknown command)/.test(reply.text))
+    throw link.refusal(reply.text, 'FLUSHALL');
+}
+
 /** Finds the damage inside of a value. Throws MalformedPart. */
 export function decode(entry: RawEntry): void {
   if (!isForeign(entry)) withValue(entry, () => undefined);

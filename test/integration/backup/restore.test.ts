@@ -183,6 +183,17 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     expect(differences(await dataOf([target]), wanted)).toEqual([]);
   });
 
+  test('a target that denies FLUSHALL keeps its functions, and a dry run tells it', async () => {
+    const target = await start();
+    await target.call('FUNCTION', 'LOAD', LIBRARY);
+    await target.call('ACL', 'SETUSER', 'default', '-flushall');
+    for (const flags of [['--dry-run'], []])
+      expect(await restore(file, target, '--replace', ...flags)).toMatchObject({
+        errors: expect.stringMatching(/refuses FLUSHALL.*\nThe target is unchanged/),
+      });
+    expect(await target.call('FCALL', 'answer', '0')).toBe(42);
+  });
+
   test('a target that evicts the restored keys fails the restore', async () => {
     const target = await start('stock', 'maxmemory 2mb', 'maxmemory-policy allkeys-random');
     expect(await restore(file, target)).toMatchObject({
