@@ -111,7 +111,7 @@ export class S3Client {
     // The end of a multipart upload can fail after its status has been sent.
     const xml = response.ok && method !== 'POST' ? '' : bytes.toString();
     if (response.ok && !xml.includes('<Error>')) return { status, code: null, headers, body: bytes };
-    const code = textIn(xml, 'Code') ?? `HTTP ${status}`;
+    const code = textIn(xml, 'Code') ?? `status ${status}`;
     if (request.expected?.includes(code)) return { status, code, headers, body: bytes };
     const region = status < 404 && status !== 403 ? headers.get('x-amz-bucket-region') : null;
     const hint = region === null || region === this.signing.region ? '' : ` Set AWS_REGION=${region}.`;
