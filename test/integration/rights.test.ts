@@ -1,4 +1,7 @@
 /** Each program does its work as a user with exactly the rules of docs/security.md, and no member denies it anything. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
@@ -26,6 +29,7 @@ const NAMES: Readonly<Record<string, string>> = {
   discovery: 'discovery',
   'the proxy': 'proxy',
   'status, history, watch': 'monitor',
+  backup: 'backup',
   '`MIGRATE`': 'migrate',
 };
 const ROWS = [
@@ -55,6 +59,19 @@ async function watch(option: string, { port }: TopologyMember): Promise<(path: s
   const line = `vedette watch ${option} 127.0.0.1:${port} --port ${pagePort} --user monitor --timeout 20000`;
   await startCommand(line, project.environment({ VEDETTE_PASSWORD: PASSWORD }), /page +http/);
   return async (path) => (await fetch(`http://127.0.0.1:${pagePort}/${path}`)).text();
+}
+
+async function backUp(option: string, { port }: TopologyMember): Promise<void> {
+  const words = [
+    'backup',
+    option,
+    `127.0.0.1:${port}`,
+    '--user',
+    'backup',
+    '--to',
+    join(project.directory, option),
+  ];
+  await promisify(execFile)('vedette', words, { env: project.environment({ VEDETTE_PASSWORD: PASSWORD }) });
 }
 
 test('the table has no user that these tests lack', () => {
@@ -106,6 +123,7 @@ test('a durable group with sentinels and a proxy hands over, and replaces a dead
   await client.rpush('jobs', 'one');
   expect(await job).toEqual(['jobs', 'one']);
   await expect.poll(() => read('metrics'), PATIENTLY).toMatch(/^vedette_health\S* 0$/m);
+  await backUp('--sentinel', topology.sentinels[0]);
   expect(await denialsAt(topology.members)).toEqual([]);
 
   await second.kill();
@@ -143,6 +161,7 @@ test('a cluster moves keys and whole slots, and replaces a dead master', LIMIT, 
   expect(await source.call('MIGRATE', target.host, String(target.port), 'f', '0', '60000', ...login)).toBe(
     'OK',
   );
+  await backUp('--cluster', source);
   for (const node of [target, source]) await node.call('CLUSTER', 'SETSLOT', open, 'NODE', targetId);
   await source.call('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', whole, whole, 'NODE', targetId);
   await expect.poll(() => target.call('GET', 'b'), PATIENTLY).toBe('whole');
