@@ -21,11 +21,12 @@ function situationsOf({ faults }: Plan): string[] {
  * A few seeds whose plans have all situations of the first {@link SEEDS_CONSIDERED} plans. They depend only on how plans
  * are drawn. `npm run explore` runs other seeds.
  */
-function coveringSeeds(draw: (seed: string) => Plan): string[] {
+function coveringSeeds(draw: (seed: string) => Plan, unfit: readonly string[] = []): string[] {
   let candidates = Array.from({ length: SEEDS_CONSIDERED }, (_, index) => String(index + 1)).map((seed) => ({
     seed,
     uncovered: situationsOf(draw(seed)),
   }));
+  candidates = candidates.filter(({ seed }) => !unfit.includes(seed));
   const seeds: string[] = [];
   while (candidates.length > 0) {
     const best = candidates.reduce((a, b) => (b.uncovered.length > a.uncovered.length ? b : a));
@@ -63,7 +64,10 @@ describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
     expectNothingBroken(plain(seed), `--kind ${kind} --seed ${seed}`),
   );
 
-  it.each(coveringSeeds(durable))('%s, durable', (seed) =>
+  // The only shard with replicas loses its master at once, and then two disks. No client can write, so the run shows nothing.
+  const withoutWrites = kind === 'cluster' ? ['175'] : [];
+
+  it.each(coveringSeeds(durable, withoutWrites))('%s, durable', (seed) =>
     expectNothingBroken(durable(seed), `--kind ${kind} --seed ${seed} --durable promised`),
   );
 });

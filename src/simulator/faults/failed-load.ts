@@ -1,4 +1,7 @@
-/** Makes a replica lose its dataset: it asks for a snapshot, discards its keys, and cannot read the file that it has stored. */
+/**
+ * Makes a replica lose its dataset: it asks for a snapshot, discards its keys, and cannot read the file that it has stored. An empty
+ * replica would not read the next file, so it cannot write that one.
+ */
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';
@@ -10,17 +13,20 @@ export function failLoads({ losses }: Scene, member: SimulatedMember): Undo | nu
   const { server, replication } = dataService;
   let isActive = true;
   losses?.expectEnd(member, () => isActive);
+  const path = `temp-${server.config.values.dbfilename}`;
+  const { faults } = process.host.disk;
+  const removals = [faults.add({ operation: 'read', code: 'EIO', path })];
   replication.datasetListeners.push((event) => {
-    if (isActive && event === 'given-up') losses?.add(member);
+    if (!isActive || event !== 'given-up') return;
+    losses?.add(member);
+    removals.push(faults.add({ operation: 'write', code: 'EIO', path }));
   });
   process.post(() => {
     server.beginTurn();
     replication.role?.requestSnapshot();
   });
-  const path = `temp-${server.config.values.dbfilename}`;
-  const remove = process.host.disk.faults.add({ operation: 'read', code: 'EIO', path });
   return () => {
     isActive = false;
-    remove();
+    for (const remove of removals) remove();
   };
 }
