@@ -9,6 +9,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { ErrorReply, type TestReply } from '../support/resp.js';
+import { SLOT_COUNT } from '../../src/resp/key-slot.js';
+import { BUS_PORT_DISTANCE } from '../../src/topologies/cluster/cluster-topology.js';
+import { freeFirstPort } from '../support/ports.js';
 import { RunningCluster } from '../support/running-cluster.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { expectSame, isDeliberate } from './differences.js';
@@ -20,7 +23,12 @@ class Side {
   private constructor(readonly cluster: RunningCluster) {}
 
   static async start(program: string): Promise<Side> {
-    return new Side(await RunningCluster.start({ programs: [program, program, program], masters: 3 }));
+    // The ports in replies are replaced, so no port may be the number of a slot.
+    let firstPort = 0;
+    while (firstPort < SLOT_COUNT) firstPort = await freeFirstPort(3, BUS_PORT_DISTANCE);
+    return new Side(
+      await RunningCluster.start({ programs: [program, program, program], masters: 3, firstPort }),
+    );
   }
 
   /** Replaces the ids and ports of the nodes by `#0` to `#2`. */

@@ -16,6 +16,7 @@ export interface RunningClusterOptions {
   readonly programs: readonly string[];
   readonly masters: number;
   readonly nodeTimeoutMs?: number;
+  readonly firstPort?: number;
 }
 
 export class RunningCluster {
@@ -26,10 +27,16 @@ export class RunningCluster {
     readonly clients: readonly RawClient[],
   ) {}
 
-  static async start({ programs, masters, nodeTimeoutMs }: RunningClusterOptions): Promise<RunningCluster> {
+  static async start({
+    programs,
+    masters,
+    nodeTimeoutMs,
+    firstPort,
+  }: RunningClusterOptions): Promise<RunningCluster> {
     needsEngines(...programs);
     const engines = programs.map((program) => ({ server: program, sentinel: program }));
     const topology = await startClusterTopology(createNodePlatform(), {
+      firstPort,
       masters: engines.slice(0, masters),
       replicas: engines.slice(masters),
       nodeTimeoutMs: nodeTimeoutMs ?? 5000,
