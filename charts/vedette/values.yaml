@@ -10,7 +10,7 @@ proxies: 2
 shards: 3
 
 image:
-  # The image that you have built from the Dockerfile.
+  # The image that you have built from the Dockerfile, without its tag.
   repository: vedette
   # Empty: the chart's appVersion.
   tag: ''
@@ -18,7 +18,7 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Of each member. `maxmemory` is 55% of the memory limit beyond 220 MB.
+# Of each member. `maxmemory` is 55% of the memory limit beyond 220 MB, or beyond 380 MB with `backup`.
 resources:
   requests: { cpu: 100m }
   limits: { memory: 1Gi }
@@ -41,6 +41,7 @@ password:
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.
   # The certificate needs the names NAME.NAMESPACE.svc.cluster.local and *.NAME-members.NAMESPACE.svc.cluster.local.
+  # NAME is that of the Service: RELEASE-vedette, or RELEASE if that contains "vedette".
   existingSecret: ''
 
 backup:

@@ -41,7 +41,7 @@ interface Manifest {
 
 const CLUSTER = { mode: 'cluster' };
 const EVERYTHING = {
-  image: { repository: 'team/vedette', tag: '1', pullSecrets: ['pull'] },
+  image: { repository: 'host:5000/vedette', tag: '1', pullSecrets: ['pull'] },
   storage: { size: '1Ti', className: 'fast' },
   password: { existingSecret: 'login', key: 'redis-password' },
   tls: { existingSecret: 'certificate' },
@@ -183,7 +183,7 @@ describe('the chart', () => {
           tolerations,
           priorityClassName,
           imagePullSecrets: [{ name: 'pull' }],
-          containers: [{ image: 'team/vedette:1' }],
+          containers: [{ image: 'host:5000/vedette:1' }],
         },
       });
     }
@@ -206,22 +206,61 @@ describe('the chart', () => {
     expect(ofKind(manifests, 'PrometheusRule').map(({ spec }) => spec)).toEqual(
       yaml.safeLoadAll(conf('alerts.yml')),
     );
-    expect(ofKind(manifests, 'ServiceMonitor')).toMatchObject([
-      {
-        metadata: { labels: { release: 'prometheus' } },
-        spec: {
-          endpoints: [
-            { scheme: 'https', authorization: { credentials: { name: 'login', key: 'redis-password' } } },
-          ],
-        },
+    expect(ofKind(manifests, 'ServiceMonitor')[0]).toMatchObject({
+      metadata: { labels: { release: 'prometheus' } },
+      spec: {
+        endpoints: [
+          { scheme: 'https', authorization: { credentials: { name: 'login', key: 'redis-password' } } },
+        ],
       },
-    ]);
+    });
+  });
+
+  test('reads the age of the backup from the members, because proxies lack it', () => {
+    const manifests = render(EVERYTHING);
+    const [, { spec }] = ofKind(manifests, 'ServiceMonitor');
+    expect(spec).toMatchObject({
+      endpoints: [{ port: 'http', metricRelabelings: [{ action: 'keep', regex: 'vedette_backup_.*' }] }],
+    });
+    expect(ofKind(manifests, 'Service')[1]).toMatchObject({
+      metadata: { name: 'shop-vedette-members', labels: spec.selector!.matchLabels },
+      spec: { ports: expect.arrayContaining([{ name: 'http', port: 8379 }]) as unknown },
+    });
   });
 
   test('restarts the members, but not the proxies, for other directives', () => {
     const [before, after] = [render({}), render({ config: 'appendfsync always' })];
     expect(ofKind(after, 'StatefulSet')).not.toEqual(ofKind(before, 'StatefulSet'));
     expect(ofKind(after, 'Deployment')).toEqual(ofKind(before, 'Deployment'));
+  });
+
+  test('does not give other directives to the members that still run', () => {
+    const names = [{}, { config: 'a mistake' }].map((values) => {
+      const manifests = render(values);
+      const { name } = ofKind(manifests, 'ConfigMap')[0].metadata;
+      expect(JSON.stringify(ofKind(manifests, 'StatefulSet'))).toContain(`"configMap":{"name":"${name}"}`);
+      return name;
+    });
+    expect(names[0]).not.toBe(names[1]);
+  });
+
+  test('keeps the generated password out of the revisions, which a rollback restores', () => {
+    expect(ofKind(render({}), 'Secret')).toHaveLength(1);
+    expect(ofKind(render({}, 'shop', '--no-hooks'), 'Secret')).toEqual([]);
+  });
+
+  test('reads the password only as a file, which may have several lines', () => {
+    for (const values of [{}, CLUSTER])
+      for (const { spec } of podsIn(render(values)))
+        for (const container of [...spec.containers, ...(spec.initContainers ?? [])])
+          expect(JSON.stringify(container)).toContain('/secrets/password');
+  });
+
+  test('begins the names of Services with a letter', () => {
+    expect(ofKind(render({}, '1shop'), 'Service').map(({ metadata }) => metadata.name)).toEqual([
+      'v1shop-vedette',
+      'v1shop-vedette-members',
+    ]);
   });
 
   test('moves slots before and after an upgrade or a rollback of a cluster', () => {
@@ -257,6 +296,7 @@ describe('the chart', () => {
     [{ members: 2 }, '/members'],
     [{ mode: 'cluster', shards: 2 }, '/shards'],
     [{ proxies: 0 }, '/proxies'],
+    [{ image: { repository: 'host:5000/vedette:1' } }, '/image/repository'],
     [{ storage: { size: '8GB' } }, '/storage/size'],
     [{ backup: { place: '/backups', existingSecret: 'storage' } }, '/backup/place'],
     [{ backup: { place: 's3://bucket' } }, '/backup/existingSecret'],

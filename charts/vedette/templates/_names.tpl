@@ -1,6 +1,8 @@
 {{/* Short enough for the suffixes, because the name of a StatefulSet may have 52 characters. */}}
 {{- define "vedette.name" -}}
 {{- $name := contains "vedette" .Release.Name | ternary .Release.Name (printf "%s-vedette" .Release.Name) | replace "." "-" -}}
+{{- /* The name of a Service begins with a letter. */ -}}
+{{- $name = regexReplaceAll "^[0-9]" $name "v${0}" -}}
 {{- if gt (len $name) 42 -}}
 {{- printf "%s-%s" (trunc 35 $name) (sha256sum .Release.Name | trunc 6) -}}
 {{- else -}}
@@ -14,6 +16,11 @@
 
 {{- define "vedette.passwordSecret" -}}
 {{ .Values.password.existingSecret | default (include "vedette.name" .) }}
+{{- end -}}
+
+{{/* Other directives get another name. So a mistake in them does not reach the members that an upgrade has not restarted yet. */}}
+{{- define "vedette.configMap" -}}
+{{ include "vedette.name" . }}-config-{{ sha256sum .Values.config | trunc 8 }}
 {{- end -}}
 
 {{/* The names of the StatefulSets, with commas. Each shard has its own, so that its copies are spread and restarted one by one. */}}

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "vedette.name" . }}
+  name: {{ include "vedette.configMap" . }}
   labels: {{- include "vedette.labels" . | nindent 4 }}
 data:
   redis.conf: {{ quote .Values.config }}

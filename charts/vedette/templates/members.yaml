@@ -36,7 +36,9 @@ spec:
       labels:
         {{- include "vedette.podLabels" $ | nindent 8 }}
         {{- $own | nindent 8 }}
-      annotations: {{- merge (dict "checksum/config" (sha256sum $.Values.config)) $.Values.podAnnotations | toYaml | nindent 8 }}
+      {{- with $.Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       {{- include "vedette.pod" $ | nindent 6 }}
       terminationGracePeriodSeconds: 60
@@ -59,7 +61,7 @@ spec:
             - { name: config, mountPath: /config, readOnly: true }
             {{- include "vedette.secretsMount" $ | nindent 12 }}
       volumes:
-        - { name: config, configMap: { name: {{ $name }} } }
+        - { name: config, configMap: { name: {{ include "vedette.configMap" $ }} } }
         {{- include "vedette.secretsVolume" $ | nindent 8 }}
   volumeClaimTemplates:
     - apiVersion: v1

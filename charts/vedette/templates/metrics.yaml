@@ -1,16 +1,23 @@
 {{- if .Values.metrics.enabled }}
 {{- $name := include "vedette.name" . }}
 {{- $labels := merge (include "vedette.labels" . | fromYaml) .Values.metrics.labels }}
+{{- $services := dict "clients" $name }}
+{{- if and .Values.backup.place (eq .Values.mode "group") }}
+{{- $services = set $services "members" (printf "%s-members" $name) }}
+{{- end }}
+{{- range $component, $service := $services }}
+{{- with $ }}
+---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ $name }}
+  name: {{ $service }}
   labels: {{- toYaml $labels | nindent 4 }}
 spec:
   selector:
     matchLabels:
       {{- include "vedette.selector" . | nindent 6 }}
-      app.kubernetes.io/component: clients
+      app.kubernetes.io/component: {{ $component }}
   endpoints:
     - port: http
       authorization:
@@ -26,6 +33,13 @@ spec:
       relabelings:
         - { action: keep, sourceLabels: [__meta_kubernetes_pod_label_vedette_shard], regex: '0' }
       {{- end }}
+      {{- if eq $component "members" }}
+      # The proxies report all the rest.
+      metricRelabelings:
+        - { action: keep, sourceLabels: [__name__], regex: vedette_backup_.* }
+      {{- end }}
+{{- end }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

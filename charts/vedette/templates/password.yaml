@@ -1,14 +1,19 @@
+{{- /* A hook is no part of a revision. So `helm uninstall` keeps the password, and a rollback does not bring a former one back. */}}
 {{- if not .Values.password.existingSecret }}
 {{- $name := include "vedette.name" . }}
-{{- $kept := lookup "v1" "Secret" .Release.Namespace $name | dig "data" .Values.password.key "" }}
+{{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- if not $kept }}
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
   labels: {{- include "vedette.labels" . | nindent 4 }}
   annotations:
-    # The password stays as long as the volumes.
-    helm.sh/resource-policy: keep
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: '-1'
 data:
-  {{ quote .Values.password.key }}: {{ $kept | default (randAlphaNum 32 | b64enc) | quote }}
+  {{ quote .Values.password.key }}: {{ randAlphaNum 32 | b64enc | quote }}
+{{- else if not (dig "data" .Values.password.key "" $kept) }}
+{{- fail (printf "The Secret %s has no key %s. Correct password.key, or set password.existingSecret." $name .Values.password.key) }}
+{{- end }}
 {{- end }}

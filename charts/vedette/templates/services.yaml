@@ -18,7 +18,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "vedette.name" . }}-members
-  labels: {{- include "vedette.labels" . | nindent 4 }}
+  labels:
+    {{- include "vedette.labels" . | nindent 4 }}
+    app.kubernetes.io/component: members
 spec:
   clusterIP: None
   # Members need each other's names to become ready, and to hand over while they stop.
@@ -28,6 +30,7 @@ spec:
     app.kubernetes.io/component: member
   ports:
     - { name: redis, port: 6379 }
+    - { name: http, port: 8379 }
     - { name: peers, port: 9379 }
     - { name: server, port: 16379 }
     {{- if $isGroup }}

@@ -11,6 +11,8 @@
     - '30'
     - -h
     - {{ include "vedette.host" $root }}
+    - --password-file
+    - /secrets/password
     {{- if $root.Values.tls.existingSecret }}
     - --tls
     - --cacert
@@ -18,9 +20,6 @@
     {{- end }}
   args: {{ last . | toJson }}
   env:
-    - name: REDISCLI_AUTH
-      valueFrom:
-        secretKeyRef: { name: {{ include "vedette.passwordSecret" $root | quote }}, key: {{ quote $root.Values.password.key }} }
     - name: VALUE
       valueFrom: { fieldRef: { fieldPath: metadata.uid } }
   resources: {{- toYaml $root.Values.proxyResources | nindent 4 }}
