@@ -274,7 +274,10 @@ export class Replication {
       reconnect: () => {
         // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
         // this server hands over to asks on another connection than the one on which this server waits for it.
-        if (this.role?.progress === null && !this.failover.isHandingOver) this.role.link.reconnect();
+        if (this.role?.progress !== null || this.failover.isHandingOver) return;
+        const { link } = this.role;
+        link.reconnect();
+        link.hurry();
       },
       follow: (master) => {
         this.follow(master);

@@ -35,6 +35,8 @@ export class Follower {
   /** This replica's last introduction; null if durable mode was off then. */
   #introduced: Introduction | null = null;
   #isReconnecting = false;
+  /** The server to which this one hands over in the present handshake. */
+  #successorId: MemberId | null = null;
 
   constructor(private readonly member: MemberState) {}
 
@@ -47,6 +49,13 @@ export class Follower {
   beginHandshake(facts: ServerFacts): void {
     this.#introduced = this.#introduction(facts);
     this.#isReconnecting = false;
+    this.#successorId = null;
+  }
+
+  /** With its introduction this server can acknowledge the successor's first write, without a second handshake. */
+  takeSuccessor(step: Step, own: GroupAnswer, successor: GroupAnswer): void {
+    this.#successorId = successor.id;
+    this.takeIntroduction(step, own, successor);
   }
 
   takeIntroduction(step: Step, own: GroupAnswer, introduction: GroupAnswer | null): void {
@@ -56,7 +65,8 @@ export class Follower {
     // A master without durable mode introduces itself only to tell of the end of its group.
     const master = isDissolved && introduction.record === null ? null : introduction;
     const self = { ...own, record: member.record, promised: member.promised };
-    this.refusal = followingRefusal(self, master) ?? (member.mayAcknowledge ? null : 'unsaved');
+    const isSuccessor = master?.id === this.#successorId;
+    this.refusal = followingRefusal(self, master, isSuccessor) ?? (member.mayAcknowledge ? null : 'unsaved');
     // A master that has lost its data and its file has begun another group.
     if (this.refusal === 'not-leading' || this.refusal === 'other-group')
       this.masterUnableSinceMs ??= step.nowMs;
@@ -94,11 +104,10 @@ export class Follower {
     const { member, master } = this;
     member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null);
     // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
-    // The successor of a hand-over is elected between its introduction and its stream, and has that promise itself.
     const isIgnored =
       master !== null &&
       compareTerms(master.promised, member.promised) < 0 &&
-      member.promised.owner !== master.id;
+      member.promised.owner !== this.#successorId;
     if (isIgnored || this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 

@@ -16,10 +16,17 @@ export type FollowingRefusal =
   /** This server's file still says that its log has all writes that it has acknowledged. */
   | 'unsaved';
 
-/** @param master the master's introduction; null if it does not know durable groups */
-export function followingRefusal(own: GroupAnswer, master: GroupAnswer | null): FollowingRefusal | null {
+/**
+ * @param master the master's introduction; null if it does not know durable groups
+ * @param isSuccessor this server hands over to that one, which sends no stream before it leads
+ */
+export function followingRefusal(
+  own: GroupAnswer,
+  master: GroupAnswer | null,
+  isSuccessor = false,
+): FollowingRefusal | null {
   // A replica may follow another replica. It does not count as a member then.
-  const isSource = master === null || master.isMaster || master.isFollowing;
+  const isSource = master === null || master.isMaster || master.isFollowing || isSuccessor;
   // A server that was never in a group has no acknowledged writes.
   if (own.record === null) return isSource ? null : 'not-leading';
   if (master === null) return mayHaveAcknowledged(own) ? 'no-durable-group' : null;

@@ -6,6 +6,7 @@
  * operator, a sentinel or the cluster has ordered the promotion.
  */
 import type { DissolvedGroup, GroupAnswer } from './answer.js';
+import { Arrivals } from './arrivals.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
@@ -45,6 +46,7 @@ const BEHIND_MS = 5000;
 const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'handshake-begun',
   'master-introduced',
+  'successor-introduced',
   'record-received',
   'dataset-discarded',
   'synchronised',
@@ -94,6 +96,7 @@ export class GroupMachine {
   #requests: number[] = [];
   /** When this master campaigns, or begins a new group. */
   #campaignAtMs = Infinity;
+  #arrivals = new Arrivals();
   #dissolved: readonly DissolvedGroup[] = [];
   /** When this replica without a link asks the members whether the group needs it as master. */
   #lookAtMs = Infinity;
@@ -194,6 +197,9 @@ export class GroupMachine {
       case 'master-introduced':
         if (this.#isEnabled) follower.takeIntroduction(step, this.answer(facts), event.master);
         return;
+      case 'successor-introduced':
+        if (this.#isEnabled) follower.takeSuccessor(step, this.answer(facts), event.successor);
+        return;
       case 'replica-introduced':
         return this.#noteReplica(step, event.replica);
       case 'dataset-discarded':
@@ -218,6 +224,7 @@ export class GroupMachine {
       this.#campaignAsMaster(step);
     }
     if (!isInsideLink) this.#advanceCandidacy(step);
+    if (this.#candidacy === null && this.#arrivals.isCampaignDue) this.#campaignAtMs = step.nowMs;
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
     if (record !== undefined && !this.#isPromised(record.term)) this.#becomeDeposed(step);
@@ -359,6 +366,7 @@ export class GroupMachine {
   #campaignAsMaster(step: Step): void {
     const { member } = this;
     this.#campaignAtMs = Infinity;
+    this.#arrivals.noteCampaign();
     if (member.record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false);
     else this.#candidacy = new Candidacy(member, this.#poller, this.random, 'incumbent', member.record);
   }
@@ -366,6 +374,7 @@ export class GroupMachine {
   /** This master has lost its election. */
   #yield(step: Step, { why, master }: Defeat): void {
     this.#becomeDeposed(step);
+    if (why.kind === 'too-few-answers') this.#arrivals.noteTooFewAnswers();
     if (why.kind === 'outbid' && why.isMaster && master !== null && !step.facts.isClusterNode) {
       const reason = `This server was replaced as master by ${formatAddress(master)}, and follows it.`;
       step.actions.push({ do: 'follow', master, reason });
@@ -398,6 +407,7 @@ export class GroupMachine {
     if (this.#candidacy === null) this.#poller.end(step);
     this.member.proposal = null;
     this.#campaignAtMs = Infinity;
+    if (role !== DEPOSED) this.#arrivals = new Arrivals();
     this.#role = role;
   }
 
@@ -419,6 +429,9 @@ export class GroupMachine {
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
       if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs();
+    } else if (leader === null && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
+      // A later promise means that another candidate is at work.
+      this.#arrivals.noteVisit(replica.id);
     }
   }
 
@@ -434,6 +447,7 @@ export class GroupMachine {
     }
     this.#endCandidacy(step);
     if (this.member.record !== null) this.member.leaveGroup();
+    this.#arrivals = new Arrivals();
     this.#becomeDeposed(step, STAND_ASIDE_MS);
   }
 

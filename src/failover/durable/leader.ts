@@ -10,7 +10,13 @@ import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecor
 import type { MemberState } from './member-state.js';
 import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
-import { hasQuorum, isCommitted, membersNeeded, type Confirmations } from './quorum.js';
+import {
+  acknowledgementsNeeded,
+  hasQuorum,
+  isCommitted,
+  membersNeeded,
+  type Confirmations,
+} from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
 import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
@@ -38,6 +44,8 @@ export class Leader {
   mustCampaign = false;
   /** The next acknowledgement can change something. Otherwise the driver need not report it. */
   awaitsAcknowledgement = true;
+  /** Too few members are present to acknowledge a write, and other replicas wait to become members. */
+  needsNewMembers = false;
   readonly #replicas = new ReplicaTracker();
   readonly #quorumCheck: QuorumCheck;
   #record: GroupRecord;
@@ -128,11 +136,13 @@ export class Leader {
       if (this.#replicas.needsRecord) this.#append(step);
     }
     this.mustCampaign = this.#quorumCheck.hasFoundLaterMaster(this.#record) || this.#isStranded(present);
+    const hasNewcomer = present.some(({ introduction }) => !hasMember(this.#record, introduction.id));
+    this.needsNewMembers = hasNewcomer && !this.#canAcknowledge(idsOf(present));
     this.awaitsAcknowledgement =
       !this.#isCommitted ||
       this.member.proposal !== null ||
       this.#replicas.hasUncounted ||
-      present.some(({ introduction }) => !hasMember(this.#record, introduction.id)) ||
+      hasNewcomer ||
       this.#quorumCheck.isShort;
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
@@ -198,6 +208,15 @@ export class Leader {
     const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs);
     this.#absentSinceMs.clear();
     absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
+  }
+
+  #canAcknowledge(presentIds: ReadonlySet<MemberId>): boolean {
+    const record = this.#record;
+    return membershipsOf(record).every(
+      (membership) =>
+        membership.members.filter(({ id }) => presentIds.has(id)).length >=
+        acknowledgementsNeeded(record, membership, this.member.formerIds),
+    );
   }
 
   /** All members are back, but too many of them under new ids. Only an election can begin a group of the new ids. */

@@ -119,6 +119,8 @@ export type GroupEvent =
   | { readonly kind: 'handshake-begun' }
   /** The master's reply in the handshake; null if it is not in durable mode. */
   | { readonly kind: 'master-introduced'; readonly master: GroupAnswer | null }
+  /** The same reply of the replica to which this server hands over. That one is elected after it, and before its stream. */
+  | { readonly kind: 'successor-introduced'; readonly successor: GroupAnswer }
   | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
   | { readonly kind: 'dataset-discarded' | 'synchronised' };

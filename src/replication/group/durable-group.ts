@@ -96,10 +96,11 @@ export class DurableGroup implements AcknowledgingGroup {
     return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
   }
 
-  /** A master that leads needs its file only for changes, so it goes on without it. */
+  /** A master that leads needs its file only for changes, so it goes on without it while it has enough members. */
   get isBlockedByDisk(): boolean {
     if (this.context.server.logStall.isStalled) return true;
-    return this.machine.member.saves.isFailing && (this.machine.leader === null || this.isWithholding);
+    const { member, leader } = this.machine;
+    return member.saves.isFailing && (leader === null || leader.needsNewMembers || this.isWithholding);
   }
 
   get isIsolated(): boolean {
@@ -269,6 +270,10 @@ export class DurableGroup implements AcknowledgingGroup {
   onMasterIntroduced(master: GroupAnswer | null): FollowingRefusal | null {
     this.driver.send({ kind: 'master-introduced', master });
     return this.machine.follower.refusal;
+  }
+
+  onSuccessorIntroduced(successor: GroupAnswer): void {
+    this.driver.send({ kind: 'successor-introduced', successor });
   }
 
   onReplicaIntroduced(replica: GroupAnswer): void {

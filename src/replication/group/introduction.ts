@@ -31,8 +31,7 @@ export function groupIntroduction(
     refusal: (reply) => {
       const master = reply === null ? null : parseAnswer(reply);
       if (isHandingOver) {
-        // With the introduction this server can acknowledge the successor's first write, without a second handshake.
-        if (master !== null) group.onMasterIntroduced({ ...master, isFollowing: true });
+        if (master !== null) group.onSuccessorIntroduced(master);
         return null;
       }
       const refusal = group.onMasterIntroduced(master);

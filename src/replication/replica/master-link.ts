@@ -13,7 +13,7 @@ import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../payload-framing.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
-import { delayAfterRefusalMs, retryDelayMs } from './retry-schedule.js';
+import { delayAfterRefusalMs, isRetryQuick, retryDelayMs } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';
@@ -168,6 +168,16 @@ export class MasterLink {
     if (state.kind !== 'connected') return;
     this.lastProblem = { kind: 'command-failed', reason };
     this.leave(state);
+  }
+
+  /** The master may be about to accept this replica, so the quick attempts begin again. */
+  hurry(): void {
+    const { state } = this;
+    if (state.kind !== 'waiting' || this.lastProblem !== null || isRetryQuick(this.failures)) return;
+    state.timer?.cancel();
+    this.failures = 1;
+    const timer = this.server.platform.timers.after(retryDelayMs(this.failures), () => this.retry());
+    this.state = { kind: 'waiting', timer };
   }
 
   /** Ends the wait for the next attempt. */

@@ -13,7 +13,11 @@ const SLOW_RETRY_MS = 1000;
 /** @param failures the number of failed attempts since the link was last up, or since REPLICAOF */
 export function retryDelayMs(failures: number): number {
   if (failures === 0) return 0;
-  return failures <= QUICK_ATTEMPTS ? QUICK_RETRY_MS : SLOW_RETRY_MS;
+  return isRetryQuick(failures) ? QUICK_RETRY_MS : SLOW_RETRY_MS;
+}
+
+export function isRetryQuick(failures: number): boolean {
+  return failures <= QUICK_ATTEMPTS;
 }
 
 const LONGEST_RETRY_MS = 60_000;

@@ -86,6 +86,32 @@ describe('a candidate', () => {
   });
 });
 
+describe('a server that has given its promise during a handshake', () => {
+  function synchronise(event: 'master' | 'successor', term: typeof LATER_TERM): DrivenMachine {
+    const server = startReplica();
+    const other = { ...answerOf(2, server.record), isMaster: event === 'master' };
+    server.send({ kind: 'handshake-begun' });
+    if (event === 'master') server.send({ kind: 'master-introduced', master: other });
+    else server.send({ kind: 'successor-introduced', successor: other });
+    expect(server.machine.follower.refusal).toBeNull();
+    server.send({ kind: 'vote-requested', request: 1, term });
+    server.send({ kind: 'synchronised' });
+    return server;
+  }
+
+  it('keeps the link to the successor that has this promise', () => {
+    expect(synchronise('successor', LATER_TERM).actions('reconnect')).toEqual([]);
+  });
+
+  it('leaves its successor if another candidate has the promise', () => {
+    expect(synchronise('successor', { number: 5, owner: memberId(0) }).actions('reconnect')).toHaveLength(1);
+  });
+
+  it('repeats the handshake with any other master', () => {
+    expect(synchronise('master', LATER_TERM).actions('reconnect')).toHaveLength(1);
+  });
+});
+
 it('a master appends a change of members only when the change is on disk', () => {
   const master = new DrivenMachine();
   master.send({ kind: 'started', saved: null, dataset: null });

@@ -48,7 +48,7 @@ describe('a server that cannot write its file', () => {
     const repair = group.breakFile('a');
     for (const name of ['b', 'c']) group.addReplica(name, 'a');
     group.advance(5000);
-    expect(String(group.call('a', 'SET', 'key', 'value'))).toContain('NOREPLICAS');
+    expect(String(group.call('a', 'SET', 'key', 'value'))).toContain('NOTLEADING');
     expect(group.info('b').durable_is_member).toBe('0');
     repair();
     group.untilSafe('a');

@@ -60,6 +60,35 @@ describe('after all servers have stopped', () => {
     expect(recover(group, order)).toBe('a');
   });
 
+  it.each([0, 3, 400, 1100, 2700])(
+    'the master leads as soon as the last member has started, %i ms after the others',
+    (afterMs) => {
+      const group = safeGroup(['appendonly yes']);
+      group.advance(2000);
+      for (const name of NAMES) group.kill(name);
+      group.restart('a');
+      group.restart('b');
+      group.advance(afterMs);
+      group.restart('c');
+      group.untilHolds(() => leaders(group).join() === 'a', 100);
+      group.untilHolds(() => group.service('a').replication.group.survivesFailure, 200);
+      expect(group.call('a', 'GET', 'key')).toBe('acknowledged');
+    },
+  );
+
+  it('the visits of a member that has answered make the master campaign no more often', () => {
+    const group = safeGroup(['appendonly yes']);
+    for (const name of NAMES) group.kill(name);
+    group.restart('a');
+    group.restart('b');
+    group.advance(10_000);
+    const defeats = group
+      .processOf('a')
+      .output.filter((line) => line.includes('does not lead its durable group'));
+    expect(defeats.length).toBeGreaterThan(4);
+    expect(defeats.length).toBeLessThanOrEqual(12);
+  });
+
   it('no server leads while a member is missing, because it may have the longest history', () => {
     const group = safeGroup(ALWAYS);
     failWithReplicaAhead(group);
@@ -194,6 +223,30 @@ describe('a master that dies while the third member joins', () => {
       expect(group.call(recover(group, 'a'), 'GET', 'written')).toBe('yes');
     },
   );
+
+  it.each([
+    ['an empty server at its address', false],
+    ['ACCEPT-LOSS', true],
+  ])('is replaced by %s, and no write is lost', (_how, isForced) => {
+    const group = new Group(['a', 'b'], ALWAYS);
+    group.untilWrites('a');
+    group.call('a', 'SET', 'key', 'acknowledged');
+    group.addReplica('c', 'a');
+    group.losePower('a');
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    group.point('c', 'b');
+    group.advance(5000);
+    expect(String(group.call('b', 'SET', 'key', 'refused'))).toContain('NOREPLICAS');
+    if (isForced) expect(group.call('b', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
+    else {
+      group.member('a').replaceMachine();
+      group.restart('a');
+      group.advance(100);
+      group.point('a', 'b');
+    }
+    group.untilWrites('b');
+    expect(group.call('b', 'GET', 'key')).toBe('acknowledged');
+  });
 });
 
 describe('a disk that hangs', () => {
@@ -233,6 +286,21 @@ describe('a disk that hangs', () => {
     expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
     expect(group.info('a')).toMatchObject({ durable_disk_problem: '1', durable_survives_failure: '0' });
   });
+
+  it.each(['', 'durable-group'])(
+    'in "/%s" makes a master refuse PING if it cannot admit the replicas that it needs',
+    (path) => {
+      const group = safeGroup(['appendonly yes']);
+      const end = hang(group, 'a', path);
+      for (const name of ['b', 'c']) group.kill(name);
+      for (const name of ['b', 'c']) group.restart(name);
+      group.advance(5000);
+      expect(String(group.call('a', 'PING'))).toContain('NOTLEADING');
+      end();
+      group.untilSafe('a');
+      expect(group.call('a', 'GET', 'key')).toBe('acknowledged');
+    },
+  );
 
   it('makes a restarted master that cannot save its promise refuse PING', () => {
     const group = safeGroup([]);
