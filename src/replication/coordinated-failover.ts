@@ -24,7 +24,7 @@ export interface FailoverOptions {
   readonly timeoutMs: number;
   /** Set for the hand-over before a shutdown. */
   readonly shutdown?: {
-    /** Whether this replica has all writes and becomes the target. */
+    /** Whether this replica, which has all writes, becomes the target. */
     readonly choose: (session: ReplicaSession) => boolean;
     /** Gets null after the hand-over, or the reason for its abort. */
     readonly onEnd: (problem: string | null) => void;
@@ -34,6 +34,9 @@ export interface FailoverOptions {
 /** Carries out the changes of role. */
 export interface RoleChanger {
   readonly offset: Offset;
+  readonly lastWriteOffset: Offset;
+  /** Asks the replicas for their offsets, through the stream. */
+  requestAcks(): void;
   /** The address at which this server reaches a replica. */
   addressOf(session: ReplicaSession): FailoverTarget;
   follow(target: FailoverTarget): void;
@@ -44,7 +47,13 @@ export interface RoleChanger {
 
 type FailoverState =
   | { readonly kind: 'none' }
-  | { readonly kind: 'waiting'; readonly options: FailoverOptions; readonly timer: Timer | null }
+  | {
+      readonly kind: 'waiting';
+      readonly options: FailoverOptions;
+      readonly timer: Timer | null;
+      /** The offset before the request for acknowledgements, which their answers do not count; null without one. */
+      readonly askedAt: Offset | null;
+    }
   | { readonly kind: 'handing-over'; readonly target: FailoverTarget; readonly timer: Timer | null }
   /** The new master has accepted. Paused clients wait until they can find it. */
   | { readonly kind: 'announcing' };
@@ -95,7 +104,9 @@ export class CoordinatedFailover {
     this.server.log.notice(`FAILOVER requested to ${whom}.`);
     const timer =
       timeoutMs === 0 ? null : this.server.platform.timers.after(timeoutMs, () => this.onTimeout());
-    this.state = { kind: 'waiting', options, timer };
+    const askedAt = this.needsAcks(options) ? this.role.offset : null;
+    if (askedAt !== null) this.role.requestAcks();
+    this.state = { kind: 'waiting', options, timer, askedAt };
     this.shutdown = options.shutdown;
     this.server.pause.begin('failover', Infinity, true);
   }
@@ -114,10 +125,11 @@ export class CoordinatedFailover {
   /** Checks whether a replica has acknowledged all writes. Called after acknowledgements and once per second. */
   onProgress(): void {
     if (this.state.kind !== 'waiting') return;
-    const { target } = this.state.options;
-    const { offset } = this.role;
+    const { options, askedAt } = this.state;
+    const { target } = options;
+    const needed = askedAt === null ? this.role.offset : Math.max(askedAt, this.role.lastWriteOffset);
     for (const session of this.replicas.all()) {
-      if (!(this.shutdown?.choose(session) ?? session.ackOffset === offset)) continue;
+      if (!session.hasApplied(needed) || this.shutdown?.choose(session) === false) continue;
       const found = this.role.addressOf(session);
       if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
       this.server.log.notice(`Failover target ${found.host}:${found.port} is synced, failing over.`);
@@ -145,6 +157,18 @@ export class CoordinatedFailover {
     this.cancelTimer();
   }
 
+  private get isDurable(): boolean {
+    return this.server.config.values['min-replicas-to-acknowledge'] > 0;
+  }
+
+  /** A plain replica acknowledges only once a second unless it is asked. */
+  private needsAcks({ shutdown }: FailoverOptions): boolean {
+    if (this.isDurable) return false;
+    if (shutdown !== undefined) return true;
+    // CLIENT PAUSE promises that the offset stays.
+    return !this.server.pause.isActive && this.replicas.list.some((session) => !session.hasApplied(this.role.offset));
+  }
+
   private onTimeout(): void {
     if (this.state.kind !== 'waiting') return;
     this.server.beginTurn();
@@ -159,14 +183,13 @@ export class CoordinatedFailover {
 
   private handOver(target: FailoverTarget): void {
     this.cancelTimer();
-    const { config, platform } = this.server;
+    const { platform } = this.server;
     const giveUp = (): void => {
       this.server.beginTurn();
       this.abort('Failover target did not reply in time');
     };
-    const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
     const timer =
-      isDurable || this.shutdown !== undefined ? platform.timers.after(REPLY_TIMEOUT_MS, giveUp) : null;
+      this.isDurable || this.shutdown !== undefined ? platform.timers.after(REPLY_TIMEOUT_MS, giveUp) : null;
     this.state = { kind: 'handing-over', target, timer };
     this.role.follow(target);
   }

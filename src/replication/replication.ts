@@ -329,6 +329,10 @@ export class Replication {
       get offset() {
         return history.offset;
       },
+      get lastWriteOffset() {
+        return history.stream.lastWriteOffset;
+      },
+      requestAcks: () => history.stream.appendAckRequest(),
       addressOf: ({ address, port, memberId }) => {
         const { record } = this.group;
         const member = record?.members.find(({ id }) => id === memberId);

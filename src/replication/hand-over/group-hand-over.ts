@@ -180,16 +180,12 @@ export class GroupHandOver implements HandOverWay {
   }
 
   private exchange(attempt: Attempt): void {
-    const { history, failover, announcement, isDurable, noteProgress } = this.parts;
+    const { failover, announcement, isDurable, noteProgress } = this.parts;
     const { successors } = attempt;
-    // A plain replica acknowledges only once a second unless it is asked. Its answer does not count the question.
-    const { offset } = history;
-    if (!isDurable()) history.stream.appendAckRequest();
     const stage: Stage = { name: 'exchanging', target: null };
     attempt.stage = stage;
     const choose = (session: ReplicaSession): boolean => {
-      const needed = isDurable() ? history.offset : Math.max(offset, history.stream.lastWriteOffset);
-      if (!session.isOnline || !session.hasApplied(needed) || !successors.accepts(session)) return false;
+      if (!session.isOnline || !successors.accepts(session)) return false;
       stage.target = successors.remaining.find(({ name }) => name === session.name) ?? null;
       attempt.lagging = this.laggingReplicas();
       return true;
