@@ -17,6 +17,8 @@ import { isSecondVersion, parseOpening, parseOutcome } from './answers.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;
+/** Replies of this size in all are not worth a command that confirms them. */
+const FEW_REPLY_BYTES = 192;
 const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
 const ZERO = 48;
 const CR = 13;
@@ -42,6 +44,8 @@ export class ProxySession {
   /** The session has got the commands before this number in the queue. */
   private sentEnd = 0;
   private confirmedEnd = 0;
+  /** The commands from this number on are writes that were sent alone. */
+  private readsEnd = 0;
   /** The commands that the master has reported as changes of its dataset. */
   private writes = 0;
   private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
@@ -64,7 +68,7 @@ export class ProxySession {
     if (this.isInsideCommand) return true;
     // The proxy has answered a command itself.
     if (queue.sent !== this.sentEnd) return this.endWhenAnswered(link);
-    if (queue.head > this.confirmedEnd) this.confirm(link);
+    if (queue.head > this.confirmedEnd && this.isConfirmationDue(link)) this.confirm(link);
     return true;
   }
 
@@ -94,7 +98,11 @@ export class ProxySession {
 
   /** Called after commands were added to the link's output. */
   noteSent(): void {
-    if (this.phase === 'attached') this.sentEnd = this.conversation.queue.sent;
+    const { queue } = this.conversation;
+    const { sentEnd } = this;
+    if (this.phase !== 'attached' || queue.sent === sentEnd) return;
+    if (queue.sent !== sentEnd + 1 || queue.kindOf(sentEnd) !== Kind.Write) this.readsEnd = queue.sent;
+    this.sentEnd = queue.sent;
   }
 
   /** Called after a command of the proxy was sent while none of the client was in flight. The master gives it a number. */
@@ -215,6 +223,14 @@ export class ProxySession {
     if (queue.head < queue.sent) return false;
     this.end(link);
     return true;
+  }
+
+  /** The mark of a write would carry the unconfirmed replies of earlier reads into the stream. */
+  private isConfirmationDue(link: ServerLink): boolean {
+    const { queue } = this.conversation;
+    if (link.receivedBytes > FEW_REPLY_BYTES) return true;
+    const isLoneRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
+    return this.confirmedEnd < this.readsEnd && !isLoneRead;
   }
 
   private confirm(link: ServerLink): void {
