@@ -15,15 +15,13 @@ export class KeptConnection {
   ) {}
 
   open(): ClientConnection {
-    if (this.current !== null) return this.current;
-    const connection = new ClientConnection(this.platform, {
+    // The callbacks of a connection that has failed may ask again.
+    if (this.current !== null && !this.current.isClosed) return this.current;
+    return (this.current = new ClientConnection(this.platform, {
       address: this.address,
       ...this.credentials,
       connectTimeoutMs: this.timeoutMs,
-    });
-    this.current = connection;
-    connection.once('close', () => (this.current = null));
-    return connection;
+    }));
   }
 
   close(): void {

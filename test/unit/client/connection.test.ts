@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/client/address.js';
 import { ClientConnection, type ConnectionOptions } from '../../../src/client/connection.js';
 import { credentialsFromText } from '../../../src/client/credentials.js';
+import { KeptConnection } from '../../../src/client/kept-connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { MasterDiscoveryWorld } from './master-discovery-world.js';
 
@@ -172,4 +173,14 @@ test('addresses are parsed and formatted with brackets around IPv6', () => {
   expect(parseAddress('host', 26379)).toEqual({ host: 'host', port: 26379 });
   for (const text of ['', 'host', ':1', 'a:b', '::1:1', 'host:65536', 'host:1:2'])
     expect(parseAddress(text)).toBeNull();
+});
+
+test('a kept connection is new for the callback of a command that has failed with the old one', () => {
+  const scene = new MasterDiscoveryWorld();
+  const kept = new KeptConnection(scene.client, scene.a.address, {}, 1000);
+  const first = kept.open();
+  let second = first;
+  first.ask(['PING'], () => (second = kept.open()));
+  first.close();
+  expect([first.isClosed, second.isClosed, kept.open() === second]).toEqual([true, false, true]);
 });
