@@ -4,7 +4,7 @@
  * There is one look-up at a time for each name. A name that has resolved before keeps its last addresses while its look-ups
  * fail or take long, because the outage of a name server is no outage of the server behind the name.
  */
-import type { Resolution, ResolveCallback, Timer, Timers } from './platform.js';
+import type { Clock, Resolution, ResolveCallback, Timer, Timers } from './platform.js';
 
 /** Asks the system. It calls back once and later, with an error or with at least one address. */
 export type LookUp = (
@@ -18,6 +18,8 @@ type AnswerCallback = (error: Error | null, addresses: readonly string[], isLast
 
 /** How long a caller waits for a new answer before it gets the last addresses. */
 export const FRESH_ANSWER_MS = 200;
+/** An answer is used again for this long. In a failover each process makes many connections to the same few names. */
+export const REUSE_MS = 500;
 /** How long a caller waits for the first answer. The system usually gives up earlier. */
 const FIRST_ANSWER_MS = 120_000;
 /** Peers and clients can send any number of names. Beyond this number, those that were not used for longest are dropped. */
@@ -32,6 +34,7 @@ interface Caller {
 
 interface KnownName {
   readonly addresses: readonly string[];
+  readonly answeredAtMs: number;
   /** The last look-up failed or was late, so callers do not wait for the next one. */
   isUnreliable: boolean;
 }
@@ -45,6 +48,7 @@ export class HostNames {
   constructor(
     private readonly lookUp: LookUp,
     private readonly timers: Timers,
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
 
   /**
@@ -52,10 +56,12 @@ export class HostNames {
    * @param onMoved called if the caller got the last addresses, and the look-up then finds that they are wrong
    */
   resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
+    const known = this.known.get(name);
+    if (known !== undefined && this.clock.monotonicMs() < known.answeredAtMs + REUSE_MS)
+      return this.timers.after(0, () => callback(null, known.addresses, false));
     const caller: Caller = { callback, onMoved, timer: null };
     const callers = this.lookUps.get(name) ?? this.begin(name);
     callers.add(caller);
-    const known = this.lastAnswer(name);
     if (known === undefined) {
       caller.timer = this.timers.after(FIRST_ANSWER_MS, () => {
         callers.delete(caller);
@@ -83,19 +89,17 @@ export class HostNames {
     );
   }
 
-  private lastAnswer(name: string): KnownName | undefined {
-    return this.known.get(name);
-  }
-
   private begin(name: string): Set<Caller> {
     const callers = new Set<Caller>();
     this.lookUps.set(name, callers);
     this.lookUp(name, (error, addresses) => {
       this.lookUps.delete(name);
-      const last = this.lastAnswer(name);
+      const last = this.known.get(name);
       const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
       const known =
-        error === null ? { addresses, isUnreliable: false } : last && { ...last, isUnreliable: true };
+        error === null
+          ? { addresses, answeredAtMs: this.clock.monotonicMs(), isUnreliable: false }
+          : last && { ...last, isUnreliable: true };
       if (known !== undefined) this.remember(name, known);
       for (const caller of callers) {
         if (caller.timer === null) {

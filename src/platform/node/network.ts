@@ -16,6 +16,7 @@ import type {
   Resolution,
   ResolveCallback,
 } from '../platform.js';
+import { NodeClock } from './clock.js';
 import { acceptConnection, descriptorOf, openConnection } from './connection.js';
 import { soon } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
@@ -43,7 +44,7 @@ export class NodeNetwork implements Network {
   private readonly sharedReadBuffer = new ReadBuffer();
   private readonly timers = new NodeTimers();
   private readonly handshakes = new HandshakeQueue(this.timers);
-  private readonly names = new HostNames(systemLookUps.lookUp, this.timers);
+  private readonly names = new HostNames(systemLookUps.lookUp, this.timers, new NodeClock());
   /** Listeners and plain connections in the background do not keep the process alive. */
   private readonly isBackground: boolean;
 

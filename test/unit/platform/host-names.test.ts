@@ -1,6 +1,11 @@
 /** One look-up for each name, and the last address meanwhile. */
 import { expect, test } from 'vitest';
-import { FRESH_ANSWER_MS, HostNames, type AddressesCallback } from '../../../src/platform/host-names.js';
+import {
+  FRESH_ANSWER_MS,
+  HostNames,
+  REUSE_MS,
+  type AddressesCallback,
+} from '../../../src/platform/host-names.js';
 import { VirtualWorld } from '../../../src/platform/virtual/index.js';
 import { connect, listen } from './virtual-fixture.js';
 
@@ -8,10 +13,8 @@ function fixture() {
   const world = new VirtualWorld();
   const lookUps: AddressesCallback[] = [];
   const answers: string[] = [];
-  const names = new HostNames(
-    (_name, callback) => lookUps.push(callback),
-    world.createProcess('asker').timers,
-  );
+  const { timers, clock } = world.createProcess('asker');
+  const names = new HostNames((_name, callback) => lookUps.push(callback), timers, clock);
   const ask = () =>
     names.resolveOne('db', (error, address, isLastKnown) =>
       answers.push(error?.message ?? `${address}${isLastKnown ? ' (last)' : ''}`),
@@ -29,9 +32,22 @@ test('callers share a look-up, and one that has cancelled gets no answer', () =>
   expect(answers).toEqual(['10.0.0.1', '10.0.0.1']);
 });
 
+test('an answer is used again for a moment, without a look-up', () => {
+  const { world, lookUps, answers, ask } = fixture();
+  ask();
+  lookUps.pop()?.(null, ['10.0.0.1']);
+  world.advance(REUSE_MS - 1);
+  ask();
+  world.advance(1);
+  expect([answers, lookUps.length]).toEqual([['10.0.0.1', '10.0.0.1'], 0]);
+  ask();
+  expect(lookUps).toHaveLength(1);
+});
+
 test('a failure is passed on only for a name that has never resolved', () => {
-  const { lookUps, answers, ask } = fixture();
+  const { world, lookUps, answers, ask } = fixture();
   for (const addresses of [[], ['10.0.0.1'], []]) {
+    world.advance(REUSE_MS);
     ask();
     lookUps.pop()?.(addresses.length === 0 ? new Error('no answer') : null, addresses);
   }
@@ -42,6 +58,7 @@ test('only the first caller waits for a late answer, and a later one gets it', (
   const { world, lookUps, answers, ask } = fixture();
   ask();
   lookUps.pop()?.(null, ['10.0.0.1']);
+  world.advance(REUSE_MS);
   ask();
   world.advance(FRESH_ANSWER_MS - 1);
   expect(answers).toHaveLength(1);
@@ -51,6 +68,7 @@ test('only the first caller waits for a late answer, and a later one gets it', (
   expect(answers.slice(1)).toEqual(['10.0.0.1 (last)', '10.0.0.1 (last)']);
   expect(lookUps).toHaveLength(1);
   lookUps.pop()?.(null, ['10.0.0.2']);
+  world.advance(REUSE_MS);
   ask();
   lookUps.pop()?.(new Error('no answer'), []);
   expect(answers.slice(3)).toEqual(['10.0.0.2 (last)']);
@@ -61,7 +79,7 @@ test('a connection attempt to the last address ends when the name turns out to h
   const client = world.createProcess('client');
   listen(world.createProcess('db'), { host: '0.0.0.0', port: 1 });
   connect(client, { host: 'db', port: 1 });
-  world.advance(10);
+  world.advance(10 + REUSE_MS);
   world.network.partition('db');
   world.network.names.set('db', '10.9.9.9');
   world.network.names.addFault({ names: null, delayMs: 1000, fails: false });

@@ -32,6 +32,7 @@ export class ProcessNetwork implements Network {
     this.names = new HostNames(
       (name, callback) => this.world.names.lookUp(owner, name, callback),
       owner.timers,
+      owner.clock,
     );
   }
 
