@@ -33,6 +33,15 @@ describe('FAILOVER', () => {
     expect(b.server.statistics.syncFull + a.server.statistics.syncFull).toBe(2);
   });
 
+  it('asks for the acknowledgement of the last write, and does not wait for the periodic one', () => {
+    const { world, a, b } = threeServers();
+    a.call('SET', 'k', '2');
+    a.call('FAILOVER', 'TO', b.host, PORT);
+    expect(world.until(() => b.info().role === 'master' && a.isUp)).toBeLessThan(20);
+    expect(b.call('GET', 'k')).toBe('2');
+    expect(b.server.statistics.syncFull).toBe(0);
+  });
+
   it('without TO promotes one replica that has all writes', () => {
     const { world, a, b, c } = threeServers();
     a.call('FAILOVER');

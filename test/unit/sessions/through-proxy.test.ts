@@ -257,6 +257,20 @@ it('values are not copied into the stream, and their replies stay true when the 
   expect(group.failOver()).toEqual([value, 1, value, 'OK', 'QUEUED', 'QUEUED', [hash, 1], value]);
 });
 
+it('a small reply that the client has got is not copied with its next write', () => {
+  const group = new Group();
+  const { stream } = group.world.service(MASTER).replication.history;
+  group.call(`SET k ${'v'.repeat(100)}`);
+  const growthOfWrite = (): number => {
+    const before = stream.lastWriteOffset;
+    group.call('INCR n');
+    return stream.lastWriteOffset - before;
+  };
+  const alone = growthOfWrite();
+  group.call('GET k');
+  expect(growthOfWrite()).toBe(alone);
+});
+
 it('a value that the same pipeline replaces is copied', () => {
   const group = new Group();
   const value = 'v'.repeat(1000);
