@@ -1,5 +1,4 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
-import { ConfigWriter } from '../config/config-writer.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
@@ -70,21 +69,54 @@ function allows(client: Client, permission: 'no' | 'yes' | 'local'): boolean {
  */
 function rewriteFile(client: Client, force: boolean): void {
   const { reply, server } = client;
-  const { config, log } = server;
+  const { config, configWriter, blocking } = server;
   if (config.filePath === null) {
     reply.error('ERR The server is running without a config file');
     return;
   }
-  // The write is synchronous because a sentinel that promotes this server sends CONFIG REWRITE inside a
-  // transaction.
-  const problem = new ConfigWriter(config, server.platform.disk).rewriteSync(force);
-  if (problem === null) {
-    log.notice('CONFIG REWRITE executed with success.');
-    reply.ok();
+  // Redis stands still meanwhile. In a durable group that would delay the first acknowledgements after a failover.
+  const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
+  const mayWait = client.connection !== null && blocking.mayBlock(client);
+  if (!configWriter.isWriting && !(isDurable && mayWait)) {
+    answerRewrite(client, logRewrite(server, configWriter.rewriteSync(force)));
+  } else if (mayWait) {
+    rewriteWhileBlocked(client, force);
   } else {
-    log.warning(`CONFIG REWRITE failed: ${problem}`);
-    reply.error(`ERR Rewriting config file: ${problem}`);
+    // A transaction cannot wait for the write that is under way, but its reply can.
+    const release = client.holdReplies();
+    reply.ok();
+    configWriter.rewrite((problem) => {
+      logRewrite(server, problem);
+      release();
+    }, force);
   }
+}
+
+function rewriteWhileBlocked(client: Client, force: boolean): void {
+  const { server } = client;
+  let isAnswered = false;
+  server.configWriter.rewrite((problem) => {
+    logRewrite(server, problem);
+    if (isAnswered) return;
+    isAnswered = true;
+    answerRewrite(client, problem);
+    if (client.blocked !== null) server.blocking.release(client);
+  }, force);
+  if (isAnswered) return;
+  server.blocking.block(client, 0, null, () => {
+    isAnswered = true;
+  });
+}
+
+function logRewrite({ log }: Server, problem: string | null): string | null {
+  if (problem === null) log.notice('CONFIG REWRITE executed with success.');
+  else log.warning(`CONFIG REWRITE failed: ${problem}`);
+  return problem;
+}
+
+function answerRewrite({ reply }: Client, problem: string | null): void {
+  if (problem === null) reply.ok();
+  else reply.error(`ERR Rewriting config file: ${problem}`);
 }
 
 function resetStatistics(client: Client): void {

@@ -74,6 +74,8 @@ export class ConfigWriter {
   /** The callbacks of the write in progress, and of the next one. */
   private writing: RewriteCallback[] | null = null;
   private waiting: RewriteCallback[] = [];
+  /** The next write has every directive. */
+  private isForced = false;
   /**
    * The file's text may not be durable: its write failed, or another process wrote it. The next rewrite then writes
    * the file even if the text is the same.
@@ -89,12 +91,23 @@ export class ConfigWriter {
    * Rewrites the file asynchronously. When the callback reports success, the file has the configuration of this call
    * or a later one. Requests during a write share the next one.
    */
-  rewrite(callback: RewriteCallback): void {
+  rewrite(callback: RewriteCallback, force = false): void {
     this.waiting.push(callback);
+    this.isForced ||= force;
     if (this.writing === null) this.writeNext();
   }
 
-  /** Rewrites the file and returns when it is on disk. CONFIG REWRITE blocks in Redis as well. */
+  get isWriting(): boolean {
+    return this.writing !== null;
+  }
+
+  /** Calls back when all requested writes are done; at once if there are none. */
+  whenIdle(callback: () => void): void {
+    if (this.writing === null) callback();
+    else (this.waiting.length > 0 ? this.waiting : this.writing).push(() => callback());
+  }
+
+  /** Rewrites the file and returns when it is on disk. No asynchronous write may be under way. */
   rewriteSync(force = false): string | null {
     const path = this.config.filePath;
     if (path === null) return NO_FILE;
@@ -139,6 +152,8 @@ export class ConfigWriter {
     const path = this.config.filePath;
     this.writing = this.waiting;
     this.waiting = [];
+    const { isForced } = this;
+    this.isForced = false;
     if (path === null) {
       this.finish(NO_FILE);
       return;
@@ -148,7 +163,7 @@ export class ConfigWriter {
       this.finish(text.problem);
       return;
     }
-    const newText = composeConfigText(this.config, text.old);
+    const newText = composeConfigText(this.config, text.old, isForced);
     if (newText === text.old && text.isDurable) {
       this.finish(null);
       return;

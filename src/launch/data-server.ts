@@ -3,7 +3,6 @@
  * cluster.
  */
 
-import { ConfigWriter } from '../config/config-writer.js';
 import { ConfigFileError } from '../config/errors.js';
 import type { ConfigLine } from '../config/errors.js';
 import { registerConfigDebugging } from '../commands/config.js';
@@ -103,13 +102,13 @@ function masterAddress(view: ClusterView): { host: string; port: number } | null
     : { host: master.host, port: replicationPortOf(master, view) };
 }
 
-/** Runs {@link ConfigWriter.warmUp} once, a few ticks after the start, when there is no more urgent work. */
+/** Runs `ConfigWriter.warmUp` once, a few ticks after the start, when there is no more urgent work. */
 function warmUpConfigRewrite(server: Server): void {
-  const { config, platform, cronTasks } = server;
+  const { configWriter, cronTasks } = server;
   let ticksLeft = 5;
   // The task stays in the list, because removing it during the tick would skip the next task.
   cronTasks.push(() => {
-    if (ticksLeft > 0 && --ticksLeft === 0) new ConfigWriter(config, platform.disk).warmUp();
+    if (ticksLeft > 0 && --ticksLeft === 0) configWriter.warmUp();
   });
 }
 

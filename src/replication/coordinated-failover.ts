@@ -166,7 +166,10 @@ export class CoordinatedFailover {
     if (this.isDurable) return false;
     if (shutdown !== undefined) return true;
     // CLIENT PAUSE promises that the offset stays.
-    return !this.server.pause.isActive && this.replicas.list.some((session) => !session.hasApplied(this.role.offset));
+    return (
+      !this.server.pause.isActive &&
+      this.replicas.list.some((session) => !session.hasApplied(this.role.offset))
+    );
   }
 
   private onTimeout(): void {

@@ -351,9 +351,8 @@ export class Replication {
         if (this.group.isEnabled) server.pause.letStreamPass();
         else announceChange(server.pubsub);
         const holdsClients = this.group.isEnabled || server.shutdown.isInProgress;
-        if (holdsClients) this.ownRole.formerClients.refuseWaitingProxies();
+        if (holdsClients) this.ownRole.formerClients.refuseWaiting('proxies');
         const finish = (): void => {
-          // Writing the file blocks this server, so it comes after the sentinels' questions and the first acknowledgements.
           saveRole(server);
           if (holdsClients) this.ownRole.formerClients.refuseWaiting();
           then();

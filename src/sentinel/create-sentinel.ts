@@ -1,6 +1,5 @@
 /** Adds a sentinel to a server: reads its configuration lines, registers its commands and its INFO section. */
 import { replicationPort } from '../config/client-port.js';
-import { ConfigWriter } from '../config/config-writer.js';
 import type { ConfigLine } from '../config/errors.js';
 import { textFromBytes } from '../resp/ascii.js';
 import { INFO_ORDER } from '../server/info.js';
@@ -37,7 +36,7 @@ export function createSentinel({ server, lines }: CreateSentinelOptions): Sentin
     pubsub,
     periods,
     configuration,
-    writer: new ConfigWriter(config, platform.disk),
+    writer: server.configWriter,
     network: server.tls.replicationNetwork,
     port: () => replicationPort(config.values),
   });

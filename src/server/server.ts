@@ -5,6 +5,7 @@
  * propagation sinks, periodic tasks and tasks before replies here. All state is in this object, so a process can
  * hold many servers.
  */
+import { ConfigWriter } from '../config/config-writer.js';
 import type { ServerConfig } from '../config/server-config.js';
 import type { Trial } from '../failover/checks.js';
 import { AccessFrequency } from '../keyspace/access-frequency.js';
@@ -104,6 +105,7 @@ const COMMAND_LIMITS = [
 export class Server {
   readonly platform: Platform;
   readonly config: ServerConfig;
+  readonly configWriter: ConfigWriter;
   readonly log: Logger;
   readonly mode: ServerParts['mode'];
   /** 40 random hexadecimal characters, new at every start. */
@@ -229,6 +231,7 @@ export class Server {
     this.platform = parts.platform;
     this.steadyClock = new SteadyClock(parts.platform.clock);
     this.config = parts.config;
+    this.configWriter = new ConfigWriter(parts.config, parts.platform.disk);
     this.log = parts.log;
     this.mode = parts.mode;
     this.tls = new ServerTls(parts);
@@ -261,6 +264,12 @@ export class Server {
         this.persistenceStatus.loading !== null ||
         this.persistenceStatus.isDatasetLost,
       name: this.mode === 'sentinel' ? 'Sentinel' : 'Redis',
+    });
+    this.shutdown.addParticipant({
+      finish: (_options, done) => {
+        if (this.configWriter.isWriting) this.pause.begin('shutdown', Infinity, true);
+        this.configWriter.whenIdle(() => done(true));
+      },
     });
     this.clients = new Clients(this);
     this.dispatcher = new Dispatcher(this);

@@ -59,17 +59,14 @@ export class FormerClients {
     this.server.gates.remove(this.gate);
   }
 
-  /** Tells the clients whose command has waited for the end of a hand-over that it was not executed. */
-  refuseWaiting(): void {
+  /**
+   * Tells the clients whose command has waited for the end of a hand-over that it was not executed.
+   * @param whom proxies find the new master without a sentinel, so they need not wait for one
+   */
+  refuseWaiting(whom: 'all' | 'proxies' = 'all'): void {
     for (const client of this.clientsOfMaster()) {
-      if (client.postponed !== null) client.closeWithError(READONLY);
-    }
-  }
-
-  /** The same for the links of proxies. They find the new master without a sentinel, so they need not wait for one. */
-  refuseWaitingProxies(): void {
-    for (const client of this.clientsOfMaster()) {
-      if (client.postponed !== null && client.session !== null) client.closeWithError(READONLY);
+      if (client.postponed !== null && (whom === 'all' || client.session !== null))
+        client.closeWithError(READONLY);
     }
   }
 
