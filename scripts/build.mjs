@@ -8,12 +8,14 @@ import { readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { dist, root, write } from './build/dist.mjs';
 import { bundleExecutables, writeUnbundledExecutables } from './build/executables.mjs';
+import { compileKernels } from './build/kernels.mjs';
 import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
 import { bundlePage } from './build/page.mjs';
 
 const startedAtMs = Date.now();
 
 compile();
+await compileKernels();
 describeTypes();
 const isBundled = await bundle();
 removeStale(dist);

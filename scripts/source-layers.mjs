@@ -12,6 +12,7 @@ export const LAYERS = [
   ['config'],
   ['client'],
   ['proxy'],
+  ['kernels'],
   ['rdb'],
   ['keyspace'],
   ['value-types'],

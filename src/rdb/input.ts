@@ -6,8 +6,10 @@
  * the bytes received, not with the length that a header announces.
  */
 
+import { EXPANDED, WINDOW, WINDOW_BYTES } from '../kernels/code/areas.js';
+import { workspace } from '../kernels/workspace.js';
 import type { ByteRange } from '../resp/byte-range.js';
-import { allocateBytes, NO_BYTES, viewOf } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, viewOf } from '../resp/byte-ranges.js';
 import { withinInt64 } from '../resp/numbers.js';
 import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
@@ -16,7 +18,7 @@ import type { Blob } from './compact-encodings.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
-import { expandLzf, LARGEST_LZF_EXPANSION } from './lzf.js';
+import { expandInWorkspace, expandLzf, fitsWorkspace, LARGEST_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
 export const UNDERFLOW = Symbol('more bytes are needed');
@@ -27,8 +29,8 @@ const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
 /** String values of this size or more are read piece by piece. */
 const LARGE_STRING_BYTES = 1024 * 1024;
 
-/** A compressed string up to this size is expanded in a buffer that all inputs share. */
-const expansion = allocateBytes(66 * 1024);
+/** A longer rest of an item is not copied to the workspace and back for each chunk. */
+const LONGEST_STAGED_REST_BYTES = 72 * 1024;
 
 const LARGEST_SPARE_BYTES = 2 * 1024 * 1024;
 const UINT32_LIMIT = 0x1_0000_0000;
@@ -97,6 +99,22 @@ export class RdbInput {
   }
 
   /**
+   * As {@link append}, but the bytes are read in the workspace, where kernels need no copy of each item. The caller uses no
+   * other input of this kind before it calls {@link keep}.
+   */
+  appendInWorkspace(chunk: Buffer): void {
+    const left = this.availableBytes;
+    if (left > LONGEST_STAGED_REST_BYTES || left + chunk.length > WINDOW_BYTES) return this.append(chunk);
+    this.window.copy(workspace, WINDOW, this.position, this.end);
+    workspace.set(chunk, WINDOW + left);
+    this.discardedBytes += this.position - WINDOW;
+    this.setWindow(workspace);
+    this.position = WINDOW;
+    this.end = WINDOW + left + chunk.length;
+    this.isOwn = false;
+  }
+
+  /**
    * Reads a buffer up to `end` from now on, and drops all earlier input. The buffer must stay
    * unchanged.
    */
@@ -122,7 +140,7 @@ export class RdbInput {
 
   byte(): number {
     if (this.position >= this.end) throw UNDERFLOW;
-    return this.window[this.position++];
+    return this.view.getUint8(this.position++);
   }
 
   /** Reads the type of a value. The dialects use the bytes after those of version 11 for different types. */
@@ -177,18 +195,9 @@ export class RdbInput {
   stringOrInteger(): string | number {
     const first = this.byte();
     if (first < 0xc0) return this.text(textLength(this.lengthFrom(first)));
-    switch (first as StringEncoding) {
-      case StringEncoding.Int8:
-        return this.window.readInt8(this.advance(1));
-      case StringEncoding.Int16:
-        return this.window.readInt16LE(this.advance(2));
-      case StringEncoding.Int32:
-        return this.window.readInt32LE(this.advance(4));
-      case StringEncoding.Compressed:
-        return this.expandedText(textLength(this.compressedLengths()));
-      default:
-        return corrupt(`Unknown RDB string encoding type ${first & 0x3f}`);
-    }
+    if ((first as StringEncoding) !== StringEncoding.Compressed) return this.integerFrom(first);
+    const { bytes, start, end } = this.expanded(textLength(this.compressedLengths()));
+    return bytes.latin1Slice(start, end);
   }
 
   /**
@@ -217,18 +226,21 @@ export class RdbInput {
    */
   range(into: ByteRange, isValue = false): ByteRange {
     const first = this.byte();
+    if (first >= 0x40) return this.otherRange(first, into, isValue);
+    const at = this.advance(first);
+    return into.set(this.window, at, at + first);
+  }
+
+  private otherRange(first: number, into: ByteRange, isValue: boolean): ByteRange {
     const isPlain = first < 0xc0;
-    if (!isPlain && (first as StringEncoding) !== StringEncoding.Compressed) {
-      this.position--;
-      return into.setElement(this.stringOrInteger());
-    }
+    if (!isPlain && (first as StringEncoding) !== StringEncoding.Compressed)
+      return into.setInteger(this.integerFrom(first));
     const announced = isPlain ? this.lengthFrom(first) : this.compressedLengths();
     const length = isValue ? valueLength(announced) : textLength(announced);
-    const at = this.advance(isPlain ? length : this.packedLength);
-    if (isPlain) return into.set(this.window, at, at + length);
-    if (isValue) into.set(roomToExpand(length), 0, length);
-    else into.reserve(length);
-    expandLzf(this.window, at, at + this.packedLength, into.bytes, length);
+    if (isPlain) return into.set(this.window, this.advance(length), this.position);
+    const { bytes, start, end } = this.expanded(length);
+    if (isValue || bytes !== workspace) return into.set(bytes, start, end);
+    copyBytes(bytes, start, into.reserve(length).bytes, 0, length);
     return into;
   }
 
@@ -241,20 +253,25 @@ export class RdbInput {
   blob(): Blob {
     const { blobRange } = this;
     const first = this.byte();
-    blobRange.start = 0;
+    if ((first as StringEncoding) === StringEncoding.Compressed)
+      return this.expanded(blobLength(this.compressedLengths()));
     if (first < 0xc0) {
       blobRange.start = this.advance(blobLength(this.lengthFrom(first)));
       blobRange.end = this.position;
       blobRange.bytes = this.window;
-    } else if ((first as StringEncoding) === StringEncoding.Compressed) {
-      blobRange.end = blobLength(this.compressedLengths());
-      blobRange.bytes = this.expanded(blobRange.end);
     } else {
-      this.position--;
-      blobRange.bytes = Buffer.from(this.string(), 'latin1');
+      blobRange.bytes = Buffer.from(String(this.integerFrom(first)), 'latin1');
+      blobRange.start = 0;
       blobRange.end = blobRange.bytes.length;
     }
     return blobRange;
+  }
+
+  private integerFrom(first: StringEncoding): number {
+    if (first === StringEncoding.Int8) return this.view.getInt8(this.advance(1));
+    if (first === StringEncoding.Int16) return this.view.getInt16(this.advance(2), true);
+    if (first === StringEncoding.Int32) return this.view.getInt32(this.advance(4), true);
+    return corrupt(`Unknown RDB string encoding type ${first & 0x3f}`);
   }
 
   private text(length: number): string {
@@ -271,16 +288,16 @@ export class RdbInput {
     return length;
   }
 
-  /** The string begins at position 0 of the result. */
-  private expanded(length: number): Buffer {
-    const at = this.advance(this.packedLength);
-    const target = roomToExpand(length);
-    expandLzf(this.window, at, at + this.packedLength, target, length);
-    return target;
-  }
-
-  private expandedText(length: number): string {
-    return this.expanded(length).latin1Slice(0, length);
+  private expanded(length: number): Blob {
+    const { blobRange, packedLength } = this;
+    const at = this.advance(packedLength);
+    const fits = fitsWorkspace(packedLength, length);
+    blobRange.bytes = fits ? workspace : allocateBytes(length);
+    blobRange.start = fits ? EXPANDED : 0;
+    blobRange.end = blobRange.start + length;
+    if (fits) expandInWorkspace(this.window, at, packedLength, length);
+    else expandLzf(this.window, at, at + packedLength, blobRange.bytes, length);
+    return blobRange;
   }
 
   private lengthFrom(first: number): number {
@@ -292,7 +309,7 @@ export class RdbInput {
       default:
         break;
     }
-    if (first === 0x80) return this.window.readUInt32BE(this.advance(4));
+    if (first === 0x80) return this.view.getUint32(this.advance(4));
     if (first !== 0x81) return corrupt(`Unknown length encoding ${first} in rdbLoadLen()`);
     const at = this.advance(8);
     const value = this.window.readUInt32BE(at) * UINT32_LIMIT + this.window.readUInt32BE(at + 4);
@@ -325,10 +342,6 @@ export class RdbInput {
     this.end = left;
     this.isOwn = true;
   }
-}
-
-function roomToExpand(length: number): Buffer {
-  return length <= expansion.length ? expansion : allocateBytes(length);
 }
 
 /** Checks the length of a key, a field, an element or a function source. */

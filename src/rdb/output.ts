@@ -3,6 +3,8 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
+import { COMPRESSED, LISTPACK } from '../kernels/code/areas.js';
+import { workspace } from '../kernels/workspace.js';
 import { allocateBytes, copyBytes, scratchBytesOf, viewOf, withView } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
@@ -25,6 +27,8 @@ const COMPRESSION_GAIN = 4;
 const LONGEST_COMPRESSED = 64 * 1024;
 /** Up to this length a loop is faster than the call into the native encoder. */
 const SHORT_STRING = 24;
+const LONGEST_INT32 = 11;
+const NINE = 57;
 const UINT32_LIMIT = 0x1_0000_0000;
 
 /** The number of buffers kept for reuse. They come back many at a time when a disk or a replica has been behind. */
@@ -127,14 +131,17 @@ export class RdbOutput {
 
   /** An unsigned number in the format's variable-length form. */
   lengthOf(value: number | bigint): void {
+    if (typeof value === 'number' && value < 0x40) this.byte(value);
+    else this.longLength(value);
+  }
+
+  private longLength(value: number | bigint): void {
     this.reserve(9);
     const bytes = this.bytes;
     if (typeof value === 'bigint') {
       bytes[this.used] = 0x81;
       bytes.writeBigUInt64BE(value, this.used + 1);
       this.used += 9;
-    } else if (value < 0x40) {
-      bytes[this.used++] = value;
     } else if (value < 0x4000) {
       bytes[this.used++] = 0x40 | (value >>> 8);
       bytes[this.used++] = value & 0xff;
@@ -160,8 +167,10 @@ export class RdbOutput {
     const length = end - start;
     this.extraWorkBytes += STRING_COST_BYTES;
     if (length > SHORTEST_COMPRESSED && this.compressed(bytes, start, length)) return;
-    const integer = integerIn(bytes, start, end);
-    if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
+    if (length <= LONGEST_INT32 && length > 0 && viewOf(bytes).getUint8(end - 1) <= NINE) {
+      const integer = integerIn(bytes, start, end);
+      if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
+    }
     this.lengthOf(length);
     this.rawRange(bytes, start, length);
   }
@@ -175,6 +184,11 @@ export class RdbOutput {
   endListpack(): void {
     const sizeBytes = this.listpack.end();
     this.range(this.listpack.bytes, 0, sizeBytes);
+  }
+
+  /** Writes the listpack that a kernel has made. */
+  encodedListpack(sizeBytes: number): void {
+    this.range(workspace, LISTPACK, LISTPACK + sizeBytes);
   }
 
   raw(bytes: Buffer): void {
@@ -198,16 +212,11 @@ export class RdbOutput {
 
   private integerString(value: number): void {
     this.reserve(5);
-    if (value >= -128 && value <= 127) {
-      this.bytes[this.used++] = StringEncoding.Int8;
-      this.bytes[this.used++] = value & 0xff;
-    } else if (value >= -32768 && value <= 32767) {
-      this.bytes[this.used++] = StringEncoding.Int16;
-      this.used = this.bytes.writeInt16LE(value, this.used);
-    } else {
-      this.bytes[this.used++] = StringEncoding.Int32;
-      this.used = this.bytes.writeInt32LE(value, this.used);
-    }
+    const view = viewOf(this.bytes);
+    const sizeBits = value >= -128 && value <= 127 ? 0 : value >= -32768 && value <= 32767 ? 1 : 2;
+    view.setUint8(this.used, StringEncoding.Int8 + sizeBits);
+    view.setInt32(this.used + 1, value, true);
+    this.used += 1 + (1 << sizeBits);
   }
 
   /** Returns false, and writes nothing, if the string is not compressed. */
@@ -220,19 +229,21 @@ export class RdbOutput {
     this.byte(StringEncoding.Compressed);
     this.lengthOf(packedLength);
     this.lengthOf(length);
-    this.rawRange(compressor.output, 0, packedLength);
+    this.rawRange(workspace, COMPRESSED, packedLength);
     return true;
   }
 
-  private rawRange(bytes: Buffer, start: number, length: number): void {
+  rawRange(bytes: Buffer, start: number, length: number): void {
     this.reserve(length);
     copyBytes(bytes, start, this.bytes, this.used, length);
     this.used += length;
   }
 
   private reserve(count: number): void {
-    if (this.used + count <= this.bytes.length) return;
-    const needed = this.used + count;
+    if (this.used + count > this.bytes.length) this.grow(this.used + count);
+  }
+
+  private grow(needed: number): void {
     const grown = allocateBytes(Math.max(needed, Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES)));
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;

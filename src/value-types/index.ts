@@ -5,6 +5,7 @@ import { DetachedValue, HAS_EXTENSION, type TypeCode, type Value } from '../keys
 import type { Extension } from '../rdb/dialect.js';
 import { corrupt, unsupported } from '../rdb/errors.js';
 import { ValueTypeCode } from '../rdb/format.js';
+import type { RdbInput } from '../rdb/input.js';
 import { HASH } from './hash/type.js';
 import { LIST } from './list/type.js';
 
@@ -14,13 +15,17 @@ import { SORTED_SET } from './sorted-set/type.js';
 
 import { STREAM } from './stream/type.js';
 import { STRING } from './string/type.js';
-import type { LoadStep, ValueType } from './value-type.js';
+import type { LoadStep, ValueType, WholeLoader } from './value-type.js';
 
 const TYPES: readonly ValueType[] = [STRING, LIST, SET, SORTED_SET, HASH, STREAM];
 
 const BY_CODE: ValueType[] = [];
 const BY_RDB_TYPE = new Map<number, { readonly code: TypeCode; readonly load: (value: Value) => LoadStep }>();
+/** By the code of the type in snapshots. */
+const WHOLE_LOADERS = Array.from({ length: 512 }, (): { code: TypeCode; load: WholeLoader } | null => null);
 for (const type of TYPES) {
+  for (const [rdbType, load] of Object.entries(type.wholeLoaders))
+    WHOLE_LOADERS[Number(rdbType)] = { code: type.code, load };
   BY_CODE[type.code] = type;
   for (const [rdbType, load] of Object.entries(type.loaders))
     BY_RDB_TYPE.set(Number(rdbType), { code: type.code, load });
@@ -50,6 +55,18 @@ export class Load {
     readonly value: DetachedValue,
     readonly step: LoadStep,
   ) {}
+}
+
+/** See {@link WholeLoader}. The value has no block of its own. If the result is false, nothing was read. */
+export function loadWhole(rdbType: ValueTypeCode, value: DetachedValue, input: RdbInput): boolean {
+  const loader = WHOLE_LOADERS[rdbType];
+  if (loader === null) return false;
+  const { mark } = input;
+  value.type = loader.code;
+  value.variant = 0;
+  if (loader.load(value, input)) return true;
+  input.rewind(mark);
+  return false;
 }
 
 /** Throws MalformedPart for a type byte that does not exist or is not supported. */

@@ -1,4 +1,6 @@
 /** The two shapes that most collections have in a snapshot. */
+import { DECLINED, LONGEST_STRING, PACKED } from '../kernels/code/areas.js';
+import { kernels, staged, workspace } from '../kernels/workspace.js';
 import { hashBytes, type HashSeed } from '../keyspace/store/key-hash.js';
 import type { Value } from '../keyspace/value.js';
 import type { CompactElements, ExpansionCheck } from '../rdb/compact-elements.js';
@@ -6,7 +8,6 @@ import type { Blob } from '../rdb/compact-encodings.js';
 import { corrupt } from '../rdb/errors.js';
 import type { RdbInput } from '../rdb/input.js';
 import { ByteRange } from '../resp/byte-range.js';
-import { builder } from './packed-builder.js';
 import type { LoadStep } from './value-type.js';
 
 const hashed = new ByteRange();
@@ -29,12 +30,31 @@ export function counted(
 }
 
 /** The head for {@link counted} of a collection that chooses its form by the count. */
-export function announcing(expect: (count: number) => void): (input: RdbInput) => number {
+export function announcing(value: Value, expect: (count: number) => void): (input: RdbInput) => number {
   return (input) => {
     const count = input.lengthOf();
     expect(count);
+    value.large?.expect(count);
     return count;
   };
+}
+
+/** Prepares a listpack for the kernels. Returns the number of its elements, or DECLINED. */
+export function listElements({ bytes, start, end }: Blob): number {
+  if (end - start > LONGEST_STRING) return DECLINED;
+  const at = staged(bytes, start, end - start);
+  return kernels.listElements(at, at + end - start);
+}
+
+/** Gives a value the packed form that a kernel has made. Returns false if the kernel has declined. */
+export function fillPacked(value: Value, length: number, count: number, input: RdbInput): boolean {
+  if (length !== DECLINED) value.fill(workspace, PACKED, length, count, input.lendsBytes);
+  return length !== DECLINED;
+}
+
+/** A limit of the configuration as an argument of a kernel. */
+export function limitForKernel(longestBytes: number): number {
+  return Math.min(longestBytes, LONGEST_STRING);
 }
 
 export type CompactReader = (blob: Blob, name: string, mayExpand: ExpansionCheck | null) => CompactElements;
@@ -43,7 +63,6 @@ export type CompactReader = (blob: Blob, name: string, mayExpand: ExpansionCheck
  * One string in a compact encoding of Redis, such as a listpack.
  * @param name the name of the form in errors, for example `Hash listpack`
  * @param stride the number of elements for each item, of which the first is its field or member
- * @param pack builds the packed form with the {@link builder}. It returns false if the items have to be added one by one.
  * @param add adds the item that begins at an index. No other item has the same first element.
  */
 export function compact(
@@ -51,16 +70,11 @@ export function compact(
   read: CompactReader,
   name: string,
   stride: number,
-  pack: (value: Value, elements: CompactElements) => boolean,
   add: (elements: CompactElements, index: number) => void,
 ): LoadStep {
   return (input) => {
     const elements = read(input.blob(), name, input.mayExpand);
     if (elements.length % stride !== 0) corrupt(`${name} with an incomplete item`);
-    if (pack(value, elements)) {
-      value.fill(builder.bytes, 0, builder.length, elements.length / stride, input.lendsBytes);
-      return true;
-    }
     if (hasDuplicate(elements, stride, value.limits.hashSeed)) {
       const form = name.slice(name.lastIndexOf(' ') + 1).toLowerCase();
       corrupt(`${name} integrity check failed: ${form} with dup elements`);

@@ -20,6 +20,12 @@ export const NO_STEPS: Steps = (function* () {})();
  */
 export type LoadStep = (input: RdbInput) => boolean;
 
+/**
+ * Reads a usual small value in one call, without making an object. Returns false, and leaves the value empty, for a value that
+ * needs its {@link LoadStep}s, also for a damaged one.
+ */
+export type WholeLoader = (value: Value, input: RdbInput) => boolean;
+
 export interface ValueType<Handle = unknown> {
   readonly code: TypeCode;
   /** The reply of TYPE. */
@@ -42,6 +48,7 @@ export interface ValueType<Handle = unknown> {
   readonly encode: (value: Value, output: RdbOutput) => Steps;
   /** For each form in snapshots: fills an empty value. The checks are Redis's, such as that for duplicates. */
   readonly loaders: Readonly<Partial<Record<ValueTypeCode, (value: Value) => LoadStep>>>;
+  readonly wholeLoaders: Readonly<Partial<Record<ValueTypeCode, WholeLoader>>>;
   /** The commands that Redis writes for a key with `aof-use-rdb-preamble no`. */
   readonly commands: (key: string, value: Value) => Iterable<readonly string[]>;
 }

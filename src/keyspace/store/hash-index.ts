@@ -28,6 +28,9 @@ const FEWEST_SLOT_BITS_IN_BLOCK = 8;
 /** In an index with fewer references for each slot, counting through the segments is faster than trying slots. */
 const LEAST_LOAD_FOR_TRIES = 1 / 16;
 
+/** An announced size may be untrue, so one step towards it doubles a full segment at most so many times, and a small one twice as often. */
+const MOST_DOUBLINGS = 3;
+
 class Segment {
   /** Pairs of a hash and a reference; the reference 0 marks a free slot. */
   cells: Int32Array;
@@ -101,11 +104,12 @@ class Segment {
     freeBlock(block);
   }
 
-  /** Gives the pairs to two segments, which the next bit of the hash distinguishes. */
-  divide(zero: Segment, one: Segment): void {
+  /** Gives the pairs to 2, 4 or more segments, which the next bits of the hash distinguish. */
+  divide(parts: readonly Segment[]): void {
     const { cells, depth } = this;
+    const shift = HASH_BITS - (parts[0].depth - depth);
     for (let i = 0; i < cells.length; i += 2)
-      if (cells[i + 1] !== 0) (cells[i] << depth >= 0 ? zero : one).insert(cells[i], cells[i + 1]);
+      if (cells[i + 1] !== 0) parts[(cells[i] << depth) >>> shift].insert(cells[i], cells[i + 1]);
   }
 
   relocate(): void {
@@ -138,6 +142,8 @@ export class HashIndex {
   private size = 0;
   private directoryShift = HASH_BITS - 1;
   private segmentSlots = 1 << FIRST_SLOT_BITS;
+  /** The base-2 logarithm of the slots for the announced size; 0 without one. */
+  private expectedSlotBits = 0;
 
   constructor() {
     const first = new Segment(FIRST_SLOT_BITS, 0);
@@ -147,6 +153,22 @@ export class HashIndex {
 
   relocate(): void {
     for (const segment of this.segments) segment.relocate();
+  }
+
+  /** Announces the size after a load, so that the index gets there in few steps. The first removal ends the effect. */
+  expect(size: number): void {
+    this.expectedSlotBits =
+      size === 0 ? 0 : HASH_BITS - Math.clz32(Math.floor((Math.min(size, 2 ** 30) * 4 - 1) / 3) | 1);
+  }
+
+  /** Brings the slots of some hashes into the processor's cache, which then waits for all of them at once. */
+  touchAll(hashes: Int32Array, count: number): void {
+    let sum = 0;
+    for (let i = 0; i < count; i++) {
+      const segment = this.directory[hashes[i] >>> this.directoryShift];
+      sum ^= segment.cells[2 * segment.home(hashes[i])];
+    }
+    keepRead(sum);
   }
 
   /** Gives the blocks back. The index finds nothing afterwards, and must not be changed. */
@@ -182,12 +204,7 @@ export class HashIndex {
 
   /** Replaces each hash by its first reference, or by 0. The processor waits for the memory of all of them at once. */
   findAll(hashes: Int32Array, count: number): void {
-    let sum = 0;
-    for (let i = 0; i < count; i++) {
-      const segment = this.directory[hashes[i] >>> this.directoryShift];
-      sum ^= segment.cells[2 * segment.home(hashes[i])];
-    }
-    keepRead(sum);
+    this.touchAll(hashes, count);
     for (let i = 0; i < count; i++) {
       const slot = this.find(hashes[i], -1);
       hashes[i] = slot === -1 ? 0 : this.referenceAt(hashes[i], slot);
@@ -222,6 +239,7 @@ export class HashIndex {
     const segment = this.directory[hash >>> this.directoryShift];
     segment.free(segment.slotOf(hash, reference));
     this.size--;
+    this.expectedSlotBits = 0;
     const { slotBits } = segment;
     if (slotBits > FIRST_SLOT_BITS && segment.used * 8 < 1 << slotBits) this.resize(segment, slotBits - 1);
   }
@@ -280,8 +298,13 @@ export class HashIndex {
 
   private makeRoom(segment: Segment, hash: number): void {
     const { slotBits, depth } = segment;
-    if (slotBits < SEGMENT_SLOT_BITS || depth >= DIRECTORY_BITS) this.resize(segment, slotBits + 1);
-    else this.split(segment, hash);
+    const missing = Math.max(1, this.expectedSlotBits - slotBits - depth);
+    if (slotBits < SEGMENT_SLOT_BITS) {
+      const wanted = Math.min(missing, SEGMENT_SLOT_BITS - slotBits);
+      this.resize(segment, slotBits + Math.min(wanted, 2 * MOST_DOUBLINGS));
+    } else if (depth >= DIRECTORY_BITS) this.resize(segment, slotBits + 1);
+    // The shorter step comes first, because it has fewer pairs to move.
+    else this.split(segment, hash, Math.min(((missing - 1) % MOST_DOUBLINGS) + 1, DIRECTORY_BITS - depth));
   }
 
   private resize(segment: Segment, slotBits: number): void {
@@ -289,23 +312,23 @@ export class HashIndex {
     segment.resize(slotBits);
   }
 
-  /** Replaces a full segment by two, which the next bit of the hash distinguishes. */
-  private split(segment: Segment, hash: number): void {
+  /** Replaces a full segment by others, which so many further bits of the hash distinguish. */
+  private split(segment: Segment, hash: number, bits: number): void {
     const { depth, slotBits } = segment;
-    if (depth === HASH_BITS - this.directoryShift) {
+    while (depth + bits > HASH_BITS - this.directoryShift) {
       this.directory = this.directory.flatMap((each) => [each, each]);
       this.directoryShift--;
     }
-    const zero = new Segment(slotBits, depth + 1);
-    const one = new Segment(slotBits, depth + 1);
-    this.segmentSlots += 1 << slotBits;
-    segment.divide(zero, one);
+    const parts = Array.from({ length: 1 << bits }, () => new Segment(slotBits, depth + bits));
+    this.segmentSlots += (parts.length - 1) << slotBits;
+    segment.divide(parts);
     freeBlock(segment.block);
-    this.segments[this.segments.indexOf(segment)] = zero;
-    this.segments.push(one);
-    const half = 1 << (HASH_BITS - this.directoryShift - depth - 1);
-    const first = (hash >>> this.directoryShift) & ~(2 * half - 1);
-    this.directory.fill(zero, first, first + half);
-    this.directory.fill(one, first + half, first + 2 * half);
+    this.segments[this.segments.indexOf(segment)] = parts[0];
+    const share = 1 << (HASH_BITS - this.directoryShift - depth - bits);
+    const first = (hash >>> this.directoryShift) & ~(parts.length * share - 1);
+    for (let i = 0; i < parts.length; i++) {
+      if (i > 0) this.segments.push(parts[i]);
+      this.directory.fill(parts[i], first + i * share, first + (i + 1) * share);
+    }
   }
 }

@@ -108,7 +108,7 @@ export class KeyTable implements Prefetchable {
     if (this.records.hasExpiry(address)) this.expiring.remove(address);
     this.slots?.removed(address);
     this.index.remove(hash, address);
-    this.records.memory.free(address);
+    this.records.free(address);
   }
 
   /**
@@ -135,7 +135,7 @@ export class KeyTable implements Prefetchable {
       if (expires) this.expiring.add(to);
       else this.expiring.remove(from);
     } else if (expires) this.expiring.moved(from, to);
-    records.memory.free(from);
+    records.free(from);
     return to;
   }
 

@@ -31,4 +31,9 @@ export abstract class LargeValue {
 
   /** Gives back the blocks, with `freeSharedBlock` those that were frozen. The value is not used afterwards. */
   abstract free(): void;
+
+  /** Announces the number of members after a load. It may be untrue. */
+  expect(_size: number): void {
+    // Only a dictionary can prepare for it.
+  }
 }

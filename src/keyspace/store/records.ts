@@ -6,7 +6,7 @@
  * | 0 | length of the key |
  * | 1 | length of the value (16 bits) and its count of elements (16 bits); or the number of its large value |
  * | 2 | access mark (24 bits), variant (3 bits), type (3 bits) and two flags |
- * | 3 | the number of the last snapshot that has saved this record or does not need it |
+ * | 3 | the number of the last snapshot that has saved this record or does not need it; negative in a free block |
  * | 2 more, in cluster mode | the next older and the next newer record of the slot |
  * | 3 more, with an expire time | the time in milliseconds (two words), and the position in the list of such records |
  *
@@ -72,6 +72,11 @@ export class Records {
     words[at + Word.Marks] = marks;
     copyBytes(key, keyStart, this.bytesOf(address), (at << 2) + keyAt, keyLength);
     return address;
+  }
+
+  free(address: number): void {
+    this.setWord(address, Word.Snapshot, -1);
+    this.memory.free(address);
   }
 
   /** The chunk of a record as words; see {@link wordAt}. */

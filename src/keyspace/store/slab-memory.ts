@@ -53,6 +53,13 @@ const MOST_FRUITLESS_ROUNDS = 16;
 
 const NO_WORDS = new Int32Array(0);
 
+/** So many addresses, with a distance between them. */
+export interface PageBlocks {
+  first: number;
+  step: number;
+  count: number;
+}
+
 export class SlabMemory {
   /** The chunks by number, as bytes and as 32-bit words. A chunk that was given back is empty. */
   readonly bytes: Buffer[] = [];
@@ -135,6 +142,22 @@ export class SlabMemory {
   sizeOf(address: number): number {
     const { length } = this.bytes[address >>> CHUNK_BITS];
     return length === CHUNK_BYTES ? SIZES[this.sizeClass[address >>> PAGE_BITS]] * 8 : length;
+  }
+
+  /** The number of pages. Some have no blocks. */
+  get pageCount(): number {
+    return this.bytes.length * PAGES_PER_CHUNK;
+  }
+
+  /** Describes the blocks of a page that are in use or have been. A block with a chunk of its own belongs to the first page. */
+  blocksOf(page: number, blocks: PageBlocks): void {
+    const { length } = this.bytes[page >>> (CHUNK_BITS - PAGE_BITS)];
+    const isDivided = length === CHUNK_BYTES && this.sizeClass[page] !== FREE_PAGE;
+    const isWhole = length !== CHUNK_BYTES && length > 0 && page % PAGES_PER_CHUNK === 0;
+    const firstUnit = page === 0 ? SIZES[0] : 0;
+    blocks.first = ((page << PAGE_BITS) + firstUnit) | 0;
+    blocks.step = isDivided ? SIZES[this.sizeClass[page]] : 0;
+    blocks.count = isDivided ? (this.freshUnit[page] - firstUnit) / blocks.step : isWhole ? 1 : 0;
   }
 
   get unusedBytes(): number {

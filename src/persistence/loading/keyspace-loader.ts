@@ -6,6 +6,7 @@
  * Loading is not an execution unit: it causes no notifications, propagates nothing and does not count as changes.
  */
 
+import { BulkInsertion } from '../../keyspace/bulk-insertion.js';
 import type { Database } from '../../keyspace/database.js';
 import { Entry } from '../../keyspace/entry.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
@@ -62,6 +63,7 @@ export class KeyspaceLoader implements RdbSink {
 
   private database: Database;
   private readonly entry: Entry;
+  private readonly insertion: BulkInsertion;
   private readonly delay: KeyDelay;
   private readonly aux = new Map<string, string>();
   private readonly functions: string[] = [];
@@ -76,6 +78,7 @@ export class KeyspaceLoader implements RdbSink {
     while (keyspace.freeDiscarded(Infinity) || freePostponedBlocks(Infinity));
     this.database = keyspace.databases[0];
     this.entry = new Entry(this.database);
+    this.insertion = new BulkInsertion(this.database, (key, offset) => this.refuseDuplicate(key, offset));
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     const { verifyChecksum } = options;
     this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum, lendsEntries: true });
@@ -120,37 +123,30 @@ export class KeyspaceLoader implements RdbSink {
   }
 
   onSelectDatabase(index: number): void {
-    this.database = databaseOf(this.keyspace, index, this.reader);
+    this.insertion.database = this.database = databaseOf(this.keyspace, index, this.reader);
   }
 
-  onSizeHint(): void {
-    // Dictionaries grow without stalling, so there is nothing to prepare.
+  onSizeHint(keys: number): void {
+    this.database.table.index.expect(keys);
   }
 
   onEntry(read: RdbEntry): void {
     const { value, expireAtMs } = read;
-    const { options, database, keyspace } = this;
+    const { options, keyspace } = this;
     this.waitIfAsked();
-    if (expireAtMs !== -1 && options.dropsExpired && expireAtMs < options.nowMs) {
-      this.keysExpired++;
-      value.free();
-      if (this.aux.has('repl-id')) this.expiredKeys.push({ databaseIndex: database.index, key: read.key });
-      return;
-    }
+    if (expireAtMs !== -1 && options.dropsExpired && expireAtMs < options.nowMs)
+      return this.dropExpired(read);
     const access = markFor(read, options.evictionPolicy, keyspace.accessMark, options.nowMs);
     const { bytes, start, end } = read.keyBytes;
-    const entry = this.entry.locate(
-      database,
-      database.table.hashOfBytes(bytes, start, end),
-      bytes,
-      start,
-      end - start,
-    );
-    if (entry.exists && !options.replacesExisting) {
-      this.reader.fail('duplicate', `RDB has duplicated key ${quoteBytes(read.key)} in DB ${database.index}`);
-    }
-    entry.load(value, expireAtMs === -1 ? null : expireAtMs, access);
+    if (BulkInsertion.takes(value) && !options.replacesExisting) {
+      this.insertion.add(bytes, start, end, value, expireAtMs, access, this.reader.offset);
+      value.free();
+    } else this.loadSingly(read, access);
     this.keysLoaded++;
+  }
+
+  onEntriesEnd(): void {
+    this.insertion.complete();
   }
 
   onEmptyKey(key: string): void {
@@ -166,6 +162,35 @@ export class KeyspaceLoader implements RdbSink {
     this.log.notice(
       `Done loading RDB, keys loaded: ${this.keysLoaded}, keys expired: ${this.keysExpired}, ` +
         `empty keys skipped: ${this.emptyKeysSkipped}.`,
+    );
+  }
+
+  private dropExpired(read: RdbEntry): void {
+    this.keysExpired++;
+    read.value.free();
+    if (this.aux.has('repl-id')) this.expiredKeys.push({ databaseIndex: this.database.index, key: read.key });
+  }
+
+  private loadSingly(read: RdbEntry, access: number): void {
+    const { database } = this;
+    const { bytes, start, end } = read.keyBytes;
+    this.insertion.complete();
+    const entry = this.entry.locate(
+      database,
+      database.table.hashOfBytes(bytes, start, end),
+      bytes,
+      start,
+      end - start,
+    );
+    if (entry.exists && !this.options.replacesExisting) this.refuseDuplicate(read.key, this.reader.offset);
+    entry.load(read.value, read.expireAtMs === -1 ? null : read.expireAtMs, access);
+  }
+
+  private refuseDuplicate(key: string, offset: number): never {
+    this.reader.fail(
+      'duplicate',
+      `RDB has duplicated key ${quoteBytes(key)} in DB ${this.database.index}`,
+      offset,
     );
   }
 

@@ -4,7 +4,7 @@
  */
 
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
-import type { DetachedValue, Value } from '../../keyspace/value.js';
+import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import {
   dialectOf,
@@ -20,7 +20,7 @@ import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { viewOf } from '../../resp/byte-ranges.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { extensionOf } from '../../value-types/index.js';
+import { extensionOf, loadWhole } from '../../value-types/index.js';
 import type { Steps } from '../../value-types/value-type.js';
 import { beginSupportedLoad } from './unsupported-types.js';
 import { beginValue, runToEnd } from './value-writing.js';
@@ -150,7 +150,10 @@ export function decodePayloadIn(
   input.restart(bytes, end - FOOTER_BYTES, start);
   input.version = viewOf(bytes).getUint16(end - FOOTER_BYTES, true);
   return decoding(() => {
-    const { value, step } = beginSupportedLoad(input.valueType(), input, limits);
+    const type = input.valueType();
+    const whole = new DetachedValue(TypeCode.None, limits);
+    if (loadWhole(type, whole, input)) return whole;
+    const { value, step } = beginSupportedLoad(type, input, limits);
     while (!step(input));
     return value.isEmptied ? null : value;
   });

@@ -7,7 +7,7 @@
  */
 
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
-import type { DetachedValue } from '../../keyspace/value.js';
+import { DetachedValue, TypeCode } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js';
 import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
@@ -18,7 +18,7 @@ import { copyBytes } from '../../resp/byte-ranges.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
 import { beginSupportedLoad } from './unsupported-types.js';
-import type { Load } from '../../value-types/index.js';
+import { loadWhole, type Load } from '../../value-types/index.js';
 
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
@@ -47,6 +47,8 @@ export interface RdbSink {
   onEmptyKey(key: string): void;
   /** Data of a module that belongs to no key. It is skipped. */
   onModuleAux(moduleName: string): void;
+  /** The reader is about to return, to read something other than an entry, or to fail. The sink completes its last entries. */
+  onEntriesEnd?(): void;
   /** The snapshot is complete and its checksum is correct. */
   onEnd(): void;
 }
@@ -59,15 +61,14 @@ export interface RdbReaderOptions {
   readonly lendsEntries?: boolean;
 }
 
-/** An entry that makes the text of its key only if it is asked for it. */
+/** An entry that is reused, and makes the text of its key only if it is asked for it. */
 class LentEntry implements RdbEntry {
-  constructor(
-    readonly keyBytes: ByteRange,
-    readonly value: DetachedValue,
-    readonly expireAtMs: number,
-    readonly idleSeconds: number,
-    readonly frequency: number,
-  ) {}
+  readonly keyBytes = new ByteRange();
+  expireAtMs = -1;
+  idleSeconds = -1;
+  frequency = -1;
+
+  constructor(public value: DetachedValue) {}
 
   get key(): string {
     return textOf(this.keyBytes);
@@ -85,6 +86,9 @@ export type ReaderState =
 /** The sink gets the running imports of a Valkey node as an aux field of this name: a line with name and slots for each. */
 export const VALKEY_IMPORT_FIELD = 'valkey-slot-import';
 
+/** Lower bytes are types of values. */
+const FIRST_OPCODE: number = Opcode.KeyMetadataOrSlotImport;
+
 export class RdbReader {
   private readonly input = new RdbInput();
   private readonly crc = new Crc64();
@@ -96,19 +100,24 @@ export class RdbReader {
   private isPaused = false;
   /** The position in the input's window up to which the checksum is calculated. */
   private checksummedTo = 0;
+  /** The position in that window at which reading goes on if the input ends. */
+  private itemMark = 0;
 
   private readonly slotImports: string[] = [];
   private moduleName = '';
-  private readonly key = new ByteRange();
+  private readonly entry: LentEntry;
+  private readonly key: ByteRange;
+  /** For the next value that is read in one call. */
+  private wholeValue: DetachedValue;
   private type = ValueTypeCode.String;
   private load: Load | null = null;
-  private expireAtMs = -1;
-  private idleSeconds = -1;
-  private frequency = -1;
 
   constructor(sink: RdbSink, options: RdbReaderOptions) {
     this.sink = sink;
     this.options = options;
+    this.wholeValue = new DetachedValue(TypeCode.None, options.limits);
+    this.entry = new LentEntry(this.wholeValue);
+    this.key = this.entry.keyBytes;
     this.input.lendsBytes = options.lendsEntries === true;
   }
 
@@ -132,7 +141,7 @@ export class RdbReader {
    * @throws RdbError when the snapshot is bad; the reader cannot be used any more
    */
   push(chunk: Buffer): void {
-    this.input.append(chunk);
+    this.input.appendInWorkspace(chunk);
     this.run();
   }
 
@@ -164,27 +173,28 @@ export class RdbReader {
     return this.input.takeRest();
   }
 
-  /** Throws an error with the reader's offset. The sink may call it, too. */
-  fail(code: RdbErrorCode, reason: string): never {
+  /** Throws an error, by default with the reader's offset. The sink may call it, too. */
+  fail(code: RdbErrorCode, reason: string, offset = this.input.offset): never {
+    this.sink.onEntriesEnd?.();
     this.failedAt = this.state;
     this.state = 'failed';
-    throw new RdbError(code, reason, this.input.offset);
+    throw new RdbError(code, reason, offset);
   }
 
   private run(): void {
     const { input } = this;
     this.checksummedTo = input.mark;
-    let mark = input.mark;
     try {
       while (!this.isPaused && !this.isComplete) {
-        mark = input.mark;
+        this.itemMark = input.mark;
         this.step();
       }
     } catch (problem) {
-      if (problem === UNDERFLOW) input.rewind(mark);
+      if (problem === UNDERFLOW) input.rewind(this.itemMark);
       else if (problem instanceof MalformedPart) this.fail(problem.code, this.withKey(problem.reason));
       else throw problem;
     }
+    this.sink.onEntriesEnd?.();
     if (this.state !== 'checksum' && this.state !== 'complete') this.updateChecksum();
     if (this.state === 'value') this.keepKey();
     input.keep();
@@ -193,18 +203,14 @@ export class RdbReader {
   private step(): void {
     const { input } = this;
     switch (this.state) {
+      case 'opcode':
+        return this.readEntry();
+      case 'value':
+        return this.readValue();
+      case 'key':
+        return this.readKey();
       case 'magic':
         return this.readMagic();
-      case 'opcode':
-        return this.readOpcode();
-      case 'key':
-        input.range(this.key);
-        this.state = 'value';
-        return;
-      case 'value':
-        this.load ??= beginSupportedLoad(this.type, input, this.options.limits);
-        if (this.load.step(input)) this.finishEntry();
-        return;
       case 'module data':
         if (!skipModuleValue(input)) return;
         this.state = 'opcode';
@@ -217,6 +223,44 @@ export class RdbReader {
     }
   }
 
+  /** Reads the next entry as far as possible, or else one opcode. */
+  private readEntry(): void {
+    const { input } = this;
+    let code = input.byte();
+    if ((code as Opcode) === Opcode.ExpiryMs) {
+      this.entry.expireAtMs = input.int64();
+      code = input.byte();
+    }
+    if (code >= FIRST_OPCODE) return this.readOpcode(code);
+    input.rewind(input.mark - 1);
+    this.type = input.valueType();
+    this.state = 'key';
+    this.itemMark = input.mark;
+    this.readKey();
+  }
+
+  private readKey(): void {
+    const { input } = this;
+    input.range(this.key);
+    this.state = 'value';
+    this.itemMark = input.mark;
+    this.readValue();
+  }
+
+  private readValue(): void {
+    if (this.load === null && loadWhole(this.type, this.wholeValue, this.input))
+      this.finishEntry(this.wholeValue);
+    else this.readSteps();
+  }
+
+  private readSteps(): void {
+    const { input } = this;
+    const { value, step } = (this.load ??= beginSupportedLoad(this.type, input, this.options.limits));
+    while (!step(input)) this.itemMark = input.mark;
+    this.load = null;
+    this.finishEntry(value);
+  }
+
   private readMagic(): void {
     const version = parseMagic(this.input.rawText(MAGIC_BYTES));
     if (typeof version === 'string') this.fail('signature', version);
@@ -224,22 +268,21 @@ export class RdbReader {
     this.state = 'opcode';
   }
 
-  private readOpcode(): void {
+  private readOpcode(code: Opcode): void {
+    const { input, sink, entry } = this;
+    if (code === Opcode.Frequency) entry.frequency = input.byte();
+    else if (code === Opcode.Idle) entry.idleSeconds = input.lengthOf();
+    else if (code === Opcode.ExpirySeconds) entry.expireAtMs = input.int32() * 1000;
+    else if (code === Opcode.ExpiryMs) entry.expireAtMs = input.int64();
+    else {
+      sink.onEntriesEnd?.();
+      this.readOutsideEntries(code);
+    }
+  }
+
+  private readOutsideEntries(code: Opcode): void {
     const { input, sink } = this;
-    const code = input.byte();
-    switch (code as Opcode) {
-      case Opcode.ExpirySeconds:
-        this.expireAtMs = input.int32() * 1000;
-        return;
-      case Opcode.ExpiryMs:
-        this.expireAtMs = input.int64();
-        return;
-      case Opcode.Frequency:
-        this.frequency = input.byte();
-        return;
-      case Opcode.Idle:
-        this.idleSeconds = input.lengthOf();
-        return;
+    switch (code) {
       case Opcode.SelectDatabase:
         return sink.onSelectDatabase(input.lengthOf());
       case Opcode.ResizeDatabase: {
@@ -262,27 +305,23 @@ export class RdbReader {
         return this.fail('unsupported', 'Pre-release function format not supported.');
       case Opcode.ModuleAux:
         return this.readModuleAux();
-      case Opcode.End:
-        return this.finishBody();
       default:
-        input.rewind(input.mark - 1);
-        this.type = input.valueType();
-        this.state = 'key';
+        return this.finishBody();
     }
   }
 
-  private finishEntry(): void {
-    const { value } = this.load as Load;
-    const { key: keyBytes, expireAtMs, idleSeconds, frequency, sink } = this;
+  private finishEntry(value: DetachedValue): void {
+    const { entry, sink } = this;
     this.state = 'opcode';
-    this.load = null;
-    this.expireAtMs = -1;
-    this.idleSeconds = -1;
-    this.frequency = -1;
-    if (value.isEmptied) sink.onEmptyKey(textOf(keyBytes));
-    else if (this.input.lendsBytes)
-      sink.onEntry(new LentEntry(keyBytes, value, expireAtMs, idleSeconds, frequency));
-    else sink.onEntry({ key: textOf(keyBytes), keyBytes, value, expireAtMs, idleSeconds, frequency });
+    entry.value = value;
+    if (value.isEmptied) sink.onEmptyKey(entry.key);
+    else if (this.input.lendsBytes) sink.onEntry(entry);
+    else {
+      this.wholeValue = new DetachedValue(TypeCode.None, this.options.limits);
+      const { key, keyBytes, expireAtMs, idleSeconds, frequency } = entry;
+      sink.onEntry({ key, keyBytes, value, expireAtMs, idleSeconds, frequency });
+    }
+    entry.expireAtMs = entry.idleSeconds = entry.frequency = -1;
   }
 
   /** Copies a key that lies in the input, because its value continues in the next chunk. */

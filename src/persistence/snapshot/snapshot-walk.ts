@@ -17,8 +17,9 @@
 
 import type { Database } from '../../keyspace/database.js';
 import type { Keyspace, SnapshotObserver } from '../../keyspace/keyspace.js';
-import type { Entry } from '../../keyspace/entry.js';
+import { Entry } from '../../keyspace/entry.js';
 import type { KeyTable } from '../../keyspace/store/key-table.js';
+import { UnsavedRecords } from '../../keyspace/store/unsaved-records.js';
 import { Deque } from '../../keyspace/store/deque.js';
 import type { DetachedValue } from '../../keyspace/value.js';
 import type { Timer, Timers } from '../../platform/platform.js';
@@ -62,6 +63,8 @@ interface Section {
   readonly table: KeyTable;
   readonly keys: number;
   readonly keysWithExpiry: number;
+  /** The keys that were neither written nor serialised in advance. */
+  unsavedKeys: number;
 }
 
 /** An entry whose value is too large to be written in one slice. */
@@ -73,11 +76,11 @@ interface LargeEntry {
   readonly access: Access;
 }
 
-const SLICE_BYTES = 128 * 1024;
+const SLICE_BYTES = 192 * 1024;
 /** The work for a key is about that for so many bytes of a value. */
 const KEY_COST_BYTES = 64;
-/** The processor waits for the memory of these keys at once. */
-const KEYS_AT_ONCE = 32;
+/** The work for looking through a page of records. */
+const PAGE_COST_BYTES = 1024;
 
 export class SnapshotWalk implements SnapshotObserver {
   /** All keys of the snapshot, and those written or serialised in advance so far, for INFO. */
@@ -100,13 +103,11 @@ export class SnapshotWalk implements SnapshotObserver {
   private readonly delay: KeyDelay;
 
   private sectionNumber = -1;
-  private isSectionScanned = true;
-  /** It outgrows V8's small integers half-way, which would drop the compiled code. Negative zero is a double from the start. */
-  private cursor = -0;
+  /** Null between two sections. */
+  private unsaved: UnsavedRecords | null = null;
+  private readonly entry: Entry;
   /** The work of this slice for finding keys, in bytes. */
   private searchBytes = 0;
-  /** Keys of the current section that were found together with a large value, or with the end of a slice. */
-  private readonly postponedKeys: string[] = [];
   /** The database that is selected at the end of each output, or -1. */
   private selected = -1;
   private earlySelected = -1;
@@ -133,11 +134,12 @@ export class SnapshotWalk implements SnapshotObserver {
     this.writer = new RdbWriter(this.output);
     this.earlyOutput = new RdbOutput(options.compression, options.version, options.backLengths, 'fast');
     this.earlyWriter = new RdbWriter(this.earlyOutput);
+    this.entry = new Entry(keyspace.databases[0]);
     this.delay = new KeyDelay(options.keyDelayMicroseconds);
     for (const database of keyspace.databases) {
       const { table, size, expiringSize } = database;
       if (size === 0) continue;
-      const section = { database, table, keys: size, keysWithExpiry: expiringSize };
+      const section = { database, table, keys: size, keysWithExpiry: expiringSize, unsavedKeys: size };
       this.sections.push(section);
       this.sectionsByTable.set(table, section);
     }
@@ -151,6 +153,7 @@ export class SnapshotWalk implements SnapshotObserver {
     const section = this.sectionsByTable.get(entry.table);
     // Entries of a dataset that replaced the old one are not part of this snapshot.
     if (section === undefined) return;
+    section.unsavedKeys--;
     this.processedKeys++;
     this.delay.add();
     const expireAtMs = expiryOf(entry);
@@ -263,41 +266,35 @@ export class SnapshotWalk implements SnapshotObserver {
   }
 
   private walk(): boolean {
-    const postponed = this.postponedKeys.pop();
-    if (postponed !== undefined) {
-      const { database, table } = this.sections[this.sectionNumber];
-      const entry = database.named(postponed, table);
-      // A key that was removed meanwhile was saved before.
-      if (entry.exists && entry.snapshotNumber !== this.number) this.write(entry);
+    const { unsaved, sections } = this;
+    if (unsaved !== null) {
+      this.writeKeys(sections[this.sectionNumber], unsaved);
       return true;
     }
-    if (this.isSectionScanned) {
-      this.sectionNumber++;
-      if (this.sectionNumber >= this.sections.length) return false;
-      const next = this.sections[this.sectionNumber];
-      this.select(next);
-      this.writer.sizeHint(next.keys, next.keysWithExpiry);
-      this.isSectionScanned = false;
-      return true;
-    }
-    const { database, table } = this.sections[this.sectionNumber];
-    this.cursor = database.scan(this.cursor, this.delay.isSet ? 1 : KEYS_AT_ONCE, this.visit, table);
-    this.isSectionScanned = this.cursor === 0;
+    if (++this.sectionNumber >= sections.length) return false;
+    const next = sections[this.sectionNumber];
+    this.select(next);
+    this.writer.sizeHint(next.keys, next.keysWithExpiry);
+    this.unsaved = new UnsavedRecords(next.table.records.memory, this.number);
     return true;
   }
 
-  private readonly visit = (entry: Entry): void => {
-    this.searchBytes += KEY_COST_BYTES;
-    if (entry.snapshotNumber === this.number) return;
-    if (this.current !== null || this.isSliceFull) {
-      this.postponedKeys.push(entry.key);
-    } else this.write(entry);
-  };
+  /** Writes keys up to a large one, the end of the slice or the end of the section. */
+  private writeKeys(section: Section, unsaved: UnsavedRecords): void {
+    unsaved.resume();
+    while (section.unsavedKeys > 0) {
+      const address = unsaved.next();
+      this.searchBytes += address === 0 ? PAGE_COST_BYTES : KEY_COST_BYTES;
+      if (address !== 0) this.write(section, this.entry.locateRecord(section.table, address));
+      if (this.current !== null || this.isSliceFull) return;
+    }
+    this.unsaved = null;
+  }
 
-  private write(entry: Entry): void {
-    const section = this.sections[this.sectionNumber];
+  private write(section: Section, entry: Entry): void {
+    section.unsavedKeys--;
     this.processedKeys++;
-    this.delay.add();
+    if (this.delay.isSet) this.delay.add();
     const expireAtMs = expiryOf(entry);
     const access = this.options.accessOf(entry);
     entry.snapshotNumber = this.number;
@@ -325,6 +322,7 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private end(): void {
     this.isRunning = false;
+    this.entry.clear();
     this.endLarge();
     while (this.largeEntries.length > 0) this.largeEntries.popFront()?.value.free();
     this.timer?.cancel();

@@ -53,6 +53,10 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return this;
   }
 
+  override expect(size: number): void {
+    this.index.expect(size);
+  }
+
   /** The address of the entry with a key, or {@link NO_ENTRY}. */
   find(bytes: Buffer, start: number, length: number): number {
     return this.findHashed(hashBytes(bytes, start, start + length, this.hashSeed), bytes, start, length);

@@ -1,16 +1,24 @@
 /** Hashes in snapshots. Redis and Valkey each have their own types for a hash with expire times. */
+import { kernels, staged } from '../../kernels/workspace.js';
 import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist, readZipmap } from '../../rdb/compact-encodings.js';
-import type { CompactElements, PackedElement } from '../../rdb/compact-elements.js';
+import type { PackedElement } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { builder, mostBytesOf } from '../packed-builder.js';
+import {
+  announcing,
+  compact,
+  counted,
+  fillPacked,
+  limitForKernel,
+  listElements,
+  type CompactReader,
+} from '../loading.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
 
@@ -38,8 +46,13 @@ export function rdbType(value: Value, output: RdbOutput): ValueTypeCode {
 }
 
 export function encode(value: Value, output: RdbOutput): Steps {
-  const hash = new Hash(value);
   const type = rdbType(value, output);
+  if (type === ValueTypeCode.HashListpack && value.length < SHORTEST_BORDER_BYTES) {
+    const at = staged(value.bytes, value.start, value.length);
+    output.encodedListpack(kernels.encodeNamed(at, at + value.length));
+    return NO_STEPS;
+  }
+  const hash = new Hash(value);
   if (type === ValueTypeCode.HashMetadata || type === ValueTypeCode.HashListpackEx)
     output.int64(hash.earliestMs);
   if (type === ValueTypeCode.HashListpack || type === ValueTypeCode.HashListpackEx) {
@@ -85,6 +98,8 @@ export const loaders: ValueType['loaders'] = {
   [ValueTypeCode.ValkeyHashWithExpiry]: (value) => loadPairs(value, addValkeyPair),
 };
 
+export const wholeLoaders: ValueType['wholeLoaders'] = { [ValueTypeCode.HashListpack]: loadListpack };
+
 function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
   let step: LoadStep | null = null;
   return (input) => {
@@ -100,7 +115,7 @@ function loadPairs(value: Value, readPair: (input: RdbInput, hash: Hash) => bool
     (input) => {
       if (!readPair(input, hash)) corrupt('Duplicate hash fields detected');
     },
-    announcing((count) => hash.expect(count)),
+    announcing(value, (count) => hash.expect(count)),
   );
 }
 
@@ -135,25 +150,22 @@ function loadTriples(value: Value): LoadStep {
 
 function loadCompact(value: Value, read: CompactReader, name: string, stride: 2 | 3): LoadStep {
   const hash = new Hash(value);
-  return compact(value, read, name, stride, pack, (elements, i) => {
+  return compact(value, read, name, stride, (elements, i) => {
     const atMs = stride === 2 || elements.at(i + 2) === 0 ? NEVER : checked(elements.at(i + 2));
     add(hash, elements.range(i, loadedField), elements.range(i + 1, loadedValue), atMs, true);
   });
 }
 
-function pack({ variant, limits }: Value, elements: CompactElements): boolean {
-  const count = elements.length >> 1;
-  if (
-    variant === HAD_TIMES ||
-    count > limits.hashMaxListpackEntries ||
-    !builder.begin(mostBytesOf(elements), count)
-  )
-    return false;
-  for (let i = 0; i < elements.length; i += 2) {
-    if (!builder.addName(elements, i)) return false;
-    builder.add(elements, i + 1);
-  }
-  return builder.longestBytes <= limits.hashMaxListpackValue;
+function loadListpack(value: Value, input: RdbInput): boolean {
+  const { hashMaxListpackEntries, hashMaxListpackValue } = value.limits;
+  const elements = listElements(input.blob());
+  if (elements <= 0 || elements % 2 !== 0 || elements >> 1 > hashMaxListpackEntries) return false;
+  return fillPacked(
+    value,
+    kernels.packNamed(elements, 2, limitForKernel(hashMaxListpackValue)),
+    elements >> 1,
+    input,
+  );
 }
 
 /** The formats of Redis have room for 48 bits, although its commands allow 46. */

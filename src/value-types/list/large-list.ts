@@ -7,6 +7,7 @@
  */
 import { Deque } from '../../keyspace/store/deque.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import { ListNode } from './list-node.js';
 import { after, before, framedBytes, removeFromRun, trimRun } from './runs.js';
@@ -22,13 +23,16 @@ const LONG_NODE_BYTES = 16 * 1024;
 const FEWEST_NODE_ELEMENTS = 8;
 const MOST_JOINED_BYTES = 4 * 1024;
 /** These limit the walk to an index. A new node has room for about the first number. */
-const USUAL_NODE_ELEMENTS = 512;
+export const USUAL_NODE_ELEMENTS = 512;
 const MOST_NODE_ELEMENTS = 1024;
+const LONG_ELEMENT_BYTES = 4096;
 
 export class LargeList extends LargeValue {
   /** The bytes of all runs, and the size of their elements in a listpack of Redis. */
   length = 0;
   listpackBytes = 0;
+  /** Whether the list has ever had an element that is too long for a usual node of Redis. */
+  hadLongElement = false;
   readonly nodes = new Deque<ListNode>();
   private count = 0;
   private nodeBytes = 0;
@@ -64,6 +68,7 @@ export class LargeList extends LargeValue {
 
   push(toHead: boolean, source: Buffer, start: number, end: number): void {
     const sizeBytes = framedBytes(end - start);
+    if (sizeBytes > LONG_ELEMENT_BYTES) this.hadLongElement = true;
     let node = this.outer(toHead);
     if (node === null || node.roomAt(toHead) < sizeBytes || node.count >= MOST_NODE_ELEMENTS) {
       if (node !== null && isSparse(node)) this.shrink(node);
@@ -74,6 +79,16 @@ export class LargeList extends LargeValue {
     node.put(toHead ? 0 : node.length, 0, source, start, end);
     if (toHead) node.firstNumber--;
     this.tally(node, 1);
+  }
+
+  /** Appends a run of at most {@link USUAL_NODE_ELEMENTS} elements, which are not long. */
+  appendRun(source: Buffer, start: number, length: number, count: number, listpackBytes: number): void {
+    const node = ListNode.withRoom(length, false);
+    copyBytes(source, start, node.bytes, 0, length);
+    node.length = length;
+    node.count = count;
+    node.listpackBytes = listpackBytes;
+    this.attach(node, false, true);
   }
 
   /** Removes `count` elements at one end. */
@@ -98,6 +113,7 @@ export class LargeList extends LargeValue {
   /** As {@link ListNode.put}, for the node at a position. */
   put(position: number, at: number, removedBytes: number, source: Buffer, start: number, end: number): void {
     const node = this.nodes.at(position);
+    if (framedBytes(end - start) > LONG_ELEMENT_BYTES) this.hadLongElement = true;
     this.tally(node, -1);
     node.put(at, removedBytes, source, start, end);
     this.tally(node, 1);
@@ -137,6 +153,7 @@ export class LargeList extends LargeValue {
 
   private withNodes(derive: (node: ListNode) => ListNode): LargeList {
     const list = new LargeList();
+    list.hadLongElement = this.hadLongElement;
     for (let i = 0; i < this.nodes.length; i++) list.link(derive(this.nodes.at(i)), false);
     return list;
   }

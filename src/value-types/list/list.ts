@@ -138,6 +138,16 @@ export class List {
     else large.push(toHead, source, start, end);
   }
 
+  /** For a load; see {@link LargeList.appendRun}. {@link settleEncoding} must follow. */
+  appendRun(source: Buffer, start: number, length: number, count: number, listpackBytes: number): void {
+    const { value } = this;
+    const mostBytes = value.count + count <= MOST_LONG_ELEMENTS ? MOST_LONG_BYTES : MOST_PACKED_BYTES;
+    if (value.large !== null || value.length + length > mostBytes)
+      return this.enlarge().appendRun(source, start, length, count, listpackBytes);
+    const at = value.splice(value.length, 0, length, count);
+    copyBytes(source, start, value.bytes, at, length);
+  }
+
   /** Inserts before the element with an index, or at the tail if the index is `size`. */
   insert(index: number, source: Buffer, start: number, end: number): void {
     if (index === 0 || index === this.size) this.push(index === 0, source, start, end);
@@ -236,9 +246,15 @@ export class List {
     if (value.variant !== IS_QUICKLIST && !this.fitsListpack(length, 1, 1)) value.setVariant(IS_QUICKLIST);
     const mostBytes = value.count < MOST_LONG_ELEMENTS ? MOST_LONG_BYTES : MOST_PACKED_BYTES;
     if (value.large !== null || value.length + framedBytes(length) <= mostBytes) return this.large;
+    return this.enlarge();
+  }
+
+  /** Returns the large form, which it makes if necessary. */
+  private enlarge(): LargeList {
+    if (this.large !== null) return this.large;
     const large = new LargeList();
     for (this.rewind(); this.next();) large.push(false, this.bytes, this.start, this.end);
-    value.setLarge(large);
+    this.value.setLarge(large);
     return large;
   }
 

@@ -62,7 +62,7 @@ export function putElement(
 }
 
 /** Repeats the length behind a packed element. Returns the position after the frame. */
-export function endFrame(bytes: Buffer, behind: number, length: number): number {
+function endFrame(bytes: Buffer, behind: number, length: number): number {
   const last = length < LONG ? behind : bytes.writeUInt32LE(length, behind);
   bytes[last] = Math.min(length, LONG);
   return last + 1;

@@ -1,7 +1,8 @@
 /** The entry of the set type. */
+import { DECLINED, LONGEST_STRING, PACKED } from '../../kernels/code/areas.js';
+import { kernels, staged, workspace } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
-import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
@@ -9,11 +10,18 @@ import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.j
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
-import { announcing, compact, counted, type CompactReader } from '../loading.js';
-import { builder, mostBytesOf } from '../packed-builder.js';
-import { packedElementBytes } from '../packed-elements.js';
+import {
+  announcing,
+  compact,
+  counted,
+  fillPacked,
+  limitForKernel,
+  listElements,
+  type CompactReader,
+} from '../loading.js';
+import { writeElement } from '../packed-elements.js';
 import { inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { parseMember, widthOf, widthFor, writeMember, type Integer } from './intset.js';
+import { parseMember, widthOf } from './intset.js';
 import { IS_INTSET, IS_LISTPACK, IS_TABLE, MemberSet } from './member-set.js';
 
 const ENCODINGS = ['intset', 'listpack', 'hashtable'];
@@ -38,11 +46,16 @@ export const SET: ValueType<MemberSet> = {
   encode,
   loaders: {
     [ValueTypeCode.Set]: loadMembers,
-    [ValueTypeCode.SetIntset]: (value) => loadCompact(value, readIntset, 'Intset', packIntegers),
+    [ValueTypeCode.SetIntset]: (value) => loadCompact(value, readIntset, 'Intset'),
     [ValueTypeCode.SetListpack]: (value) => {
       value.setVariant(IS_LISTPACK);
-      return loadCompact(value, readListpack, 'Set listpack', packMembers);
+      return loadCompact(value, readListpack, 'Set listpack');
     },
+  },
+  wholeLoaders: {
+    [ValueTypeCode.Set]: loadFewMembers,
+    [ValueTypeCode.SetIntset]: loadIntset,
+    [ValueTypeCode.SetListpack]: loadListpack,
   },
   commands(key, value) {
     const set = new MemberSet(value);
@@ -77,6 +90,9 @@ function encode(value: Value, output: RdbOutput): Steps {
     viewOf(intset).setUint32(4, value.count, true);
     copyBytes(value.bytes, value.start, intset, INTSET_HEADER_BYTES, value.length);
     output.range(intset, 0, sizeBytes);
+  } else if (value.large === null && value.length < SHORTEST_BORDER_BYTES) {
+    const at = staged(value.bytes, value.start, value.length);
+    output.encodedListpack(kernels.encodeNamed(at, at + value.length));
   } else {
     for (const set = new MemberSet(value); set.next();)
       output.listpack.appendRange(set.bytes, set.start, set.end);
@@ -94,63 +110,58 @@ function* encodeMembers(set: MemberSet, output: RdbOutput): Steps {
 }
 
 function loadMembers(value: Value): LoadStep {
-  let step: LoadStep | null = null;
-  return (input) => {
-    if (step !== null) return step(input);
-    const { mark } = input;
-    if (readPacked(value, input)) return true;
-    input.rewind(mark);
-    const set = new MemberSet(value);
-    step = counted(
-      (input) => {
-        if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
-      },
-      announcing((count) => set.expect(count, true)),
-    );
-    return false;
-  };
+  const set = new MemberSet(value);
+  return counted(
+    (input) => {
+      if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
+    },
+    announcing(value, (count) => set.expect(count, true)),
+  );
 }
 
-/** Before version 11 a snapshot has a small set member by member. Returns false if they have to be added one by one. */
-function readPacked(value: Value, input: RdbInput): boolean {
+/** Before version 11 a snapshot has a small set member by member. */
+function loadFewMembers(value: Value, input: RdbInput): boolean {
   const { setMaxListpackEntries, setMaxListpackValue } = value.limits;
   const count = input.lengthOf();
-  const mostBytes = (count + 1) * packedElementBytes(setMaxListpackValue + 4);
-  if (count === 0 || count > setMaxListpackEntries || !builder.begin(mostBytes, count)) return false;
+  if (count === 0 || count > setMaxListpackEntries) return false;
+  let to = PACKED;
   for (let i = 0; i < count; i++) {
     const { bytes, start, end } = input.range(loaded);
+    loaded.clear();
     // A set that begins with an integer may be an intset.
     if (i === 0 && parseMember(bytes, start, end) !== null) return false;
-    if (end - start > setMaxListpackValue || !builder.addPlainName(loaded)) return false;
+    if (end - start > setMaxListpackValue || to + end - start > PACKED + LONGEST_STRING) return false;
+    to = writeElement(workspace, to, bytes, start, end);
   }
-  loaded.clear();
+  if (kernels.findRepeated(count) === DECLINED) return false;
   value.setVariant(IS_LISTPACK);
-  value.fill(builder.bytes, 0, builder.length, count, input.lendsBytes);
+  return fillPacked(value, to - PACKED, count, input);
+}
+
+function loadListpack(value: Value, input: RdbInput): boolean {
+  const { setMaxListpackEntries, setMaxListpackValue } = value.limits;
+  const count = listElements(input.blob());
+  if (count <= 0 || count > setMaxListpackEntries) return false;
+  value.setVariant(IS_LISTPACK);
+  return fillPacked(value, kernels.packNamed(count, 1, limitForKernel(setMaxListpackValue)), count, input);
+}
+
+/** The packed form is the intset without its header, if the members ascend and need their width. */
+function loadIntset(value: Value, input: RdbInput): boolean {
+  const { bytes, start, end } = input.blob();
+  const length = end - start - INTSET_HEADER_BYTES;
+  if (length <= 0 || length > LONGEST_STRING) return false;
+  const width = viewOf(bytes).getUint32(start, true);
+  const count = viewOf(bytes).getUint32(start + 4, true);
+  if (count * width !== length || count > value.limits.setMaxIntsetEntries) return false;
+  if (kernels.widthOfIntset(staged(bytes, end - length, length), count, width) !== width) return false;
+  value.fill(bytes, end - length, length, count, input.lendsBytes);
   return true;
 }
 
-function loadCompact(value: Value, read: CompactReader, name: string, pack: typeof packMembers): LoadStep {
+function loadCompact(value: Value, read: CompactReader, name: string): LoadStep {
   const set = new MemberSet(value);
-  return compact(value, read, name, 1, pack, (elements, i) => add(set, elements.range(i, loaded)));
-}
-
-function packMembers({ limits }: Value, elements: CompactElements): boolean {
-  const { length } = elements;
-  if (length > limits.setMaxListpackEntries || !builder.begin(mostBytesOf(elements), length)) return false;
-  for (let i = 0; i < length; i++) if (!builder.addName(elements, i)) return false;
-  return builder.longestBytes <= limits.setMaxListpackValue;
-}
-
-/** The members of an intset ascend, so the first and the last one decide the width. */
-function packIntegers({ limits }: Value, elements: CompactElements): boolean {
-  const { length } = elements;
-  if (length === 0 || length > limits.setMaxIntsetEntries || !builder.begin(mostBytesOf(elements), 0))
-    return false;
-  const width = Math.max(widthFor(elements.at(0) as Integer), widthFor(elements.at(length - 1) as Integer));
-  const view = viewOf(builder.bytes);
-  for (let i = 0; i < length; i++) writeMember(view, i * width, width, elements.at(i) as Integer);
-  builder.length = length * width;
-  return true;
+  return compact(value, read, name, 1, (elements, i) => add(set, elements.range(i, loaded)));
 }
 
 function add(set: MemberSet, member: ByteRange): boolean {

@@ -38,6 +38,10 @@ export class ScoredMembers extends LargeValue {
     return this.dictionary;
   }
 
+  override expect(size: number): void {
+    this.dictionary.expect(size);
+  }
+
   scoreOf(address: number): number {
     const { entries } = this.dictionary;
     return viewOf(entries.bytesOf(address)).getFloat64(entries.valueStart(address), true);

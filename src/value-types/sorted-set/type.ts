@@ -1,4 +1,5 @@
 /** The entry of the sorted set type. */
+import { kernels, staged } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist } from '../../rdb/compact-encodings.js';
 import type { CompactElements } from '../../rdb/compact-elements.js';
@@ -8,13 +9,10 @@ import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { compareRanges } from '../../resp/byte-ranges.js';
 import { doubleIn } from '../../resp/number-bytes.js';
 import { formatDouble, parseDouble } from '../../resp/numbers.js';
-import { announcing, compact, counted } from '../loading.js';
-import { builder, mostBytesOf } from '../packed-builder.js';
+import { announcing, compact, counted, fillPacked, limitForKernel, listElements } from '../loading.js';
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { writeScore } from './packed-scores.js';
 import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 
 /** In the oldest form a score is text, and these lengths stand for other values. */
@@ -46,6 +44,7 @@ export const SORTED_SET: ValueType<SortedSet> = {
     [ValueTypeCode.SortedSetListpack]: (value) => loadCompact(value, readListpack, 'Zset listpack'),
     [ValueTypeCode.SortedSetZiplist]: (value) => loadCompact(value, readZiplist, 'Zset ziplist'),
   },
+  wholeLoaders: { [ValueTypeCode.SortedSetListpack]: loadListpack },
   commands(key, value) {
     const set = new SortedSet(value);
     let rank = set.size;
@@ -78,8 +77,13 @@ function rdbType(value: Value): ValueTypeCode {
 }
 
 function encode(value: Value, output: RdbOutput): Steps {
+  if (rdbType(value) === ValueTypeCode.SortedSet2) return encodePairs(new SortedSet(value), output);
+  if (value.large === null && value.length < SHORTEST_BORDER_BYTES) {
+    const at = staged(value.bytes, value.start, value.length);
+    output.encodedListpack(kernels.encodeScored(at, at + value.length));
+    return NO_STEPS;
+  }
   const set = new SortedSet(value);
-  if (rdbType(value) === ValueTypeCode.SortedSet2) return encodePairs(set, output);
   const { listpack } = output;
   for (let rank = 0; rank < set.size; rank++) {
     set.seek(rank);
@@ -112,7 +116,7 @@ function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadSt
   const set = new SortedSet(value);
   const step = counted(
     (input) => add(set, input.range(loadedMember), readScore(input)),
-    announcing((count) => set.expectLoad(count)),
+    announcing(value, (count) => set.expectLoad(count)),
   );
   return (input) => {
     const isComplete = step(input);
@@ -122,7 +126,7 @@ function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadSt
 }
 
 function loadCompact(value: Value, read: typeof readListpack, name: string): LoadStep {
-  return compact(value, read, name, 2, pack, (elements, i) => {
+  return compact(value, read, name, 2, (elements, i) => {
     const set = handleOf(value, SORTED_SET);
     const score = scoreIn(elements, i + 1);
     if (Number.isNaN(score)) corrupt(NAN_SCORE);
@@ -140,33 +144,14 @@ function scoreIn(elements: CompactElements, index: number): number {
   return Number.isNaN(integer) ? Number(elements.at(index)) : integer;
 }
 
-function pack({ limits }: Value, elements: CompactElements): boolean {
-  const count = elements.length >> 1;
-  if (
-    count > Math.min(limits.zsetMaxListpackEntries, MOST_PACKED_MEMBERS) ||
-    !builder.begin(mostBytesOf(elements), count)
-  )
+function loadListpack(value: Value, input: RdbInput): boolean {
+  const { zsetMaxListpackEntries, zsetMaxListpackValue } = value.limits;
+  const elements = listElements(input.blob());
+  const count = elements >> 1;
+  if (elements <= 0 || elements % 2 !== 0 || count > Math.min(zsetMaxListpackEntries, MOST_PACKED_MEMBERS))
     return false;
-  const { bytes } = builder;
-  let lastScore = -Infinity;
-  let lastStart = 0;
-  let lastEnd = 0;
-  for (let i = 0; i < elements.length; i += 2) {
-    if (!builder.addName(elements, i)) return false;
-    const { lastStart: start, length: end } = builder;
-    // The sum has no negative zero, which a listpack cannot hold.
-    const score = scoreIn(elements, i + 1) + 0;
-    if (!(
-      score > lastScore ||
-      (score === lastScore && compareRanges(bytes, start, end, bytes, lastStart, lastEnd) > 0)
-    ))
-      return false;
-    builder.length = writeScore(bytes, end, score);
-    lastScore = score;
-    lastStart = start;
-    lastEnd = end;
-  }
-  return builder.longestBytes <= limits.zsetMaxListpackValue && builder.length <= MOST_PACKED_BYTES;
+  const length = kernels.packScored(elements, limitForKernel(zsetMaxListpackValue));
+  return length <= MOST_PACKED_BYTES && fillPacked(value, length, count, input);
 }
 
 function add(set: SortedSet, member: ByteRange, score: number): void {

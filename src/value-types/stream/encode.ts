@@ -7,15 +7,18 @@
  *                     M field_1 value_1 … field_M value_M        with its own
  *                     number of elements of this entry before this one
  */
+import { DECLINED } from '../../kernels/code/areas.js';
+import { kernels, staged } from '../../kernels/workspace.js';
 import type { Value } from '../../keyspace/value.js';
 import { StreamEntryFlag, ValueTypeCode } from '../../rdb/format.js';
+import { SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { allocateBytes } from '../../resp/byte-ranges.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import type { Steps } from '../value-type.js';
 import { exactCounter } from './counter.js';
 import type { EntryCursor } from './entries/cursor.js';
-import { difference, Node, wordIn } from './entries/layout.js';
+import { difference, hasNarrowSequence, Node, NODE_TRAILER_BYTES, wordIn } from './entries/layout.js';
 import type { Consumer, Group } from './groups/group.js';
 import { Producers } from './producers.js';
 import { ID_BYTES, MIN_ID, StreamId, UINT64_MAX } from './stream-id.js';
@@ -38,8 +41,10 @@ export function* encode(value: Value, output: RdbOutput): Steps {
   const { cursor } = stream;
   const type = rdbType(value, output);
   output.lengthOf(stream.nodeCount);
-  for (let has = cursor.first(); has; has = cursor.next()) {
-    encodeNode(cursor, output);
+  for (let has = cursor.first(); has; has = cursor.nextNode()) {
+    output.lengthOf(ID_BYTES);
+    writeRawId(output, cursor.baseId);
+    if (!encodeUsualNode(cursor, output)) encodeAnyNode(cursor, output);
     if (output.endsStep()) yield;
   }
   output.lengthOf(stream.size);
@@ -54,8 +59,23 @@ export function* encode(value: Value, output: RdbOutput): Steps {
     );
 }
 
-/** Leaves the cursor at the last entry of its node. */
-function encodeNode(cursor: EntryCursor, output: RdbOutput): void {
+/** Returns false if the kernel declines the node. */
+function encodeUsualNode({ bytes, node, baseId, nodeEntries }: EntryCursor, output: RdbOutput): boolean {
+  const length = wordIn(bytes, node + Node.SizeBytes) - Node.HeaderBytes - NODE_TRAILER_BYTES;
+  if (length >= SHORTEST_BORDER_BYTES || !hasNarrowSequence(baseId)) return false;
+  const at = staged(bytes, node + Node.HeaderBytes, length);
+  const sizeBytes = kernels.encodeNode(
+    at,
+    at + length,
+    nodeEntries,
+    wordIn(bytes, node + Node.Fields),
+    baseId.sequenceLow,
+  );
+  if (sizeBytes !== DECLINED) output.encodedListpack(sizeBytes);
+  return sizeBytes !== DECLINED;
+}
+
+function encodeAnyNode(cursor: EntryCursor, output: RdbOutput): void {
   const { listpack } = output;
   const { bytes, node, id, baseId, nodeEntries } = cursor;
   const nodeFields = wordIn(bytes, node + Node.Fields);
@@ -78,8 +98,6 @@ function encodeNode(cursor: EntryCursor, output: RdbOutput): void {
     }
     listpack.appendInteger(hasOwnFields ? 2 * fieldCount + 4 : fieldCount + 3);
   } while (!cursor.isLastOfNode && cursor.next());
-  output.lengthOf(ID_BYTES);
-  writeRawId(output, baseId);
   output.endListpack();
 }
 
@@ -153,5 +171,5 @@ function writeId(output: RdbOutput, id: StreamId): void {
 
 function writeRawId(output: RdbOutput, id: StreamId): void {
   id.write(idBytes, 0);
-  output.raw(idBytes);
+  output.rawRange(idBytes, 0, ID_BYTES);
 }

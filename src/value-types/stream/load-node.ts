@@ -1,16 +1,23 @@
 /** Turns the listpack of a stream's node (encode.ts) into a node of a chunk (entries/layout.ts). */
-import type { CompactElements } from '../../rdb/compact-elements.js';
+import { DECLINED, PACKED, Word } from '../../kernels/code/areas.js';
+import { kernels, wordOf, workspace } from '../../kernels/workspace.js';
+import type { CompactElements, ExpansionCheck } from '../../rdb/compact-elements.js';
+import { readListpack, type Blob } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
 import { StreamEntryFlag } from '../../rdb/format.js';
 import { packedIntegerSize } from '../../rdb/listpack-size.js';
+import { listElements } from '../loading.js';
 import { builder, mostBytesOf } from '../packed-builder.js';
 import {
   endEntry,
+  hasNarrowSequence,
+  LONGEST_DISTANCE_MS,
   Node,
   NODE_TRAILER_BYTES,
   setNodeSize,
   setWord,
   tagOf,
+  wordIn,
   writeEntryHead,
 } from './entries/layout.js';
 import { StreamId, type Uint64 } from './stream-id.js';
@@ -22,9 +29,57 @@ const NOT_IN_ORDER = 'Stream entries are not in order';
 const id = new StreamId();
 const lastId = new StreamId();
 
-export function loadNode(stream: Stream, baseId: StreamId, elements: CompactElements): void {
+export function loadNode(
+  stream: Stream,
+  baseId: StreamId,
+  blob: Blob,
+  mayExpand: ExpansionCheck | null,
+): void {
+  if (stream.size > 0 && baseId.compare(lastId.set(stream.lastId)) <= 0) corrupt(NOT_IN_ORDER);
+  if (!loadUsualNode(stream, baseId, blob))
+    loadAnyNode(stream, baseId, readListpack(blob, 'Stream listpack', mayExpand));
+}
+
+/** Returns false if the kernels decline the node. */
+function loadUsualNode(stream: Stream, baseId: StreamId, blob: Blob): boolean {
+  const count = hasNarrowSequence(baseId) ? listElements(blob) : DECLINED;
+  if (count === DECLINED) return false;
+  const { msHigh, msLow, sequenceLow } = baseId;
+  const longestDistanceMs = Math.min(LONGEST_DISTANCE_MS - 1, ~msLow >>> 0);
+  const length = kernels.packNode(count, Node.HeaderBytes, sequenceLow, longestDistanceMs);
+  if (length === DECLINED) return false;
+  id.setWords(msHigh, (msLow + wordOf(Word.GreatestId)) | 0, 0, wordOf(Word.GreatestId, 1));
+  lastId.setWords(msHigh, (msLow + wordOf(Word.LastLiveId)) | 0, 0, wordOf(Word.LastLiveId, 1));
+  setWord(workspace, PACKED + Node.FirstEntry, wordOf(Word.FirstEntry));
+  setWord(workspace, PACKED + Node.Entries, kernels.naturalAt(0, count));
+  setWord(workspace, PACKED + Node.Deleted, kernels.naturalAt(1, count));
+  setWord(workspace, PACKED + Node.Fields, kernels.naturalAt(2, count));
+  appendNode(stream, workspace, PACKED, length, baseId, blob.end - blob.start);
+  return true;
+}
+
+/** Completes the header and the trailer of a node that ends with `id`. */
+function appendNode(
+  stream: Stream,
+  bytes: Buffer,
+  node: number,
+  length: number,
+  baseId: StreamId,
+  listpackBytes: number,
+): void {
+  const sizeBytes = length + NODE_TRAILER_BYTES;
+  const counterBytes =
+    packedIntegerSize(wordIn(bytes, node + Node.Entries)) +
+    packedIntegerSize(wordIn(bytes, node + Node.Deleted));
+  setNodeSize(bytes, node, sizeBytes);
+  setWord(bytes, node + Node.ListpackBytes, listpackBytes - counterBytes);
+  baseId.write(bytes, node + Node.BaseId);
+  id.write(bytes, node + Node.GreatestId);
+  stream.appendNode(bytes, node, sizeBytes, lastId);
+}
+
+function loadAnyNode(stream: Stream, baseId: StreamId, elements: CompactElements): void {
   let hasLast = stream.size > 0;
-  if (hasLast && baseId.compare(lastId.set(stream.lastId)) <= 0) corrupt(NOT_IN_ORDER);
   const live = countAt(elements, 0);
   const deleted = countAt(elements, 1);
   const nodeFields = countAt(elements, 2);
@@ -59,20 +114,11 @@ export function loadNode(stream: Stream, baseId: StreamId, elements: CompactElem
     at = end + 1;
   }
   if (at !== elements.length || added !== live) corrupt(BROKEN_NODE);
-  const sizeBytes = builder.length + NODE_TRAILER_BYTES;
-  setNodeSize(bytes, 0, sizeBytes);
   setWord(bytes, Node.Entries, live);
   setWord(bytes, Node.Deleted, deleted);
-  setWord(
-    bytes,
-    Node.ListpackBytes,
-    elements.sizeBytes - packedIntegerSize(live) - packedIntegerSize(deleted),
-  );
   setWord(bytes, Node.Fields, nodeFields);
-  baseId.write(bytes, Node.BaseId);
-  id.write(bytes, Node.GreatestId);
   // XTRIM of a stock server can leave a node whose entries are all deleted. It is checked, and left out.
-  if (live > 0) stream.appendNode(bytes, sizeBytes, lastId);
+  if (live > 0) appendNode(stream, bytes, 0, builder.length, baseId, elements.sizeBytes);
   builder.reserve(0);
 }
 

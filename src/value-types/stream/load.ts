@@ -3,7 +3,6 @@
  * if a pending entry is neither released nor belongs to exactly one consumer.
  */
 import type { Value } from '../../keyspace/value.js';
-import { readListpack } from '../../rdb/compact-encodings.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
@@ -66,7 +65,7 @@ function readNode(stream: Stream, input: RdbInput): void {
   const blob = input.blob();
   nodeKey.clear();
   if (length !== ID_BYTES) corrupt('Stream node key entry is not the size of a stream ID');
-  loadNode(stream, baseId.read(bytes, start), readListpack(blob, 'Stream listpack', input.mayExpand));
+  loadNode(stream, baseId.read(bytes, start), blob, input.mayExpand);
 }
 
 function readCounters(stream: Stream, input: RdbInput, type: ValueTypeCode): void {

@@ -126,13 +126,13 @@ export class Stream {
     this.appendToNode(id, request, first);
   }
 
-  /** Appends a whole node, which lies at the beginning of some bytes. */
-  appendNode(node: Buffer, sizeBytes: number, lastId: StreamId): void {
+  /** Appends a whole node, which begins at a position of some bytes. */
+  appendNode(bytes: Buffer, node: number, sizeBytes: number, lastId: StreamId): void {
     if (this.lastChunk.length >= FULL_CHUNK_BYTES) this.beginChunk();
     const chunk = this.lastChunk;
-    const entries = wordIn(node, Node.Entries);
+    const entries = wordIn(bytes, node + Node.Entries);
     const at = this.splice(chunk, chunk.length, 0, sizeBytes, entries, 1);
-    copyBytes(node, 0, chunk.bytes, at, sizeBytes);
+    copyBytes(bytes, node, chunk.bytes, at, sizeBytes);
     this.setCounters(lastId, this.maxDeletedId, this.entriesAdded + entries);
   }
 

@@ -41,6 +41,7 @@ export const STREAM: ValueType<Stream> = {
   rdbType,
   encode,
   loaders: Object.fromEntries(RDB_TYPES.map((type) => [type, (value: Value) => load(value, type)])),
+  wholeLoaders: {},
   commands,
 };
 

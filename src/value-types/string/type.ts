@@ -1,6 +1,7 @@
 /** The entry of the string type. Its handle is the value itself; string.ts has the operations. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
 import { STEP_BYTES, type RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
@@ -32,6 +33,7 @@ export const STRING: ValueType<Value> = {
   rdbType: () => ValueTypeCode.String,
   encode,
   loaders: { [ValueTypeCode.String]: load },
+  wholeLoaders: { [ValueTypeCode.String]: loadWhole },
   commands: stringCommands,
 };
 
@@ -49,17 +51,24 @@ function* encodePieces({ bytes, start, end, length }: Value, output: RdbOutput):
   }
 }
 
+function loadWhole(value: Value, input: RdbInput): boolean {
+  if (input.longValueLength() !== null) return false;
+  const { bytes, start, end } = input.range(loaded, true);
+  value.fill(bytes, start, end - start, 0, input.lendsBytes);
+  loaded.clear();
+  return true;
+}
+
 function load(value: Value): LoadStep {
   let lengthBytes: number | null = null;
   let filledBytes = 0;
   return (input) => {
     if (lengthBytes === null) {
-      lengthBytes = input.longValueLength();
-      if (lengthBytes !== null) return false;
-      const { bytes, start, length } = input.range(loaded, true);
-      value.fill(bytes, start, length, 0, input.lendsBytes);
-      loaded.clear();
-      return true;
+      const { mark } = input;
+      if (loadWhole(value, input)) return true;
+      input.rewind(mark);
+      lengthBytes = input.longValueLength() as number;
+      return false;
     }
     const piece = input.someOf(lengthBytes - filledBytes);
     const neededBytes = filledBytes + piece.length;

@@ -60,7 +60,7 @@ export const FLAG_BITS = 2;
 
 /** A longer entry has this byte at both ends, and its length in four more. */
 export const LONG_ENTRY = 255;
-const LONGEST_DISTANCE_MS = 2 ** 28;
+export const LONGEST_DISTANCE_MS = 2 ** 28;
 const LISTPACK_INT64_BYTES = 10;
 
 const baseId = new StreamId();
@@ -141,11 +141,15 @@ export class NewEntry {
   }
 }
 
+export function hasNarrowSequence(id: StreamId): boolean {
+  return id.sequenceHigh === 0 && id.sequenceLow >= 0;
+}
+
 /** The first number of an entry. Its id must not be below that of the node. */
 export function tagOf(id: StreamId, nodeId: StreamId, hasOwnFields: boolean): number {
   const distanceMs = (id.msLow >>> 0) - (nodeId.msLow >>> 0);
   const isNear = id.msHigh === nodeId.msHigh && distanceMs < LONGEST_DISTANCE_MS;
-  const isNarrow = isNear && id.sequenceHigh === 0 && id.sequenceLow >= 0;
+  const isNarrow = isNear && hasNarrowSequence(id);
   return (
     (isNarrow ? distanceMs << FLAG_BITS : EntryFlag.HasWideId) | (hasOwnFields ? EntryFlag.HasOwnFields : 0)
   );

@@ -5,6 +5,8 @@ import { Crc64 } from '../../../../src/rdb/crc64.js';
 import { MalformedPart } from '../../../../src/rdb/errors.js';
 import { RdbInput } from '../../../../src/rdb/input.js';
 import { ListpackBuilder } from '../../../../src/rdb/listpack-builder.js';
+import { COMPRESSED } from '../../../../src/kernels/code/areas.js';
+import { workspace } from '../../../../src/kernels/workspace.js';
 import { decompressLzf, LzfCompressor } from '../../../../src/rdb/lzf.js';
 import { RdbOutput } from '../../../../src/rdb/output.js';
 import { readIntset, readListpack, readZiplist, readZipmap } from '../../../../src/rdb/compact-encodings.js';
@@ -17,7 +19,7 @@ const repetitive = fc
 
 function compress(compressor: LzfCompressor, bytes: Buffer, maxBytes: number): Buffer | null {
   const length = compressor.compress(Buffer.concat([bytes, bytes]), bytes.length, bytes.length, maxBytes);
-  return length === 0 ? null : compressor.output.subarray(0, length);
+  return length === 0 ? null : Buffer.from(workspace.subarray(COMPRESSED, COMPRESSED + length));
 }
 
 function elementsOf(listpack: Buffer) {

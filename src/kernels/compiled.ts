@@ -1,0 +1,2 @@
+/** The kernels as a module of WebAssembly, in Base64. The build replaces this file (scripts/build/kernels.mjs). */
+export const COMPILED_KERNELS = null as string | null;
