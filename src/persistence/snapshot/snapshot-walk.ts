@@ -76,9 +76,9 @@ interface LargeEntry {
   readonly access: Access;
 }
 
-const SLICE_BYTES = 192 * 1024;
+const SLICE_BYTES = 128 * 1024;
 /** The work for a key is about that for so many bytes of a value. */
-const KEY_COST_BYTES = 64;
+const KEY_COST_BYTES = 32;
 /** The work for looking through a page of records. */
 const PAGE_COST_BYTES = 1024;
 

@@ -204,7 +204,7 @@ describe('SnapshotWalk', () => {
       }),
       { numRuns: 20 },
     );
-  }, 60_000);
+  });
 
   it('the next snapshot has the dataset of its own beginning', () => {
     const random = new SeededRandom('rounds');
