@@ -8,6 +8,7 @@ import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
 import { BeforeRepliesRank } from '../server/before-replies.js';
+import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { INFO_ORDER } from '../server/info.js';
 import type { Server } from '../server/server.js';
@@ -214,8 +215,8 @@ export class Replication {
   /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
   onSlotRecord: (record: string, isLive: boolean) => void = () => undefined;
 
-  /** The same for a record about sessions. */
-  onSessionRecord: (record: string, isLive: boolean) => void = () => undefined;
+  /** The same for a record about sessions, which is the last argument of `REPLCONF CAPA`. */
+  onSessionRecord: (request: Request, isLive: boolean) => void = () => undefined;
 
   /** FAILOVER. The caller has checked the options. */
   beginFailover(options: FailoverOptions): void {

@@ -14,7 +14,7 @@ import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { UnitOwner } from '../server/dispatch/propagation.js';
 import type { Server } from '../server/server.js';
-import { parseRecord, propagateRecord, StateEncoder, type Place } from './records.js';
+import { parseRecord, propagateRecord, StateEncoder, withEntries, type Place } from './records.js';
 import { collectReads, LEAST_REFERENCED_BYTES, type References, type Source } from './references.js';
 import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
 import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from './secrets.js';
@@ -192,8 +192,7 @@ export class Recorder implements ClientSession, UnitOwner {
     const record = parseRecord(text);
     // A command that is still running may change the keys again.
     if (record?.kind !== 'state' || this.server.dispatcher.isExecuting) return text;
-    const head = text.slice(0, text.length - record.entries.length);
-    return head + this.owner.references.shorten(record.entries, record.first, sources);
+    return withEntries(record, (entries) => this.owner.references.shorten(entries, record.first, sources));
   }
 
   private noteSources(isRequestValid: boolean): void {

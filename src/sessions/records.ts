@@ -11,18 +11,25 @@ import { SESSION_RECORD_PREFIX } from '../replication/commands/sync-commands.js'
 import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../resp/number-bytes.js';
 import { NO_DATABASE, type Propagation } from '../server/dispatch/propagation.js';
-import { countEntries, endOfPrefixed } from './reply-log.js';
+import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
 import type { Session } from './session.js';
 
+/** A state as ranges of the bytes that it was read from, because a replica gets one with each write. */
 export interface SessionState {
   readonly kind: 'state';
-  readonly id: string;
-  readonly userName: string;
+  readonly bytes: Buffer;
+  readonly idStart: number;
+  /** The name of the user follows after a space. */
+  readonly idEnd: number;
+  readonly userEnd: number;
   readonly writes: number;
   readonly firstUnconfirmed: number;
   readonly first: number;
   readonly last: number;
-  readonly entries: string;
+  readonly entriesStart: number;
+  readonly end: number;
+  /** An entry stands for a reply that it does not contain. */
+  readonly hasPlaceholders: boolean;
 }
 
 export type SessionRecord = SessionState | { readonly kind: 'ended'; readonly ids: readonly string[] };
@@ -34,32 +41,88 @@ export interface Place {
 }
 
 const ENDED = `${SESSION_RECORD_PREFIX}ended `;
-const STATE = new RegExp(`^${SESSION_RECORD_PREFIX}([^ ]+) ([^ ]*)${' (\\d{1,15})'.repeat(4)} `);
 const SPACE = 32;
+const ZERO = 48;
+const MOST_DIGITS = 15;
 /** Four numbers with their spaces. */
 const NUMBERS_BYTES = 4 * 17;
 const SCRATCH = allocateBytes(16 * 1024);
 
+/** The four numbers of the state that is being read. */
+const numbers = [0, 0, 0, 0];
+
 /** Null for a record that is damaged, or of a kind that this version does not know. */
-export function parseRecord(text: string): SessionRecord | null {
-  if (text.startsWith(ENDED)) return { kind: 'ended', ids: text.slice(ENDED.length).split(' ') };
-  const match = STATE.exec(text);
-  if (match === null) return null;
-  const first = Number(match[5]);
-  const last = Number(match[6]);
-  const entries = text.slice(match[0].length);
-  if (last + 1 < first || countEntries(entries) !== last + 1 - first) return null;
-  const [, id, userName, writes, firstUnconfirmed] = match;
+export function readRecord(bytes: Buffer, start: number, end: number): SessionRecord | null {
+  if (beginsWith(bytes, start, end, ENDED))
+    return { kind: 'ended', ids: bytes.latin1Slice(start + ENDED.length, end).split(' ') };
+  if (!beginsWith(bytes, start, end, SESSION_RECORD_PREFIX)) return null;
+  const idStart = start + SESSION_RECORD_PREFIX.length;
+  const idEnd = endOfWord(bytes, idStart, end);
+  const userEnd = endOfWord(bytes, idEnd + 1, end);
+  const entriesStart = readNumbers(bytes, userEnd + 1, end);
+  if (idEnd === idStart || entriesStart < 0) return null;
+  let count = 0;
+  let hasPlaceholders = false;
+  for (let at = entriesStart, next; at < end; at = next, count++) {
+    next = endOfEntryIn(bytes, at, end);
+    if (next < 0) return null;
+    hasPlaceholders ||= hasPlaceholderAt(bytes, at, next);
+  }
+  const first = numbers[2];
+  const last = numbers[3];
+  if (count !== last + 1 - first) return null;
   return {
     kind: 'state',
-    id,
-    userName,
-    writes: Number(writes),
-    firstUnconfirmed: Number(firstUnconfirmed),
+    bytes,
+    idStart,
+    idEnd,
+    userEnd,
+    writes: numbers[0],
+    firstUnconfirmed: numbers[1],
     first,
     last,
-    entries,
+    entriesStart,
+    end,
+    hasPlaceholders,
   };
+}
+
+/** As {@link readRecord}, for a text. */
+export function parseRecord(text: string): SessionRecord | null {
+  return readRecord(withView(Buffer.from(text, 'latin1')), 0, text.length);
+}
+
+/** The text of a state with changed entries. */
+export function withEntries(state: SessionState, change: (entries: string) => string): string {
+  const { bytes, idStart, entriesStart, end } = state;
+  const head = SESSION_RECORD_PREFIX + bytes.latin1Slice(idStart, entriesStart);
+  return head + change(bytes.latin1Slice(entriesStart, end));
+}
+
+function beginsWith(bytes: Buffer, start: number, end: number, text: string): boolean {
+  if (end - start < text.length) return false;
+  for (let i = text.length - 1; i >= 0; i--) if (bytes[start + i] !== text.charCodeAt(i)) return false;
+  return true;
+}
+
+function endOfWord(bytes: Buffer, start: number, end: number): number {
+  let at = start;
+  while (at < end && bytes[at] !== SPACE) at++;
+  return at;
+}
+
+/** Fills {@link numbers}. Returns the index after the space that follows the last one; -1 for other bytes. */
+function readNumbers(bytes: Buffer, start: number, end: number): number {
+  let at = start;
+  for (let i = 0; i < numbers.length; i++, at++) {
+    const first = at;
+    let value = 0;
+    for (let digit; at < end && (digit = bytes[at] - ZERO) >= 0 && digit <= 9; at++)
+      value = value * 10 + digit;
+    if (at === first || at - first > MOST_DIGITS || at === end || bytes[at] !== SPACE) return -1;
+    numbers[i] = value;
+  }
+  return at;
 }
 
 export function endedRecord(ids: readonly string[]): string {

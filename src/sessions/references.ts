@@ -78,7 +78,6 @@ export class References {
 
   /** A reply that cannot be made again becomes a missing one. */
   expand(entries: string): string {
-    if (!entries.includes(`:${START}`)) return entries;
     return mapEntries(entries, (reply) => {
       if (!reply.startsWith(START)) return reply;
       const parts = parseParts(reply)?.map((part) => (typeof part === 'string' ? part : this.resolve(part)));

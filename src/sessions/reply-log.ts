@@ -4,14 +4,15 @@
  * Each command has one entry: `<length>:<reply>`, or `-` if its reply was not kept. Records carry the entries in the same form.
  * A position counts all bytes that were ever appended, so it stays valid when the oldest entries are dropped.
  */
-import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, withView } from '../resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../resp/number-bytes.js';
 import type { OutputBuffer } from '../resp/output-buffer.js';
 
 const COLON = 58;
 const MISSING = 45;
 const ZERO = 48;
-const REPEATABLE_ENTRY = '1:?';
+const PLACEHOLDER = 63;
+const REPEATABLE_ENTRY = withView(Buffer.from('1:?', 'latin1'));
 const SMALLEST_BYTES = 256;
 /** A larger buffer is freed when the log becomes empty. */
 const LARGEST_IDLE_BYTES = 32 * 1024;
@@ -71,15 +72,16 @@ export class ReplyLog {
 
   /** Stands for the reply of a command that a proxy can send again at any time. */
   appendRepeatable(): void {
-    this.appendEntries(this.last + 1, this.last + 1, REPEATABLE_ENTRY);
+    this.appendEntries(this.last + 1, this.last + 1, REPEATABLE_ENTRY, 0, REPEATABLE_ENTRY.length);
   }
 
   /** Appends the entries of the commands from `first` to `last`. They replace entries with the same numbers. */
-  appendEntries(first: number, last: number, entries: string): void {
+  appendEntries(first: number, last: number, bytes: Buffer, start: number, end: number): void {
     if (first <= this.first || first > this.last + 1) this.restartAt(first);
     else if (first <= this.last) this.end = this.indexOf(first);
-    this.reserve(entries.length);
-    this.end = writeLatin1(this.buffer, this.end, entries);
+    this.reserve(end - start);
+    copyBytes(bytes, start, this.buffer, this.end, end - start);
+    this.end += end - start;
     this.last = last;
   }
 
@@ -126,7 +128,7 @@ export class ReplyLog {
     const replies: (Buffer | null)[] = [];
     if (number < this.first || number > this.last) return replies;
     for (let at = this.indexOf(number); at < this.end;) {
-      const next = this.endOfEntry(at);
+      const next = endOfEntryIn(this.buffer, at, this.end);
       replies.push(
         this.buffer[at] === MISSING ? null : this.buffer.subarray(this.buffer.indexOf(COLON, at) + 1, next),
       );
@@ -137,17 +139,8 @@ export class ReplyLog {
 
   private indexOf(number: number): number {
     let at = this.start;
-    for (let skipped = this.first; skipped < number; skipped++) at = this.endOfEntry(at);
+    for (let skipped = this.first; skipped < number; skipped++) at = endOfEntryIn(this.buffer, at, this.end);
     return at;
-  }
-
-  private endOfEntry(from: number): number {
-    const { buffer } = this;
-    if (buffer[from] === MISSING) return from + 1;
-    let length = 0;
-    let at = from;
-    while (buffer[at] !== COLON) length = length * 10 + buffer[at++] - ZERO;
-    return at + 1 + length;
   }
 
   private reserve(bytes: number): void {
@@ -173,14 +166,21 @@ export class ReplyLog {
   }
 }
 
-/** The number of entries in a text; -1 if it is no sequence of whole entries. */
-export function countEntries(text: string): number {
-  let count = 0;
-  for (let at = 0; at < text.length; count++) {
-    at = text.charCodeAt(at) === MISSING ? at + 1 : endOfPrefixed(text, at);
-    if (at < 0) return -1;
-  }
-  return count;
+/** The index after the entry that begins at `from`; -1 if no whole entry lies between there and `end`. */
+export function endOfEntryIn(bytes: Buffer, from: number, end: number): number {
+  if (bytes[from] === MISSING) return from + 1;
+  let length = 0;
+  let at = from;
+  for (let digit; at < end && (digit = bytes[at] - ZERO) >= 0 && digit <= 9; at++)
+    length = length * 10 + digit;
+  return at > from && at + length < end && bytes[at] === COLON ? at + 1 + length : -1;
+}
+
+/** Whether the reply of an entry begins with `?`: it is repeatable, or has references (references.ts). */
+export function hasPlaceholderAt(bytes: Buffer, from: number, end: number): boolean {
+  let at = from + 1;
+  while (at < end && bytes[at] !== COLON) at++;
+  return at + 1 < end && bytes[at + 1] === PLACEHOLDER;
 }
 
 /** Replaces the replies in a sequence of whole entries. Null makes a reply a missing one. */

@@ -5,12 +5,15 @@
  * a session whose last number is behind the dataset.
  */
 import type { ConfigValues } from '../config/directives/index.js';
+import { viewOf } from '../resp/byte-ranges.js';
 import type { SessionState } from './records.js';
 import { ENTRY_HEADER_BYTES, type MemoryAccount } from './reply-log.js';
 import { Session } from './session.js';
 
 /** The memory of a session without its replies. */
 const SESSION_BYTES = 400;
+/** A power of two. */
+const RECENT_SESSIONS = 4096;
 
 type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory'>;
 
@@ -19,6 +22,8 @@ export class SessionTable implements MemoryAccount {
   /** Replies that were not kept because of a limit. */
   droppedReplies = 0;
   private readonly byId = new Map<string, Session>();
+  /** Finds the session of a state without a string. Sessions that share a place replace each other. */
+  private recent: (Session | null)[] | null = null;
   /** The sessions without a connection, the oldest first. */
   private readonly detached = new Set<Session>();
 
@@ -64,6 +69,7 @@ export class SessionTable implements MemoryAccount {
   remove(session: Session): void {
     if (!this.byId.delete(session.id)) return;
     this.detached.delete(session);
+    if (this.recent?.[session.recentPlace] === session) this.recent[session.recentPlace] = null;
     session.replies.free();
     this.usedBytes -= SESSION_BYTES;
   }
@@ -85,22 +91,43 @@ export class SessionTable implements MemoryAccount {
 
   /** Takes a state from the master's stream or from a file. */
   apply(state: SessionState, nowMs: number): void {
-    let session = this.byId.get(state.id);
-    if (session === undefined) {
-      if (this.isFull) return;
-      session = this.add(state.id, state.userName);
-      this.detach(session, nowMs);
-    }
+    const session = this.sessionOf(state, nowMs);
+    if (session === null) return;
     const { replies } = session;
     // DEBUG LOADAOF repeats the records of sessions that this server knows better.
     if (session.client !== null || state.last < replies.last) return;
     session.writes = state.writes;
     replies.dropBefore(state.firstUnconfirmed);
-    if (this.mayKeep(session, state.entries.length)) {
-      replies.appendEntries(state.first, state.last, state.entries);
+    if (this.mayKeep(session, state.end - state.entriesStart)) {
+      replies.appendEntries(state.first, state.last, state.bytes, state.entriesStart, state.end);
     } else {
       this.droppedReplies += state.last + 1 - state.first;
       replies.restartAt(state.last + 1);
     }
   }
+
+  /** Adds the session if it is new. Null if there is no room for it. */
+  private sessionOf({ bytes, idStart, idEnd, userEnd }: SessionState, nowMs: number): Session | null {
+    const recent = (this.recent ??= new Array<Session | null>(RECENT_SESSIONS).fill(null));
+    // An id is random from its first digit on.
+    const place = (Math.imul(viewOf(bytes).getInt32(idStart), 0x9e3779b1) >>> 16) & (RECENT_SESSIONS - 1);
+    const known = recent[place];
+    if (known !== null && hasId(known, bytes, idStart, idEnd)) return known;
+    const id = bytes.latin1Slice(idStart, idEnd);
+    let session = this.byId.get(id);
+    if (session === undefined) {
+      if (this.isFull) return null;
+      session = this.add(id, bytes.latin1Slice(idEnd + 1, userEnd));
+      this.detach(session, nowMs);
+    }
+    if (recent[session.recentPlace] === session) recent[session.recentPlace] = null;
+    session.recentPlace = place;
+    return (recent[place] = session);
+  }
+}
+
+function hasId({ id }: Session, bytes: Buffer, start: number, end: number): boolean {
+  if (id.length !== end - start) return false;
+  for (let i = 0; i < id.length; i++) if (bytes[start + i] !== id.charCodeAt(i)) return false;
+  return true;
 }

@@ -12,6 +12,8 @@ export class Session {
   client: Client | null = null;
   /** Since when the session has had no connection, by the steady clock. */
   detachedAtMs = 0;
+  /** Where the table may have it among the recent sessions. */
+  recentPlace = 0;
 
   readonly version: Version;
 

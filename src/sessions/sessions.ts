@@ -9,6 +9,7 @@ import type { Persistence } from '../persistence/persistence.js';
 import { SESSIONS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
 import type { Replication } from '../replication/replication.js';
 import type { Client } from '../server/clients/client.js';
+import { NO_DATABASE } from '../server/dispatch/propagation.js';
 import { INFO_ORDER, type InfoSection } from '../server/info.js';
 import type { Server } from '../server/server.js';
 import { Recorder, type RecorderOwner } from './recorder.js';
@@ -17,9 +18,12 @@ import {
   joinRecords,
   parseRecord,
   propagateRecord,
+  readRecord,
   recordCommand,
   splitRecords,
   StateEncoder,
+  withEntries,
+  type SessionRecord,
 } from './records.js';
 import { References } from './references.js';
 import { sessionCommand } from './session-command.js';
@@ -62,11 +66,11 @@ export class Sessions implements RecorderOwner {
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));
-    replication.onSessionRecord = (record, isLive) => {
+    replication.onSessionRecord = (request, isLive) => {
       this.takeLoaded();
-      this.apply(record, true);
+      this.apply(this.expanded(readRecord(request.buffer, request.startOf(2), request.endOf(2))));
       // The log of a replica needs the record, too.
-      if (isLive) propagateRecord(server.propagation, record);
+      if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
     replication.datasetListeners.push((event) =>
       event === 'synchronised' ? this.takeLoaded() : this.discard(),
@@ -216,18 +220,21 @@ export class Sessions implements RecorderOwner {
     });
   }
 
-  /** @param followsUnit the dataset is that of the moment when the record was made */
-  private apply(text: string, followsUnit: boolean): void {
+  /** Replaces the references of a record. The dataset must be that of the moment when the record was made. */
+  private expanded(record: SessionRecord | null): SessionRecord | null {
+    if (record?.kind !== 'state' || !record.hasPlaceholders) return record;
+    return parseRecord(withEntries(record, (entries) => this.references.expand(entries)));
+  }
+
+  private apply(record: SessionRecord | null): void {
     const { table } = this;
-    const record = parseRecord(text);
     if (record === null) {
       // The record may be the mark of a write, so no session is known to be complete.
       if (table.detachedCount > 0)
         this.server.log.warning('Dropping the sessions of proxies: a record is not readable.');
       this.dropDetached();
     } else if (record.kind === 'state') {
-      const entries = followsUnit ? this.references.expand(record.entries) : record.entries;
-      table.apply({ ...record, entries }, this.server.steadyNowMs);
+      table.apply(record, this.server.steadyNowMs);
     } else {
       for (const session of record.ids.map((id) => table.find(id)))
         if (session?.client === null) table.remove(session);
@@ -239,7 +246,8 @@ export class Sessions implements RecorderOwner {
     const { loadedFields } = this.server.keyspace;
     if (!this.awaitsSnapshot) return;
     this.awaitsSnapshot = false;
-    for (const record of splitRecords(loadedFields.get(SESSIONS_FIELD) ?? '')) this.apply(record, false);
+    for (const record of splitRecords(loadedFields.get(SESSIONS_FIELD) ?? ''))
+      this.apply(parseRecord(record));
     loadedFields.delete(SESSIONS_FIELD);
   }
 

@@ -4,7 +4,7 @@ import { SYNTAX_ERROR } from '../../commands/error-texts.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
 import { isWord, splitWords, toLowerAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
 import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
@@ -33,7 +33,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
       complexity: 'O(1)',
       arity: -1,
       flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
-      handler: (client, request) => doReplconf(replication, client, request.texts()),
+      handler: (client, request) => doReplconf(replication, client, request),
     },
     {
       name: 'psync',
@@ -59,17 +59,27 @@ export function syncCommands(replication: Replication): CommandSpec[] {
   ];
 }
 
-function doReplconf(replication: Replication, client: Client, args: string[]): void {
+function doReplconf(replication: Replication, client: Client, request: Request): void {
+  // The first two forms come with each write, so they are read without strings.
+  if (client.isTrusted && isSessionRecord(request))
+    replication.onSessionRecord(request, client.kind === 'master');
+  else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
+  else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
+  else takeOptions(replication, client, request);
+}
+
+function isSessionRecord(request: Request): boolean {
+  return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, SESSION_RECORD_PREFIX);
+}
+
+function takeOptions(replication: Replication, client: Client, request: Request): void {
   const { reply } = client;
-  if (args.length % 2 === 0) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  const args = request.texts();
   const options = replication.sync.replconfOptionsOf(client);
   for (let i = 1; i < args.length; i += 2) {
     const option = toLowerAscii(args[i]);
     if (option === 'ack') {
-      acknowledge(replication, client, args, i);
+      acknowledge(replication, client, request, i);
       return;
     }
     if (option === 'getack') {
@@ -103,10 +113,6 @@ function doReplconf(replication: Replication, client: Client, args: string[]): v
       applyRecord(replication.group, args[i + 1]);
       return;
     }
-    if (option === 'capa' && client.isTrusted && args[i + 1].startsWith(SESSION_RECORD_PREFIX)) {
-      replication.onSessionRecord(args[i + 1], client.kind === 'master');
-      return;
-    }
     const record = client.isTrusted ? slotRecordIn(option, args[i + 1]) : null;
     if (record !== null) {
       replication.onSlotRecord(record, client.kind === 'master');
@@ -126,14 +132,14 @@ function slotRecordIn(option: string, value: string): string | null {
 }
 
 /** REPLCONF ACK offset [FACK offset] [COUNT MEMORY]: gets no reply, and is ignored if the client is no replica. */
-function acknowledge(replication: Replication, client: Client, args: readonly string[], at: number): void {
+function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);
   if (session === undefined) return;
-  const offset = parseSafeInteger(args[at + 1]);
+  const offset = request.safeInteger(at + 1);
   if (Number.isNaN(offset)) return;
-  const hasDiskOffset = args.length > at + 3 && isWord(args[at + 2], 'fack');
-  const diskOffset = hasDiskOffset ? parseSafeInteger(args[at + 3]) : NaN;
-  session.countsInMemory = isWord(args[args.length - 1], 'memory');
+  const hasDiskOffset = request.count > at + 3 && request.isWord(at + 2, 'fack');
+  const diskOffset = hasDiskOffset ? request.safeInteger(at + 3) : NaN;
+  session.countsInMemory = request.isWord(request.count - 1, 'memory');
   replication.replicas.acknowledge(
     session,
     toOffset(offset),

@@ -9,6 +9,7 @@
 import { allocateBlock, freeBlock } from '../../keyspace/store/blocks.js';
 import type { Connection } from '../../platform/platform.js';
 import { Decoded } from '../../resp/request-decoder.js';
+import type { Request } from '../../resp/request.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
 import { Pipeline } from '../../server/dispatch/pipeline.js';
@@ -59,6 +60,7 @@ export class StreamApplier {
     this.client = server.clients.createInternal('master', connection);
     this.client.database = server.keyspace.databases[start.databaseIndex] ?? server.keyspace.databases[0];
     this.client.decoder.maxBulkBytes = LONGEST_STRING_BYTES;
+    this.client.reply.isMuted = true;
     this.client.onResume = () => this.resume();
     server.clients.register(this.client);
     this.watch = new ReplayWatch(this.client, owner);
@@ -202,13 +204,22 @@ export class StreamApplier {
     if (decoded !== Decoded.Command) return decoded === Decoded.Empty;
     const request = postponed ?? pipeline.request;
     if (postponed === null) {
-      const offset = this.startOffset + client.decoder.consumedBytes;
-      this.stream.barriers.examine(request.buffer, request.start, request.end, offset);
+      this.examine(request);
+      if (
+        this.unpersisted.isDiskWritable &&
+        this.server.dispatcher.processTransaction(client, pipeline, this.examine)
+      )
+        return true;
     }
     if (!this.unpersisted.mayApply(client, request)) return false;
     this.server.dispatcher.process(client, request, postponed === null ? pipeline.command : undefined);
     return client.postponed === null;
   }
+
+  /** Called for each command that the decoder has just consumed. */
+  private readonly examine = ({ buffer, start, end }: Request): void => {
+    this.stream.barriers.examine(buffer, start, end, this.startOffset + this.client.decoder.consumedBytes);
+  };
 
   /** Appends the first `bytes` of the unapplied bytes to this server's own stream. `chunk` is the last piece of them. */
   private forward(chunk: Buffer, bytes: number): void {

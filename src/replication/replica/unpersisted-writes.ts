@@ -14,10 +14,14 @@ export class UnpersistedWrites {
 
   constructor(private readonly server: Server) {}
 
+  get isDiskWritable(): boolean {
+    return !this.server.gates.has(GateRank.Misconfiguration);
+  }
+
   /** Called before each command of the stream. Returns false when the process is ending. */
   mayApply(client: Client, request: Request): boolean {
+    if (this.isDiskWritable) return true;
     const { gates, commands, config, log, steadyNowMs, platform } = this.server;
-    if (!gates.has(GateRank.Misconfiguration)) return true;
     const command = commands.findCalled(request);
     // A message, such as the hello of a sentinel, changes nothing that the disk must keep.
     const writes = command?.isWrite === true;

@@ -207,6 +207,10 @@ export class Command {
   /** The command is so quick that a run of calls is timed as a whole; see command-timing.ts. */
   readonly isTimedInRuns: boolean;
   readonly deniedInMulti: boolean;
+  /** In a transaction of a master's stream the command is never refused, postponed or suspended. */
+  readonly runsAtOnce: boolean;
+  /** False for the commands that act on a transaction instead of being queued in it. */
+  readonly isQueued: boolean;
   readonly allowedWhenBusy: boolean;
   readonly deniedInScripts: boolean;
   readonly isPubSub: boolean;
@@ -261,6 +265,13 @@ export class Command {
       (this.isWrite || this.isReadOnly || spec.name === 'ping') &&
       !has('blocking');
     this.deniedInMulti = has('no_multi');
+    this.runsAtOnce =
+      parent === null &&
+      spec.subcommands === undefined &&
+      spec.group !== 'scripting' &&
+      !this.deniedInMulti &&
+      (this.isWrite || spec.name === 'select' || spec.name === 'replconf');
+    this.isQueued = !NOT_QUEUED.has(spec.name);
     this.allowedWhenBusy = has('allow_busy');
     this.deniedInScripts = has('noscript');
     this.isPubSub = has('pubsub');
@@ -344,6 +355,7 @@ function categoriesOf(spec: CommandSpec, parent: Command | null): Set<AclCategor
   return categories;
 }
 
+const NOT_QUEUED: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 const GROUPS_WITHOUT_DATA: ReadonlySet<string> = new Set([
   'cluster',
   'connection',

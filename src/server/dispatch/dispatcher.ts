@@ -15,10 +15,8 @@ import { isFatal, memoryErrorOf, storyOf } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { settleInterruptedWrite } from './interrupted-write.js';
+import type { Pipeline } from './pipeline.js';
 import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
-
-/** Commands that act on a transaction instead of being queued in it. */
-const NOT_QUEUED = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 
 /** Commands that a subscribed RESP2 client may send. */
 const ALLOWED_IN_PUBSUB = new Set([
@@ -39,6 +37,8 @@ const COMMAND_BYTES = 128;
 export class Dispatcher {
   /** Nesting of executions: EXEC and scripts run commands inside a command. */
   private depth = 0;
+  /** The depth at which the requests come from a pipeline. Only those stay valid until their run is timed. */
+  private depthOfRuns = 0;
   /** True once the running command has replaced its propagated form; see {@link propagateAs}. */
   private replaced = false;
   /** The client's error count up to which errors belong to commands inside the running one. */
@@ -102,6 +102,41 @@ export class Dispatcher {
     session?.endCommand();
   }
 
+  /**
+   * Executes a transaction of a master's stream from the input, without a queue. The present command of the pipeline is MULTI.
+   * Proxies make a transaction of each write, so this is most of a replica's work.
+   * @param onCommand is shown each command before its execution
+   * @returns false if the commands need {@link process}; nothing was consumed then
+   */
+  processTransaction(client: Client, pipeline: Pipeline, onCommand: (request: Request) => void): boolean {
+    const { server } = this;
+    const { command: multi, request } = pipeline;
+    if (multi?.name !== 'multi' || request.count > 1 || client.transaction !== null) return false;
+    if (server.pause.isActive || !server.keyHolds.isIdle || server.monitors.size > 0) return false;
+    const count = pipeline.countUntilExec(client);
+    if (count < 0) return false;
+    client.scheduleFlush();
+    this.timing.endRun();
+    this.depth++;
+    this.depthOfRuns++;
+    for (let i = 0; i < count; i++) {
+      pipeline.next(client);
+      onCommand(pipeline.request);
+      const hasFailed = client.replay !== null && client.replay.failure !== null;
+      if (!hasFailed) this.execute(client, pipeline.command!, pipeline.request);
+    }
+    this.depth--;
+    this.depthOfRuns--;
+    this.timing.endRun();
+    pipeline.next(client);
+    client.command = pipeline.command!;
+    this.count(client, multi, client.reply.errorCount);
+    this.count(client, client.command, client.reply.errorCount);
+    this.endUnitOf(client, false);
+    if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();
+    return true;
+  }
+
   /** Replies with an error to a command whose encoding exceeds a limit. */
   refuse(client: Client, request: Request, text: string): void {
     client.session?.beginCommand(request, undefined);
@@ -120,7 +155,7 @@ export class Dispatcher {
       return;
     }
     if (!server.keyHolds.isIdle && server.keyHolds.postpones(client, command, request)) return;
-    if (client.transaction !== null && !NOT_QUEUED.has(command.name)) {
+    if (client.transaction !== null && command.isQueued) {
       client.transaction.add(command, request);
       const before = client.reply.pendingBytes;
       client.reply.simple('QUEUED');
@@ -185,7 +220,7 @@ export class Dispatcher {
     // A blocking command is counted once, when its reply has been written.
     if (client.blocked === null) {
       this.count(client, command, errorsBefore);
-      if (command.isTimedInRuns && this.depth === 0) this.timing.addToRun(client, command);
+      if (command.isTimedInRuns && this.depth === this.depthOfRuns) this.timing.addToRun(client, command);
       else this.timing.time(client, command, request);
     }
     // MONITOR gets the command after its execution, because only the handler knows which arguments are secret. So

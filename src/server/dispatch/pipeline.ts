@@ -13,6 +13,9 @@ const BATCH_COMMANDS = 16;
 /** All clients share the pipelines, because a client needs one only while its input is executed. */
 const free: Pipeline[] = [];
 
+/** For the commands beyond a batch. */
+const ahead = new Request();
+
 export class Pipeline {
   private readonly requests = Array.from({ length: BATCH_COMMANDS }, () => {
     const request = new Request();
@@ -44,6 +47,27 @@ export class Pipeline {
     if (++this.current >= this.count || !decoder.authenticated) return this.readBatch(client);
     decoder.skip(this.request);
     return Decoded.Command;
+  }
+
+  /**
+   * Looks at the commands after the present one, without consuming them. Returns the number of those before the next EXEC;
+   * -1 if that has not arrived, or if one of them cannot {@link Command.runsAtOnce run at once}.
+   */
+  countUntilExec({ decoder, server }: Client): number {
+    let position = decoder.nextPosition;
+    for (let i = this.current + 1; ; i++) {
+      const isInBatch = i < this.count;
+      const request = isInBatch ? this.requests[i] : ahead;
+      if (!isInBatch && !decoder.peek(ahead, position)) break;
+      const command = isInBatch ? this.commands[i] : server.commands.findRequested(ahead);
+      position = request.end;
+      if (command === undefined || !command.acceptsArgumentCount(request.count)) break;
+      if (command.runsAtOnce) continue;
+      ahead.clear();
+      return command.name === 'exec' ? i - this.current - 1 : -1;
+    }
+    ahead.clear();
+    return -1;
   }
 
   /** Ends the use of this pipeline and its requests. */

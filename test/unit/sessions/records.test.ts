@@ -4,8 +4,9 @@ import { joinRecords, parseRecord, splitRecords } from '../../../src/sessions/re
 
 it('a state has one entry for each of its commands', () => {
   expect(parseRecord('session ab app 1 2 3 5 2:+\n-0:')).toMatchObject({
-    id: 'ab',
-    userName: 'app',
+    idStart: 8,
+    idEnd: 10,
+    userEnd: 14,
     first: 3,
     last: 5,
   });

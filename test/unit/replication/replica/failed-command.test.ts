@@ -137,6 +137,27 @@ describe('a replica', () => {
     expect(fixture.keys()).toContain('after');
   });
 
+  it.each([1, 40])('applies nothing of a transaction with an unknown command after %i others', (count) => {
+    const fixture = new Fixture(['MULTI', ...Array<string>(count).fill('INCR a'), 'NOPE', 'EXEC']);
+    expect(fixture.keys()).toEqual(['before']);
+    expect(fixture.acknowledged).toBeLessThanOrEqual(STOP_OFFSET);
+  });
+
+  it.each([1, 40])('applies a transaction of %i writes as one, however its bytes arrive', (count) => {
+    const { master, replica, chained, world } = new Fixture([]);
+    const bytes = encoded(['MULTI', ...Array<string>(count).fill('INCR a'), 'EXEC']);
+    const cuts = [0, 5, 15, 20, bytes.length - 14, bytes.length - 1];
+    for (const [done, cut] of cuts.entries()) {
+      master.current?.write(bytes.subarray(0, cut));
+      world.advance(10);
+      expect(Number(replica.call('GET', 'a'))).toBe(done * count);
+      master.current?.write(bytes.subarray(cut));
+      world.advance(10);
+    }
+    expect(Number(chained.call('GET', 'a'))).toBe(cuts.length * count);
+    expect(replica.server.commands.find('exec')?.calls).toBe(cuts.length);
+  });
+
   it('stops at an unknown command although it is writable', () => {
     expect(new Fixture(['NOPE'], { 'replica-read-only': 'no' }).keys()).toEqual(['before']);
   });
