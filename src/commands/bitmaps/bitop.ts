@@ -1,16 +1,19 @@
-/** BITOP. The result takes in one source after the other, and zeros follow the end of each string. */
+/** BITOP. The result is made piece by piece from all sources, and zeros follow the end of each string. */
+import { STAGE } from '../../kernels/code/areas.js';
+import { kernels, workspace } from '../../kernels/workspace.js';
 import { DELETED, keyEvent } from '../../keyspace/key-events.js';
-import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
-import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
+import { DetachedValue, TypeCode } from '../../keyspace/value.js';
+import { copyBytes } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
-import { padTo, setRange } from '../../value-types/string/string.js';
+import { StringVariant } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
 import { mayTake } from '../memory-room.js';
+import { PIECE_BYTES } from './offsets.js';
 
 const SET = keyEvent('String', 'set');
 
@@ -29,26 +32,34 @@ export const bitOperationCommands = [
   ),
 ];
 
-/** A function of two bits, as the exclusive or of some terms: 1 stands for the first bit, 2 for the second, 4 for both. */
+/** Functions of two bits, as the terms of `combineBits`. */
 const enum Gate {
   Xor = 3,
   And = 4,
   OnlyFirst = 5,
   OnlySecond = 6,
   Or = 7,
+  NotFirst = 9,
 }
 
 const CLASSIC = ['and', 'or', 'xor', 'not'] as const;
 const OPERATIONS = [...CLASSIC, 'diff', 'diff1', 'andor', 'one'] as const;
 type Operation = (typeof OPERATIONS)[number];
 
-/** From this length on, words of 64 bits save more time than their views cost. */
-const FEWEST_LONG_BYTES = 256;
-/** A source may begin at any byte, so its pieces are copied to where they can be read as such words. */
-const piece = allocateBytes(16 * 1024);
-const pieceWords = new BigInt64Array(piece.buffer, piece.byteOffset, piece.length / 8);
-const terms = new BigInt64Array(3);
-const COPIES_OF_NEWER_OPERATIONS = 2;
+interface Source {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly length: number;
+}
+
+/** The pieces on the stage. A kernel may write a few bytes beyond each. */
+const PIECE_DISTANCE = PIECE_BYTES + 64;
+const RESULT = STAGE;
+const SOURCE = RESULT + PIECE_DISTANCE;
+/** For ONE the bits that are set in several sources; for DIFF1 and ANDOR those that are set in a source after the first. */
+const OTHERS = SOURCE + PIECE_DISTANCE;
+const REPEATED = OTHERS + PIECE_DISTANCE;
+const COPIES_OF_NEWER_OPERATIONS = 3;
 
 function bitop(client: Client, request: Request): void {
   const { reply, database } = client;
@@ -61,9 +72,19 @@ function bitop(client: Client, request: Request): void {
     return reply.error('ERR BITOP NOT must be called with a single source key.');
   if (!isClassic && operation !== 'one' && request.count === 4)
     return reply.error(`ERR BITOP ${operation.toUpperCase()} must be called with at least two source keys.`);
+  const sources: Source[] = [];
+  let length = 0;
+  for (let i = 3; i < request.count; i++) {
+    database.keyspace.reuseEntries();
+    const source = readAs(client, request, i, STRING);
+    if (source === null) return;
+    sources.push({ bytes: source.bytes, start: source.start, length: source.length });
+    length = Math.max(length, source.length);
+  }
+  // The newer operations also propagate their result.
+  if (!mayTake(client, length * (isClassic ? 1 : COPIES_OF_NEWER_OPERATIONS))) return;
   const result = new DetachedValue(TypeCode.String, database.keyspace.limits);
-  if (!compute(client, request, operation, result)) return result.free();
-  const { length } = result;
+  if (length > 0) compute(operation, sources, length, result);
   const target = database.at(request, 2).forWrite();
   if (length > 0) {
     target.replace(result);
@@ -80,108 +101,60 @@ function bitop(client: Client, request: Request): void {
   else writer?.text('DEL').copy(request, 2);
 }
 
-/** Returns false after an error. */
-function compute(client: Client, request: Request, operation: Operation, result: DetachedValue): boolean {
-  const isClassic = OPERATIONS.indexOf(operation) < CLASSIC.length;
-  const { keyspace } = client.database;
-  // For ONE the bits that are set in several sources; otherwise those that are set in a source after the first.
-  let others: DetachedValue | null = null;
-  for (let i = 3; i < request.count; i++) {
-    keyspace.reuseEntries();
-    const source = readAs(client, request, i, STRING);
-    if (source === null) return false;
-    // The newer operations also copy each source, and propagate their result.
-    const copies = (source.length > result.length ? 1 : 0) + (isClassic ? 0 : COPIES_OF_NEWER_OPERATIONS);
-    if (!mayTake(client, copies * source.length)) {
-      others?.free();
-      return false;
-    }
-    if (operation === 'not') {
-      padTo(result, source.length);
-      result.bytes.fill(0xff, result.start, result.end);
-      combine(result, source, Gate.Xor);
-    } else if (i === 3) setRange(result, 0, source.bytes, source.start, source.length);
-    else if (operation === 'and') combine(result, source, Gate.And);
-    else if (operation === 'or') combine(result, source, Gate.Or);
-    else if (operation === 'xor') combine(result, source, Gate.Xor);
-    else if (operation === 'diff') combine(result, source, Gate.OnlyFirst);
+function compute(operation: Operation, sources: Source[], length: number, result: DetachedValue): void {
+  result.variant = StringVariant.Raw;
+  result.resize(length, 0);
+  for (let offset = 0; offset < length; offset += PIECE_BYTES) {
+    const pieceBytes = Math.min(PIECE_BYTES, length - offset);
+    if (offset > 0) dropEnded(sources, offset);
+    computePiece(operation, sources, offset, pieceBytes);
+    copyBytes(workspace, RESULT, result.bytes, result.start + offset, pieceBytes);
+  }
+}
+
+/** One further source of zeros has the same effect as many. So many short sources cost nothing beside a long one. */
+function dropEnded(sources: Source[], offset: number): void {
+  let kept = 1;
+  let hasEnded = false;
+  for (let i = 1; i < sources.length; i++) {
+    if (sources[i].length > offset || !hasEnded) sources[kept++] = sources[i];
+    hasEnded ||= sources[i].length <= offset;
+  }
+  sources.length = kept;
+}
+
+function computePiece(
+  operation: Operation,
+  sources: readonly Source[],
+  offset: number,
+  length: number,
+): void {
+  const hasOthers = operation === 'one' || operation === 'diff1' || operation === 'andor';
+  stage(sources[0], offset, length, RESULT);
+  if (hasOthers) workspace.fill(0, OTHERS, OTHERS + length);
+  for (let i = 1; i < sources.length; i++) {
+    stage(sources[i], offset, length, SOURCE);
+    if (operation === 'and') combine(RESULT, SOURCE, length, Gate.And);
+    else if (operation === 'or') combine(RESULT, SOURCE, length, Gate.Or);
+    else if (operation === 'xor') combine(RESULT, SOURCE, length, Gate.Xor);
+    else if (operation === 'diff') combine(RESULT, SOURCE, length, Gate.OnlyFirst);
     else if (operation === 'one') {
-      const repeated = source.copy();
-      combine(repeated, result, Gate.And);
-      others = joined(others, repeated);
-      combine(result, source, Gate.Or);
-    } else others = joined(others, source.copy());
+      kernels.combineBits(REPEATED, RESULT, SOURCE, length, Gate.And);
+      combine(OTHERS, REPEATED, length, Gate.Or);
+      combine(RESULT, SOURCE, length, Gate.Or);
+    } else combine(OTHERS, SOURCE, length, Gate.Or);
   }
-  if (others === null) return true;
-  combine(
-    result,
-    others,
-    operation === 'one' ? Gate.OnlyFirst : operation === 'andor' ? Gate.And : Gate.OnlySecond,
-  );
-  others.free();
-  return true;
+  if (operation === 'not') combine(RESULT, RESULT, length, Gate.NotFirst);
+  else if (operation === 'one') combine(RESULT, OTHERS, length, Gate.OnlyFirst);
+  else if (hasOthers) combine(RESULT, OTHERS, length, operation === 'andor' ? Gate.And : Gate.OnlySecond);
 }
 
-function joined(first: DetachedValue | null, second: DetachedValue): DetachedValue {
-  if (first === null) return second;
-  combine(first, second, Gate.Or);
-  second.free();
-  return first;
+function stage(source: Source, offset: number, length: number, to: number): void {
+  const copied = Math.max(0, Math.min(length, source.length - offset));
+  if (copied > 0) copyBytes(source.bytes, source.start + offset, workspace, to, copied);
+  if (copied < length) workspace.fill(0, to + copied, to + length);
 }
 
-function combine(target: DetachedValue, source: Value, gate: Gate): void {
-  const { length, start: sourceStart } = source;
-  padTo(target, length);
-  const { bytes, start } = target;
-  const to = viewOf(bytes);
-  const from = viewOf(source.bytes);
-  const first = (gate << 31) >> 31;
-  const second = (gate << 30) >> 31;
-  const both = (gate << 29) >> 31;
-  let i = length < FEWEST_LONG_BYTES ? 0 : combineLong(target, source, first, second, both);
-  for (; i + 4 <= length; i += 4) {
-    const a = to.getInt32(start + i, true);
-    const b = from.getInt32(sourceStart + i, true);
-    to.setInt32(start + i, (a & first) ^ (b & (second ^ (a & both))), true);
-  }
-  for (; i < length; i++) {
-    const a = bytes[start + i];
-    bytes[start + i] = (a & first) ^ (from.getUint8(sourceStart + i) & (second ^ (a & both)));
-  }
-  if (first === 0 && length < target.length) bytes.fill(0, start + length, target.end);
-}
-
-/**
- * V8 compiles the bitwise operators on the elements of a BigInt64Array to single instructions. That does not hold for shifts,
- * so counting and HyperLogLogs cannot use them.
- * @param target its bytes are a block, which begins at a multiple of eight
- * @returns the number of bytes that are done
- */
-function combineLong(
-  { bytes }: DetachedValue,
-  source: Value,
-  first: number,
-  second: number,
-  both: number,
-): number {
-  const words = new BigInt64Array(bytes.buffer, bytes.byteOffset, Math.floor(source.length / 8));
-  terms[0] = first === 0 ? 0n : -1n;
-  terms[1] = second === 0 ? 0n : -1n;
-  terms[2] = both === 0 ? 0n : -1n;
-  for (let done = 0; done < words.length; done += pieceWords.length) {
-    const count = Math.min(words.length - done, pieceWords.length);
-    copyBytes(source.bytes, source.start + done * 8, piece, 0, count * 8);
-    combinePiece(words, done, count);
-  }
-  return words.length * 8;
-}
-
-function combinePiece(words: BigInt64Array, start: number, count: number): void {
-  const first = terms[0];
-  const second = terms[1];
-  const both = terms[2];
-  for (let i = 0; i < count; i++) {
-    const a = words[start + i];
-    words[start + i] = (a & first) ^ (pieceWords[i] & (second ^ (a & both)));
-  }
+function combine(target: number, source: number, length: number, gate: Gate): void {
+  kernels.combineBits(target, target, source, length, gate);
 }

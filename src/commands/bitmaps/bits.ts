@@ -1,7 +1,8 @@
 /** Commands that set, read, count and find single bits. */
+import { kernels, staged } from '../../kernels/workspace.js';
 import { countBits } from '../../keyspace/count-bits.js';
 import type { Value } from '../../keyspace/value.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { allocateBytes, equalBytes, viewOf } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
@@ -12,7 +13,7 @@ import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { asType, readAs } from '../lookups.js';
 import { mayGrow } from '../memory-room.js';
-import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
+import { bitOffsetAt, byteOf, PIECE_BYTES, readBits, SETBIT, writeBits } from './offsets.js';
 
 const READS = { group: 'bitmap', keys: [keyAt(1, 'RO', 'access')] };
 const single = commandsWith({ ...READS, complexity: 'O(1)', flags: ['readonly', 'fast'] });
@@ -23,6 +24,9 @@ const scans = commandsWith({
   flags: ['readonly'],
 });
 const UNIT = '[unit<BYTE|BIT>^7.0.0]';
+/** BITPOS compares longer stretches with this many zeros or ones in one call. */
+const STRETCH_BYTES = 1024;
+const STRETCHES = [allocateBytes(STRETCH_BYTES).fill(0xff), allocateBytes(STRETCH_BYTES).fill(0)];
 
 export const bitCommands = [
   single('setbit key@0 offset:integer value:integer', 4, '2.2.0', 'Sets or clears a bit.', setbit, {
@@ -110,42 +114,14 @@ function onesOfByteBefore(value: Value, offset: number): number {
   return countBits(readBits(value, offset - (offset & 7), offset & 7));
 }
 
-/** Adds eight words at a time in carry-save form (Harley and Seal), so that only one word in eight needs counting. */
 function countOnes(bytes: Buffer, start: number, end: number): number {
-  const view = viewOf(bytes);
-  let ones = 0;
-  let twos = 0;
-  let fours = 0;
   let count = 0;
-  let at = start;
-  for (; at + 32 <= end; at += 32) {
-    const a = view.getInt32(at, true);
-    const b = view.getInt32(at + 4, true);
-    const c = view.getInt32(at + 8, true);
-    const d = view.getInt32(at + 12, true);
-    const e = view.getInt32(at + 16, true);
-    const f = view.getInt32(at + 20, true);
-    const g = view.getInt32(at + 24, true);
-    const h = view.getInt32(at + 28, true);
-    const ab = carry(ones, a, b);
-    const cd = carry((ones ^= a ^ b), c, d);
-    const ef = carry((ones ^= c ^ d), e, f);
-    const gh = carry((ones ^= e ^ f), g, h);
-    ones ^= g ^ h;
-    const abcd = carry(twos, ab, cd);
-    const efgh = carry((twos ^= ab ^ cd), ef, gh);
-    twos ^= ef ^ gh;
-    count += countBits(carry(fours, abcd, efgh));
-    fours ^= abcd ^ efgh;
+  for (let at = start; at < end; at += PIECE_BYTES) {
+    const length = Math.min(PIECE_BYTES, end - at);
+    const piece = staged(bytes, at, length);
+    count += kernels.countOnes(piece, piece + length);
   }
-  count = 8 * count + 4 * countBits(fours) + 2 * countBits(twos) + countBits(ones);
-  for (; at + 4 <= end; at += 4) count += countBits(view.getInt32(at, true));
-  for (; at < end; at++) count += countBits(bytes[at]);
   return count;
-}
-
-function carry(sum: number, a: number, b: number): number {
-  return (a & b) | (sum & (a ^ b));
 }
 
 function bitpos(client: Client, request: Request): void {
@@ -174,17 +150,27 @@ function bitpos(client: Client, request: Request): void {
 
 /** The offset of the first such bit from `from` on; at least `to` if there is none before that. */
 function findBit({ bytes, start }: Value, from: number, to: number, bit: number): number {
-  const view = viewOf(bytes);
   const skipped = bit - 1;
   const end = start + byteOf(to - 1) + 1;
   let at = start + byteOf(from);
   let byte = (bytes[at] ^ skipped) & (0xff >> (from & 7));
   while (byte === 0) {
-    at++;
-    while (at + 8 <= end && view.getInt32(at, true) === skipped && view.getInt32(at + 4, true) === skipped)
-      at += 8;
+    at = skipEqual(bytes, at + 1, end, bit);
     if (at === end) return to;
     byte = (bytes[at] ^ skipped) & 0xff;
   }
   return (at - start) * 8 + Math.clz32(byte) - 24;
+}
+
+/** Skips bytes that lack the bit. It stops less than eight bytes before the first other one, or before the end. */
+function skipEqual(bytes: Buffer, start: number, end: number, bit: number): number {
+  const view = viewOf(bytes);
+  const skipped = bit - 1;
+  let at = start;
+  if (at + 8 > end || view.getInt32(at, true) !== skipped) return at;
+  while (at + STRETCH_BYTES <= end && equalBytes(bytes, at, STRETCHES[bit], 0, STRETCH_BYTES))
+    at += STRETCH_BYTES;
+  while (at + 8 <= end && view.getInt32(at, true) === skipped && view.getInt32(at + 4, true) === skipped)
+    at += 8;
+  return at;
 }

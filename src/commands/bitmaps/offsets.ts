@@ -6,6 +6,9 @@ import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { longestValueBytes } from '../value-length.js';
 
+/** Kernels get long strings in pieces that stay in the processor's first cache. */
+export const PIECE_BYTES = 8 * 1024;
+
 export const SETBIT = keyEvent('String', 'setbit');
 
 /**

@@ -6,8 +6,6 @@ import { viewOf } from '../../resp/byte-ranges.js';
 import { DENSE_BYTES } from './header.js';
 
 const GROUP_BYTES = 12;
-/** The highest bit of each of four registers. */
-const HIGH_BITS = 0x82_08_20;
 
 /** How often each pair of values occurs in neighbouring registers. Counting pairs halves the writes to memory. */
 const pairCounts = new Int32Array(64 * 64);
@@ -27,38 +25,6 @@ export function raiseDense(bytes: Buffer, start: number, index: number, value: n
   bytes[at] ^= change;
   if (change > 0xff) bytes[at + 1] ^= change >> 8;
   return old;
-}
-
-/** Raises each register of the target to that of the source. */
-export function mergeDense(target: Buffer, targetStart: number, source: Buffer, sourceStart: number): void {
-  const to = viewOf(target);
-  const from = viewOf(source);
-  for (let i = 0; i < DENSE_BYTES; i += GROUP_BYTES) {
-    const at = (targetStart + i) | 0;
-    const sourceAt = (sourceStart + i) | 0;
-    const a0 = to.getInt32(at, true);
-    const a1 = to.getInt32((at + 4) | 0, true);
-    const a2 = to.getInt32((at + 8) | 0, true);
-    const b0 = from.getInt32(sourceAt, true);
-    const b1 = from.getInt32((sourceAt + 4) | 0, true);
-    const b2 = from.getInt32((sourceAt + 8) | 0, true);
-    // No register of the source is greater unless it has a bit that the target lacks.
-    if (((b0 & ~a0) | (b1 & ~a1) | (b2 & ~a2)) === 0) continue;
-    const second = greaterOfFour((a0 >>> 24) | (a1 << 8), (b0 >>> 24) | (b1 << 8));
-    const third = greaterOfFour((a1 >>> 16) | (a2 << 16), (b1 >>> 16) | (b2 << 16));
-    to.setInt32(at, greaterOfFour(a0, b0) | (second << 24), true);
-    to.setInt32((at + 4) | 0, (second >>> 8) | (third << 16), true);
-    to.setInt32((at + 8) | 0, (third >>> 16) | (greaterOfFour(a2 >>> 8, b2 >>> 8) << 8), true);
-  }
-}
-
-/** The greater value for each of the four registers in the low 24 bits. */
-function greaterOfFour(a: number, b: number): number {
-  // With its highest bit set, a register does not borrow from its neighbour.
-  const lowBitsReach = ((a | HIGH_BITS) - (b & ~HIGH_BITS)) | 0;
-  const different = a ^ b;
-  const aReaches = (lowBitsReach ^ ((lowBitsReach ^ a) & different)) & HIGH_BITS;
-  return (b ^ (different & ((aReaches << 1) - (aReaches >> 5)))) & 0xff_ff_ff;
 }
 
 /** Counts the registers with each value. */

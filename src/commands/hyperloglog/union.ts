@@ -1,14 +1,16 @@
-/** The greatest value of each register over some HyperLogLogs. */
+/** The greatest value of each register over some HyperLogLogs. It lies in the kernels' workspace, so there is one at a time. */
+import { UNION } from '../../kernels/code/areas.js';
+import { kernels, staged, workspace } from '../../kernels/workspace.js';
 import type { Value } from '../../keyspace/value.js';
-import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
-import { countValues, mergeDense } from './dense.js';
+import { copyBytes, withView } from '../../resp/byte-ranges.js';
+import { countValues } from './dense.js';
 import { estimate } from './estimate.js';
 import { DENSE_BYTES, Encoding, HEADER_BYTES, isSparse, REGISTERS, setEncoding } from './header.js';
 import { mergeSparse, type FewRegisters } from './sparse.js';
 
 export class Union implements FewRegisters {
   /** In the dense encoding. They are undefined while the union is empty. */
-  private readonly bytes = allocateBytes(DENSE_BYTES);
+  private readonly bytes = withView(workspace.subarray(UNION, UNION + DENSE_BYTES));
   /** Only sparse values keep these two up to date. */
   readonly histogram = new Int32Array(64);
   readonly raised = new Int32Array(REGISTERS / 32);
@@ -35,7 +37,12 @@ export class Union implements FewRegisters {
   add(value: Value): boolean {
     if (isSparse(value)) return mergeSparse(this, value);
     if (this.isEmpty) copyBytes(value.bytes, value.start + HEADER_BYTES, this.bytes, 0, DENSE_BYTES);
-    else mergeDense(this.bytes, 0, value.bytes, value.start + HEADER_BYTES);
+    else
+      kernels.mergeRegisters(
+        UNION,
+        staged(value.bytes, value.start + HEADER_BYTES, DENSE_BYTES),
+        DENSE_BYTES,
+      );
     this.isEmpty = false;
     this.hasDense = true;
     return true;

@@ -33,7 +33,10 @@ export const PACKED = ELEMENTS + 4 * LONGEST_STRING + SLACK_BYTES;
 export const LISTPACK = PACKED + 5 * LONGEST_STRING + SLACK_BYTES;
 export const COMPRESSED = LISTPACK + 4 * STAGE_BYTES + SLACK_BYTES;
 
-export const WORKSPACE_BYTES = COMPRESSED + 2 * LONGEST_STRING + SLACK_BYTES;
+/** The union of some HyperLogLogs, in the dense encoding. */
+export const UNION = COMPRESSED + 2 * LONGEST_STRING + SLACK_BYTES;
+
+export const WORKSPACE_BYTES = UNION + 12 * KIB + SLACK_BYTES;
 
 /** The positions of the {@link WORDS}. */
 export const enum Word {
