@@ -68,6 +68,21 @@ class Operand {
     return isFound;
   }
 
+  /** As {@link MemberSet.markCommon}. */
+  markCommon({ set: { dictionary } }: Operand): Uint8Array | null {
+    return dictionary === null ? null : (this.set.dictionary?.markCommon(dictionary) ?? null);
+  }
+
+  /** Goes to the member at a position of {@link markCommon}. */
+  seekMarked(position: number): void {
+    const { set } = this;
+    if (set instanceof SortedSet) set.seekEntry(position);
+    else set.seek(position);
+    this.bytes = set.bytes;
+    this.start = set.start;
+    this.end = set.end;
+  }
+
   weighted(aggregate: Aggregate): number {
     return aggregate === 'count' ? this.weight : this.score * this.weight;
   }
@@ -98,8 +113,26 @@ export function intersect(combination: Combination, result: ScoredList): boolean
   return true;
 }
 
+/** Large operands are compared by the hashes in their indexes, because no score is needed. */
+export function countCommon(combination: Combination): number {
+  const { operands, limit } = combination;
+  const smallest = bySize(operands)[0];
+  const readsAll = limit === 0 || limit >= smallest.size;
+  const inSecond = operands.length > 1 && readsAll ? smallest.markCommon(operands[1]) : null;
+  if (inSecond === null) return findCommon(combination, null);
+  let count = 0;
+  for (let position = 0; position < smallest.size; position++) {
+    if (inSecond[position] === 0) continue;
+    if (operands.length > 2) smallest.seekMarked(position);
+    let i = 2;
+    while (i < operands.length && operands[i].find(smallest)) i++;
+    if (i === operands.length) count++;
+  }
+  return count;
+}
+
 /** Returns the number of common members. */
-export function findCommon({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
+function findCommon({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
   const smallest = bySize(operands)[0];
   let count = 0;
   while (smallest.next()) {

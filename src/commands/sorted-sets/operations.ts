@@ -10,7 +10,7 @@ import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
 import { storeResult } from '../storing.js';
 import {
   AGGREGATES,
-  findCommon,
+  countCommon,
   intersect,
   operandAt,
   subtract,
@@ -89,7 +89,7 @@ function storing(operation: Operation, name: string): CommandHandler {
 
 function zintercard(client: Client, request: Request): void {
   const combination = readCombination(client, request, 'count', false);
-  if (combination !== null) client.reply.integer(findCommon(combination, null));
+  if (combination !== null) client.reply.integer(countCommon(combination));
 }
 
 /** Reads `numkeys key ...` and the options; null after an error. */

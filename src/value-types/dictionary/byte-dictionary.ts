@@ -17,7 +17,7 @@ import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
 import type { TimeQueue } from '../../keyspace/store/time-queue.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
-import { EntrySegments } from './entry-segments.js';
+import { EntrySegments, isInSameSegment } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
 
@@ -30,10 +30,10 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   /** The expire times by position, once an entry has had one. */
   times: TimeQueue | null = null;
 
-  /** @param onMoved is called when an entry has moved to another address; the old one can still be read */
+  /** @param onMoved gets the former addresses of the entries that have left a segment; these can still be read */
   constructor(
     private readonly hashSeed: HashSeed,
-    private readonly onMoved: ((from: number, to: number) => void) | null = null,
+    private readonly onMoved: ((addresses: readonly number[]) => void) | null = null,
     readonly entries = new EntrySegments(),
     private readonly addresses = new AddressList(),
   ) {
@@ -124,11 +124,19 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   }
 
   removeEntry(removed: number, hash = this.hashOf(removed)): void {
-    this.index.remove(hash, removed + 1);
-    const last = this.addresses.pop();
-    this.times?.remove(this.entries.positionOf(removed), this.size);
-    if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
+    this.unlink(removed, hash);
     this.freeEntry(removed);
+  }
+
+  /** No other entry moves before all of these are removed, so their addresses stay valid. */
+  removeEntries(addresses: Int32Array, count: number): void {
+    let sparse: number[] | null = null;
+    for (let i = 0; i < count; i++) {
+      const address = addresses[i];
+      this.unlink(address, this.hashOf(address));
+      if (this.entries.free(address)) (sparse ??= []).push(address);
+    }
+    if (sparse !== null) this.vacateAll(sparse);
   }
 
   /** The address of the entry at a position below `size`. A removal can change the positions of other entries. */
@@ -191,6 +199,13 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return NO_ENTRY;
   }
 
+  private unlink(removed: number, hash: number): void {
+    this.index.remove(hash, removed + 1);
+    const last = this.addresses.pop();
+    this.times?.remove(this.entries.positionOf(removed), this.size);
+    if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
+  }
+
   private putAt(position: number, address: number): void {
     this.addresses.set(position, address);
     this.entries.setPosition(address, position);
@@ -210,13 +225,26 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
 
   /** Frees an entry. When half of its segment is free, the other entries leave the segment too. */
   private freeEntry(address: number): void {
+    if (this.entries.free(address)) this.vacate(address);
+  }
+
+  /** As {@link vacate}, once for each segment. */
+  private vacateAll(addresses: number[]): void {
+    addresses.sort((a, b) => a - b);
+    for (let i = 0; i < addresses.length; i++)
+      if (i === 0 || !isInSameSegment(addresses[i - 1], addresses[i])) this.vacate(addresses[i]);
+  }
+
+  /** Moves all entries out of the segment of an address, and gives it back. */
+  private vacate(address: number): void {
     const { entries } = this;
-    if (!entries.free(address)) return;
-    for (const from of entries.entriesWith(address)) {
+    const moved = entries.entriesWith(address);
+    for (const from of moved) {
       const to = entries.copyEntry(from);
       this.replace(this.hashOf(from), from, to);
-      this.onMoved?.(from, to);
+      entries.forward(from, to);
     }
+    if (moved.length > 0) this.onMoved?.(moved);
     entries.release(address);
   }
 }

@@ -38,6 +38,10 @@ const END = -1;
 
 const NO_WORDS = new Int32Array(0);
 
+export function isInSameSegment(first: number, second: number): boolean {
+  return (first ^ second) >>> SEGMENT_BITS === 0;
+}
+
 export class EntrySegments {
   /** The memory of all segments. */
   sizeBytes = 0;
@@ -165,6 +169,16 @@ export class EntrySegments {
     const copy = this.add(source, this.keyStart(address), keyLength, valueLength);
     copyBytes(source, this.valueStart(address), this.bytesOf(copy), this.valueStart(copy), valueLength);
     return copy;
+  }
+
+  /** Notes in an entry that has been copied where the copy is. The entry has no position afterwards. */
+  forward(address: number, copy: number): void {
+    this.setPosition(address, copy);
+  }
+
+  /** The address that {@link forward} has noted. */
+  addressOfCopy(address: number): number {
+    return this.positionOf(address);
   }
 
   /** Gives back the segment of an entry. */

@@ -140,7 +140,7 @@ export class MemberSet {
     return true;
   }
 
-  private get dictionary(): ByteDictionary | null {
+  get dictionary(): ByteDictionary | null {
     return this.value.large as ByteDictionary | null;
   }
 

@@ -16,11 +16,11 @@ import {
   relocateBlock,
 } from '../../keyspace/store/blocks.js';
 import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
-import type { EntrySegments } from '../dictionary/entry-segments.js';
+import { isInSameSegment, type EntrySegments } from '../dictionary/entry-segments.js';
 import type { Boundary } from './boundary.js';
 
 /** A node with this many slots is split. */
-const SLOTS = 128;
+export const SLOTS = 128;
 /** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
 const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
@@ -31,6 +31,8 @@ export const LOADED_SLOTS = SLOTS - END_SLOTS;
 /** A slot has a score and an address. */
 const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
+/** Up to so many slots a loop moves them faster than a call into C++. */
+const MOST_SLOTS_IN_LOOP = 12;
 /** The block, the node's object and its places in the parent. */
 const NODE_BYTES = SLOTS * SLOT_BYTES + BLOCK_OVERHEAD_BYTES + 160;
 /** A visit of a node takes about as long as copying so many bytes. */
@@ -43,6 +45,8 @@ class Node {
   block = allocateBlock(SLOTS * SLOT_BYTES);
   view = viewOf(this.block);
   count = 0;
+  /** The unused slots at the beginning of the block. With them, a change near the first member moves few others. */
+  private first = 0;
   children: Node[] = [];
   /** For each child: the number of members below it and below the children before it. */
   ends: number[] = [];
@@ -59,29 +63,63 @@ class Node {
   }
 
   scoreAt(slot: number): number {
-    return this.view.getFloat64(slot * SLOT_BYTES, true);
+    return this.view.getFloat64((this.first + slot) * SLOT_BYTES, true);
   }
 
   addressAt(slot: number): number {
-    return this.view.getInt32(slot * SLOT_BYTES + ADDRESS_OFFSET, true);
+    return this.view.getInt32((this.first + slot) * SLOT_BYTES + ADDRESS_OFFSET, true);
   }
 
   put(slot: number, score: number, address: number): void {
-    this.view.setFloat64(slot * SLOT_BYTES, score, true);
-    this.view.setInt32(slot * SLOT_BYTES + ADDRESS_OFFSET, address, true);
+    const at = (this.first + slot) * SLOT_BYTES;
+    this.view.setFloat64(at, score, true);
+    this.view.setInt32(at + ADDRESS_OFFSET, address, true);
   }
 
-  /** Moves the slots from one on: by 1 to make room, by -1 over the slot before them. */
-  shift(from: number, by: 1 | -1): void {
-    if (from < this.count)
-      this.block.copyWithin((from + by) * SLOT_BYTES, from * SLOT_BYTES, this.count * SLOT_BYTES);
-    this.count += by;
+  /** Makes room for a slot. */
+  open(slot: number): void {
+    const { first, count } = this;
+    if (first > 0 && (slot < count - slot || first + count === SLOTS)) this.move(first, --this.first, slot);
+    else this.move(first + slot, first + slot + 1, count - slot);
+    this.count++;
+  }
+
+  /** Removes some slots. */
+  close(slot: number, removed: number): void {
+    const { first } = this;
+    const following = this.count - slot - removed;
+    if (slot < following) this.move(first, (this.first += removed), slot);
+    else this.move(first + slot + removed, first + slot, following);
+    this.count -= removed;
+  }
+
+  /** @param from counts from the beginning of the block, as `to` does */
+  private move(from: number, to: number, slots: number): void {
+    if (slots > MOST_SLOTS_IN_LOOP) {
+      this.block.copyWithin(to * SLOT_BYTES, from * SLOT_BYTES, (from + slots) * SLOT_BYTES);
+      return;
+    }
+    const { view } = this;
+    const distance = (to - from) * SLOT_BYTES;
+    for (let i = 0; i < slots; i++) {
+      const at = (from + (to < from ? i : slots - 1 - i)) * SLOT_BYTES;
+      view.setFloat64(at + distance, view.getFloat64(at, true), true);
+      view.setInt32(at + distance + ADDRESS_OFFSET, view.getInt32(at + ADDRESS_OFFSET, true), true);
+    }
   }
 
   /** Appends the slots of another node from one on, with their children. */
   append(source: Node, from: number): void {
     const count = source.count - from;
-    copyBytes(source.block, from * SLOT_BYTES, this.block, this.count * SLOT_BYTES, count * SLOT_BYTES);
+    if (this.first > 0) this.move(this.first, 0, this.count);
+    this.first = 0;
+    copyBytes(
+      source.block,
+      (source.first + from) * SLOT_BYTES,
+      this.block,
+      this.count * SLOT_BYTES,
+      count * SLOT_BYTES,
+    );
     if (!this.isLeaf) {
       this.relocatedInRound = -1;
       const difference = this.size - source.rankOf(from);
@@ -108,7 +146,7 @@ class Node {
     return low;
   }
 
-  /** Follows a child that has gained or lost the member at a rank of this node. */
+  /** Follows a child that has gained or lost members at a rank of this node. */
   update(child: number, rank: number, addedMembers: number): void {
     const { ends, count } = this;
     for (let i = child; i < count; i++) ends[i] += addedMembers;
@@ -120,7 +158,7 @@ class Node {
   }
 
   addChild(index: number, child: Node, end: number): void {
-    this.shift(index, 1);
+    this.open(index);
     this.children.splice(index, 0, child);
     this.ends.splice(index, 0, end);
     this.copyFirstOf(index);
@@ -197,12 +235,26 @@ export class RankedTree {
     node.put(rank, score, address);
   }
 
-  remove(rank: number): void {
-    this.removeBelow(this.writableRoot(), rank);
+  /** Visits all members after the entries of a segment have moved. @param moved the former address of one of them */
+  followMoves(entries: EntrySegments, moved: number, node = this.writableRoot()): void {
+    for (let slot = 0; slot < node.count; slot++) {
+      const address = node.addressAt(slot);
+      if (isInSameSegment(address, moved)) node.put(slot, node.scoreAt(slot), entries.addressOfCopy(address));
+      if (!node.isLeaf) this.followMoves(entries, moved, this.writableChild(node, slot));
+    }
+  }
+
+  /**
+   * Removes members from a rank on, at most up to the end of their leaf. Returns their number.
+   * @param removed receives their addresses, and has room for a whole leaf
+   */
+  remove(rank: number, mostMembers: number, removed: Int32Array): number {
+    const count = this.removeBelow(this.writableRoot(), rank, mostMembers, removed);
     while (!this.root.isLeaf && this.root.count === 1) {
       this.release(this.root);
       this.root = this.root.children[0];
     }
+    return count;
   }
 
   /** The present order, for reading. @param entries the frozen members */
@@ -268,7 +320,7 @@ export class RankedTree {
     splitSlot: number,
   ): Node | null {
     if (node.isLeaf) {
-      node.shift(rank, 1);
+      node.open(rank);
       node.put(rank, score, address);
       return node.count < SLOTS ? null : this.split(node, splitSlot);
     }
@@ -316,14 +368,20 @@ export class RankedTree {
     return right;
   }
 
-  private removeBelow(node: Node, rank: number): void {
-    if (node.isLeaf) return node.shift(rank + 1, -1);
+  private removeBelow(node: Node, rank: number, mostMembers: number, removed: Int32Array): number {
+    if (node.isLeaf) {
+      const count = Math.min(mostMembers, node.count - rank);
+      for (let i = 0; i < count; i++) removed[i] = node.addressAt(rank + i);
+      node.close(rank, count);
+      return count;
+    }
     const index = node.childAt(rank);
     const child = this.writableChild(node, index);
-    this.removeBelow(child, rank - node.rankOf(index));
-    node.update(index, rank, -1);
+    const count = this.removeBelow(child, rank - node.rankOf(index), mostMembers, removed);
+    node.update(index, rank, -count);
     if (child.count === 0) this.removeChild(node, index, index);
     else if (child.count <= SPARSE && !this.join(node, index)) this.join(node, index - 1);
+    return count;
   }
 
   /** Joins a child with the next one, if both exist and fit into one node. */
@@ -339,7 +397,7 @@ export class RankedTree {
   /** @param endIndex the element of `ends` that goes with the child */
   private removeChild(branch: Node, index: number, endIndex: number): void {
     this.release(branch.children[index]);
-    branch.shift(index + 1, -1);
+    branch.close(index, 1);
     branch.children.splice(index, 1);
     branch.ends.splice(endIndex, 1);
   }

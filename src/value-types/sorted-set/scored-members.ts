@@ -4,9 +4,13 @@ import { LargeValue } from '../../keyspace/store/large-value.js';
 import { compareRanges, viewOf } from '../../resp/byte-ranges.js';
 import { ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { searched } from './boundary.js';
-import { LOADED_SLOTS, RankedTree } from './ranked-tree.js';
+import { LOADED_SLOTS, RankedTree, SLOTS } from './ranked-tree.js';
 
 const SCORE_BYTES = 8;
+/** A search for one member in the order takes about as long as a visit of so many. */
+const VISITS_PER_SEARCH = 64;
+
+const removed = new Int32Array(SLOTS);
 
 export class ScoredMembers extends LargeValue {
   readonly dictionary: ByteDictionary;
@@ -21,7 +25,8 @@ export class ScoredMembers extends LargeValue {
   ) {
     super();
     this.dictionary =
-      original?.dictionary.freeze() ?? new ByteDictionary(hashSeed, (_from, to) => this.moved(to));
+      original?.dictionary.freeze() ??
+      new ByteDictionary(hashSeed, (addresses) => this.followMoves(addresses));
     const { entries } = this.dictionary;
     this.order = original?.order.freeze(entries) ?? new RankedTree(entries);
   }
@@ -108,13 +113,17 @@ export class ScoredMembers extends LargeValue {
     this.dictionary.entries.resizeValue(address, SCORE_BYTES);
     this.writeScore(address, score);
     if (to === from || to === from + 1) return order.replace(from, score, address);
-    order.remove(from);
+    order.remove(from, 1, removed);
     order.insert(to > from ? to - 1 : to, score, address);
   }
 
-  remove(rank: number, address = this.order.addressAt(rank)): void {
-    this.order.remove(rank);
-    this.dictionary.removeEntry(address);
+  /** Removes so many members from a rank on. They must exist. */
+  remove(rank: number, count: number): void {
+    for (let left = count; left > 0;) {
+      const taken = this.order.remove(rank, left, removed);
+      this.dictionary.removeEntries(removed, taken);
+      left -= taken;
+    }
   }
 
   copy(): ScoredMembers {
@@ -170,7 +179,11 @@ export class ScoredMembers extends LargeValue {
     viewOf(entries.bytesOf(address)).setFloat64(entries.valueStart(address), score, true);
   }
 
-  private moved(address: number): void {
-    this.order.replace(this.rankOf(address), this.scoreOf(address), address);
+  private followMoves(addresses: readonly number[]): void {
+    const { order } = this;
+    const { entries } = this.dictionary;
+    if (this.size <= addresses.length * VISITS_PER_SEARCH) return order.followMoves(entries, addresses[0]);
+    for (const address of addresses)
+      order.replace(this.rankOf(address), this.scoreOf(address), entries.addressOfCopy(address));
   }
 }

@@ -7,7 +7,7 @@
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES } from '../../resp/byte-ranges.js';
-import { NO_ENTRY } from '../dictionary/byte-dictionary.js';
+import { NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, findPair, packedElementBytes, writeElement } from '../packed-elements.js';
 import { searched, type Boundary } from './boundary.js';
 import { packedScoreBytes, scoreAt, writeScore } from './packed-scores.js';
@@ -40,6 +40,11 @@ export class SortedSet {
   get size(): number {
     const { large } = this;
     return large === null ? this.value.count : large.size;
+  }
+
+  /** Null in the packed form. */
+  get dictionary(): ByteDictionary | null {
+    return this.large?.dictionary ?? null;
   }
 
   find(member: Buffer, start: number, end: number): boolean {
@@ -192,7 +197,7 @@ export class SortedSet {
   /** Removes the member that {@link find} has found. */
   removeFound(): void {
     const { value, large, found } = this;
-    if (large !== null) large.remove(large.rankOf(found), found);
+    if (large !== null) large.remove(large.rankOf(found), 1);
     else value.splice(found - value.start, pairEnd(value.bytes, found) - found, 0, -1);
   }
 
@@ -203,7 +208,7 @@ export class SortedSet {
       const from = this.rewind().positionOf(rank);
       value.splice(from - value.start, this.positionOf(rank + count) - from, 0, -count);
     } else if (count === large.size) value.reset(TypeCode.SortedSet, value.variant, 0, 0);
-    else for (let last = rank + count - 1; last >= rank; last--) large.remove(last);
+    else large.remove(rank, count);
   }
 
   private get large(): ScoredMembers | null {

@@ -99,3 +99,16 @@ test('a scan of a skip list returns every member while the scores change', () =>
   } while (cursor !== '0');
   expect(seen.size).toBe(300);
 });
+
+test('ZINTERCARD counts the common members of large sorted sets and sets', () => {
+  const client = new TestServer().connect();
+  const multiples = (step: number): string[] =>
+    Array.from({ length: 6000 / step }, (_, i) => `member${i * step}`);
+  for (const step of [2, 5])
+    client.call('ZADD', `by${step}`, ...multiples(step).flatMap((member) => ['1', member]));
+  for (const step of [3, 6]) client.call('SADD', `by${step}`, ...multiples(step));
+  expect(client.call('ZINTERCARD', '2', 'by2', 'by5')).toBe(600);
+  expect(client.call('ZINTERCARD', '3', 'by2', 'by3', 'by5')).toBe(200);
+  expect(client.call('ZINTERCARD', '3', 'by2', 'by5', 'by6')).toBe(200);
+  expect(client.call('ZINTERCARD', '2', 'by2', 'by5', 'LIMIT', '7')).toBe(7);
+});

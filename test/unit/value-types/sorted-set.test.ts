@@ -162,6 +162,15 @@ describe('A sorted set', () => {
     },
   );
 
+  it('follows the members that move when removals leave few in a segment of a much larger set', () => {
+    const set = emptySet();
+    const model = new Map<string, number>();
+    for (let i = 0; i < 1500; i++) model.set(String(i).padEnd(6000, '.'), (i * 7) % 1500);
+    for (const [member, score] of model) put(set, member, score);
+    for (const rank of [0, 300, 100]) removeRange(set, model, rank, 290);
+    expectEqual(set, model);
+  });
+
   it.each([50, 500])('finds bounds by member among %i equal scores', (size) => {
     const set = emptySet();
     const memberOf = (n: number): string => String(n).padStart(4, '0');
