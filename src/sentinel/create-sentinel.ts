@@ -38,6 +38,7 @@ export function createSentinel({ server, lines }: CreateSentinelOptions): Sentin
     configuration,
     writer: server.configWriter,
     network: server.tls.replicationNetwork,
+    processId: server.runId,
     port: () => replicationPort(config.values),
   });
   config.addRewriteSource(() => configurationLines(sentinel.describe(), sentinel.formerMasters));

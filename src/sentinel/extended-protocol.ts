@@ -20,13 +20,18 @@ const EXTENDED_FIELD = 'vedette_version';
 export type ExtendedProtocolContext = Pick<Sentinel, 'failovers' | 'myId'>;
 
 export class ExtendedProtocol {
+  #identifications = 0;
+
   constructor(private readonly sentinel: ExtendedProtocolContext) {}
 
-  /** Asks a peer which protocol it uses. */
+  /** Asks a peer which protocol it uses, and which process it is. */
   identify(peer: Peer): void {
     peer.send('INFO', ['server'], NOTHING, (reply) => {
-      const isOurs = infoFields(reply).has(EXTENDED_FIELD);
-      peer.protocol = isOurs ? 'extended' : 'stock';
+      const fields = infoFields(reply);
+      peer.protocol = fields.has(EXTENDED_FIELD) ? 'extended' : 'stock';
+      const id = fields.get('run_id');
+      if (id !== peer.process?.id)
+        peer.process = id === undefined ? null : { id, order: ++this.#identifications };
       this.sentinel.failovers.look(peer.master);
     });
   }

@@ -58,6 +58,8 @@ export interface SentinelParts {
   readonly writer: ConfigWriter;
   readonly periods: Periods;
   readonly configuration: SentinelConfiguration;
+  /** INFO's `run_id`, which is new at each start. */
+  readonly processId: string;
   /** The port that this sentinel listens on. */
   readonly port: () => number;
 }
@@ -77,6 +79,7 @@ export class Sentinel implements InstanceWatcher {
   readonly options: SentinelOptions;
   readonly periods: Periods;
   readonly myId: NodeId;
+  readonly processId: string;
   readonly masters = new Map<string, MonitoredMaster>();
   readonly ledger = new VoteLedger();
   /** Names of masters that are no longer monitored. Their lines are removed from the file. */
@@ -112,6 +115,7 @@ export class Sentinel implements InstanceWatcher {
     this.log = log;
     this.periods = periods;
     this.options = configuration.options;
+    this.processId = parts.processId;
     this.#port = parts.port;
     this.myId = configuration.myId ?? toNodeId(random.hex(MY_ID_LENGTH));
     this.events = new SentinelEventPublisher({

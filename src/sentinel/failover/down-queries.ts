@@ -37,6 +37,7 @@ export type QueryContext = Pick<
   | 'nowMs'
   | 'periods'
   | 'rearm'
+  | 'processId'
   | 'store'
   | 'tilt'
   | 'weigh'
@@ -69,7 +70,7 @@ export class DownQueries {
   prompt(master: MonitoredMaster, nowMs: number): void {
     if (!master.suspected || master.agreement.holds) return;
     for (const peer of master.peers.values()) {
-      if (!master.reports.has(peer.runId, nowMs)) {
+      if (!master.reports.has(peer.countedId, nowMs)) {
         peer.prompted = true;
         this.sentinel.checkSoon(peer);
       }
@@ -125,9 +126,11 @@ export class DownQueries {
       return;
     }
     peer.answeredMs = nowMs;
+    // This sentinel has got the address of a peer, and must not count itself twice.
+    if (peer.process?.id === this.sentinel.processId) return this.sentinel.rearm(peer);
     if (isAboutMaster) {
-      if (answer.down) master.reports.report(peer.runId, nowMs);
-      else master.reports.withdraw(peer.runId);
+      if (answer.down) master.reports.report(peer.countedId, nowMs);
+      else master.reports.withdraw(peer.countedId);
     }
     if (answer.vote.candidate !== null)
       this.#noteVote(peer, { ...answer.vote, candidate: answer.vote.candidate });
@@ -135,7 +138,7 @@ export class DownQueries {
       this.sentinel.learnEpoch(answer.vote.epoch);
       this.sentinel.failovers.step(master, {
         kind: 'answer',
-        voter: peer.runId,
+        voter: peer.countedId,
         askedEpoch: votingEpoch,
         vote: answer.vote,
       });

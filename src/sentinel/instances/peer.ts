@@ -29,6 +29,8 @@ export class Peer extends Instance {
   /** When it last replied. */
   answeredMs: number | null = null;
   vote: Vote = { epoch: NO_EPOCH, candidate: null };
+  /** The `run_id` of the process that has last answered at this address, and the place of that answer among all of them. */
+  process: { readonly id: string; readonly order: number } | null = null;
 
   constructor(master: MonitoredMaster, link: InstanceLink, runId: NodeId, nowMs: number) {
     super(master.watcher, link);
@@ -47,6 +49,22 @@ export class Peer extends Instance {
 
   get downAfterMs(): number {
     return this.master.settings.downAfterMs;
+  }
+
+  /**
+   * The id under which its reports and votes count. One sentinel can answer for two peers: at its old and its new address, or
+   * at the address of a peer that is gone. It then counts as the peer for which it has answered first.
+   */
+  get countedId(): NodeId {
+    if (this.process === null) return this.runId;
+    let { order } = this.process;
+    let id = this.runId;
+    for (const { process, runId } of this.master.peers.values()) {
+      if (process?.id !== this.process.id || process.order >= order) continue;
+      order = process.order;
+      id = runId;
+    }
+    return id;
   }
 
   /** This peer as a voter. */
