@@ -27,6 +27,14 @@ export function writeAs<Handle>(client: Client, entry: Entry, type: ValueType<Ha
   return handle;
 }
 
+/** As {@link writeAs}, for a string that the command reads and then replaces. It copies no bytes that a snapshot shares. */
+export function replaceAsString(client: Client, entry: Entry): boolean {
+  if (!entry.forWrite().exists) entry.makeWritable(TypeCode.String);
+  if (entry.type === TypeCode.String) return true;
+  client.reply.error(WRONG_TYPE);
+  return false;
+}
+
 export function asType<Handle>(client: Client, entry: Entry, type: ValueType<Handle>): Handle | null {
   if (entry.type === type.code || entry.type === TypeCode.None) return handleOf(entry, type);
   client.reply.error(WRONG_TYPE);

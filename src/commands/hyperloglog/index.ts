@@ -9,7 +9,8 @@ import { keyAt, keyRange } from '../../server/dispatch/command.js';
 import { padTo } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
-import { asType, writeAs } from '../lookups.js';
+import { asType } from '../lookups.js';
+import { mayGrow } from '../memory-room.js';
 import { raiseDense, registerAt } from './dense.js';
 import { hashElement } from './hash.js';
 import {
@@ -68,11 +69,12 @@ function isUsable(client: Client, entry: Entry): boolean {
   return false;
 }
 
-/** Prepares a usable key for a change in place. A missing key gets an empty HyperLogLog. */
-function prepare(client: Client, entry: Entry): void {
-  writeAs(client, entry, STRING);
+/** Prepares a usable key for a change in place. A missing key gets an empty HyperLogLog. Returns false after an error. */
+function prepare(client: Client, entry: Entry): boolean {
+  if (!mayGrow(client, entry.forWrite(), 0)) return false;
   if (!entry.exists) setEmpty(entry);
   padTo(entry, 0);
+  return true;
 }
 
 /** Makes the union of all keys. Returns false after an error. */
@@ -108,7 +110,7 @@ function pfadd(client: Client, request: Request): void {
   const entry = client.database.at(request, 1).forPeek();
   if (!isUsable(client, entry)) return;
   let changes = entry.exists ? 0 : 1;
-  prepare(client, entry);
+  if (!prepare(client, entry)) return;
   const mostSparseBytes = client.server.config.values['hll-sparse-max-bytes'];
   let result = Raise.Unchanged;
   for (let i = 2; i < request.count && result !== Raise.Corrupt; i++) {
@@ -134,7 +136,7 @@ function pfcount(client: Client, request: Request): void {
   if (isStale(entry)) {
     if (!union.clear().add(entry)) return client.reply.error(CORRUPTED);
     // The cache is a part of the value, so the replicas receive this command.
-    prepare(client, entry);
+    if (!prepare(client, entry)) return;
     cacheCardinality(entry, union.estimate());
     entry.keyspace.dirty++;
     entry.touch();
@@ -150,7 +152,7 @@ function writeCardinality({ reply }: Client, cardinality: number): void {
 function pfmerge(client: Client, request: Request): void {
   if (!uniteKeys(client, request)) return;
   const entry = client.database.at(request, 1);
-  prepare(client, entry);
+  if (!prepare(client, entry)) return;
   // As in Redis, a value that does not grow stays sparse.
   const mostBytes = Math.max(client.server.config.values['hll-sparse-max-bytes'], entry.length);
   if (union.hasDense || !setSparse(entry, union, mostBytes)) union.storeDense(entry);
@@ -164,7 +166,7 @@ function pfdebug(client: Client, request: Request): void {
   const entry = client.database.at(request, 2).forPeek();
   if (!entry.exists) return reply.error('ERR The specified key does not exist');
   if (!isUsable(client, entry)) return;
-  prepare(client, entry);
+  if (!prepare(client, entry)) return;
   const wasSparse = isSparse(entry);
   if (request.isWord(1, 'encoding')) return reply.simple(wasSparse ? 'sparse' : 'dense');
   if (!['decode', 'getreg', 'todense'].some((word) => request.isWord(1, word)))

@@ -5,7 +5,6 @@ import { INT64_MAX, INT64_MIN, narrowInteger } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { int64Of, safeIntegerOf, setText, StringVariant, textOf } from '../../value-types/string/string.js';
-import { STRING } from '../../value-types/string/type.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';
 import { expireFormAt, expireTimeAt, PERSISTED, type ExpireForm } from '../expire-time.js';
 import {
@@ -15,7 +14,7 @@ import {
   parseLongDouble,
   type LongDouble,
 } from '../long-double.js';
-import { writeAs } from '../lookups.js';
+import { replaceAsString } from '../lookups.js';
 import { adds, INCRBY, INCRBYFLOAT } from './increment.js';
 
 export const boundedIncrementCommand = adds(
@@ -166,7 +165,7 @@ function increment<N>(client: Client, request: Request, options: Options, number
   if (options.keepsTime && form === null) return reply.error('ERR ENX flag requires an expiration');
   const atMs = form === null ? null : expireTimeAt(client, request, options.timeAt, form, true);
   const entry = client.database.at(request, 1);
-  if (Number.isNaN(atMs) || writeAs(client, entry, STRING) === null) return;
+  if (Number.isNaN(atMs) || !replaceAsString(client, entry)) return;
   const current = entry.exists ? numbers.of(entry) : numbers.zero;
   if (current === null) return reply.error(numbers.valueError);
   if (options.isFloat && (current === least || current === greatest))

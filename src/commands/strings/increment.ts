@@ -15,11 +15,10 @@ import {
   StringVariant,
   writeString,
 } from '../../value-types/string/string.js';
-import { STRING } from '../../value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, WOULD_BE_INFINITE, WOULD_OVERFLOW } from '../error-texts.js';
 import { addFloats } from '../long-double.js';
-import { writeAs } from '../lookups.js';
+import { replaceAsString } from '../lookups.js';
 
 export const INCRBY = keyEvent('String', 'incrby');
 export const INCRBYFLOAT = keyEvent('String', 'incrbyfloat');
@@ -64,7 +63,7 @@ function add(client: Client, request: Request, amount: number | bigint | null): 
   const { reply } = client;
   if (amount === null) return reply.error(NOT_AN_INTEGER);
   const entry = client.database.at(request, 1);
-  if (writeAs(client, entry, STRING) === null) return;
+  if (!replaceAsString(client, entry)) return;
   const sum = typeof amount === 'number' ? (entry.exists ? safeIntegerOf(entry) : 0) + amount : NaN;
   if (Number.isSafeInteger(sum)) {
     setInteger(entry, sum);
@@ -84,7 +83,7 @@ function add(client: Client, request: Request, amount: number | bigint | null): 
 function incrbyfloat(client: Client, request: Request): void {
   const { reply } = client;
   const entry = client.database.at(request, 1);
-  if (writeAs(client, entry, STRING) === null) return;
+  if (!replaceAsString(client, entry)) return;
   if (entry.exists) current.set(entry.bytes, entry.start, entry.end);
   step.set(request.buffer, request.startOf(2), request.endOf(2));
   const kind = addFloats(entry.exists ? current : current.setInteger(0), step, result);

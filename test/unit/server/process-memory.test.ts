@@ -69,6 +69,21 @@ function leave(megabytes: number): void {
   server.advance(1100);
 }
 
+test('no command copies a long string that a snapshot shares, unless there is room', () => {
+  client.call('pfadd', 'string', 'element');
+  client.call('setrange', 'string', 8_000_000, 'x');
+  client.call('config', 'set', 'rdb-key-save-delay', 10_000_000);
+  for (let i = 0; i < 100; i++) client.call('set', `other:${i}`, 'x');
+  leave(1);
+  client.call('bgsave');
+  const before = blockCounts.allocatedBytes;
+  for (const command of ['incr', 'increx'])
+    expect(client.call(command, 'string')).toEqual(errorReply('ERR value is not an integer or out of range'));
+  expect(client.call('incrbyfloat', 'string', 1)).toEqual(errorReply('ERR value is not a valid float'));
+  expect(client.call('pfadd', 'string', 'other')).toEqual(DOES_NOT_FIT);
+  expect(blockCounts.allocatedBytes - before).toBeLessThan(MB);
+});
+
 test('a short command whose result does not fit is refused, and changes nothing', () => {
   client.call('config', 'set', 'busy-reply-threshold', 0);
   const fill = `for i = 1, 100 do
