@@ -83,7 +83,7 @@ export function isSensitive(args: readonly string[]): boolean {
     case 'config':
       return subcommand === 'set' && words.some(isSensitiveDirective);
     case 'sentinel':
-      return words.some((word) => SENTINEL_LOGINS.has(word));
+      return words.some((word) => SENTINEL_LOGINS.has(word) || isSensitiveDirective(word));
     case 'hello':
     case 'migrate':
       return words.includes('auth') || words.includes('auth2');
@@ -92,7 +92,8 @@ export function isSensitive(args: readonly string[]): boolean {
   }
 }
 
+/** A mistyped command such as `CONFIG SET requirepass=secret` has the password too. */
 function isSensitiveDirective(word: string): boolean {
-  const name = directiveNameOf(word);
+  const name = directiveNameOf(word.split(/[= ]/, 1)[0]);
   return name !== null && DIRECTIVES[name].sensitive === true;
 }

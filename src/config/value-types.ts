@@ -54,6 +54,8 @@ interface NumberOptions extends Traits, Range {
   readonly default: number;
   /** Values within min..max but outside of this range are moved to its nearest end. */
   readonly clamp?: Range;
+  /** At start a value above `max` is lowered to it, because the files of older servers may have one. */
+  readonly lowersAtStart?: boolean;
 }
 
 function numeric(
@@ -63,10 +65,11 @@ function numeric(
   format: (value: number) => string,
   formatInFile: (value: number) => string = format,
 ): Directive<number> {
-  const { default: defaultValue, min, max, clamp, rangeReason, ...traits } = options;
-  const parse = (words: readonly string[]): Parsed<number> => {
+  const { default: defaultValue, min, max, clamp, rangeReason, lowersAtStart = false, ...traits } = options;
+  const parse = (words: readonly string[], { atStart }: ParseContext<number>): Parsed<number> => {
     const value = read(words[0] ?? '');
     if (Number.isNaN(value)) return refused(refusal);
+    if (value > max && atStart && lowersAtStart) return accepted(max);
     if (value < min || value > max) {
       const range = `argument must be between ${format(min)} and ${format(max)} inclusive`;
       return refused(rangeReason === undefined ? range : `${range}: ${rangeReason}`);

@@ -2,6 +2,7 @@
 import { withoutLineBreaks } from '../resp/ascii.js';
 import type { ReplySink, ProtocolVersion } from '../resp/reply-sink.js';
 import { toInt64 } from './lua/library/format.js';
+import { formatDouble } from '../resp/numbers.js';
 import { formatGeneral } from './lua/numbers.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
@@ -117,6 +118,7 @@ export function argumentBytes(value: LuaValue): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') return undefined;
   if (Number.isSafeInteger(value)) return String(value);
-  const isWhole = Number.isInteger(value) && Math.abs(value) < 2 ** 63;
-  return isWhole ? BigInt(value).toString() : formatGeneral(value, 17);
+  if (Number.isInteger(value) && Math.abs(value) < 2 ** 63) return BigInt(value).toString();
+  // C's form has the sign of a NaN.
+  return Number.isNaN(value) ? formatGeneral(value, 17) : formatDouble(value);
 }

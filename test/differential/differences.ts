@@ -30,10 +30,21 @@ const DATA_COMMANDS: readonly Difference[] = [
     theirs: /ERR (unknown argument: |wrong number of arguments")/,
   },
   {
-    oracles: CURRENT_ORACLES,
-    reason: 'They check the arguments before they look for the key. Redis 7.2 replies 0 for a missing key.',
+    oracles: ['redis'],
+    reason: 'It looks for the key before it checks the arguments, later releases afterwards.',
     subjects: [/^bit(count|pos) /i],
-    theirs: /ERR (syntax error|value is not an integer)/,
+    theirs: /^(0|-1)$|WRONGTYPE/,
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Its BITCOUNT takes a start without an end, and checks the unit before the end.',
+    subjects: [/^bitcount \S* \S*$/i, /^bitcount \S* \S* \S* (?!(bit|byte)$)\S*$/i],
+  },
+  {
+    oracles: ['redis'],
+    reason: 'Its LREM accepts the lowest integer, which later releases refuse.',
+    subjects: [/^lrem \S* -9223372036854775808 /i],
+    changesState: true,
   },
   {
     oracles: CURRENT_ORACLES,
@@ -265,6 +276,11 @@ const OTHER_COMMANDS: readonly Difference[] = [
     subjects: ['debug digest'],
   },
   {
+    oracles: ['redis'],
+    reason: 'It passes a Lua number with 17 digits, later releases with the fewest.',
+    subjects: [/^the Lua number /],
+  },
+  {
     oracles: ['valkey9'],
     reason: 'It shows `alldbs` in every selector. This server leaves it out, because Redis refuses it.',
     subjects: ['acl list'],
@@ -426,8 +442,13 @@ const DIRECTIVES: readonly Difference[] = [
   {
     oracles: CURRENT_ORACLES,
     reason: 'They accept fewer values than Redis 7.2.',
-    subjects: [/^CONFIG SET (maxmemory-samples|dbfilename) /],
-    theirs: /between 1 and 64|can't be empty/,
+    subjects: [/^CONFIG SET dbfilename /],
+    theirs: /can't be empty/,
+  },
+  {
+    oracles: ['redis'],
+    reason: 'It accepts more than the 64 samples of later releases.',
+    subjects: [/^CONFIG SET maxmemory-samples /],
   },
   {
     oracles: ['valkey9'],

@@ -40,6 +40,14 @@ describe.each(ORACLES)('Vedette and %s', (oracle) => {
     return [replies[0], replies[1]];
   }
 
+  test('a number as the argument of a command has the same text', async () => {
+    const numbers = '0.1 1/3 1e-5 1e-7 1234567.1234567 1e17 2^62 2^63 1.5e300 5e-324 1/0 -1/0 0*-1';
+    for (const number of numbers.split(' ')) {
+      const [ours, stock] = await both(`return redis.call('echo', ${number})`);
+      expectSame(oracle, `the Lua number ${number} as an argument`, ours, stock);
+    }
+  });
+
   test(`both servers give the same result for ${GENERATED} generated expressions`, async () => {
     const generator = new ExpressionGenerator(SEED);
     for (let i = 0; i < GENERATED; i++) {

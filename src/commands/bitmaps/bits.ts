@@ -92,17 +92,17 @@ function offsetAfter(index: number, unitBits: number, value: Value): number {
 
 function bitcount(client: Client, request: Request): void {
   const { reply } = client;
+  const { count } = request;
+  if (count === 3 || count > 5) return reply.error(SYNTAX_ERROR);
+  const first = count > 2 ? integerAt(client, request, 2) : 0;
+  if (Number.isNaN(first)) return;
+  const last = count > 2 ? integerAt(client, request, 3) : -1;
+  const unitBits = Number.isNaN(last) ? NaN : unitAt(client, request, 4);
+  if (Number.isNaN(unitBits)) return;
   const entry = client.database.at(request, 1).forRead();
   if (asType(client, entry, STRING) === null) return;
-  if (!entry.exists || request.count === 2)
-    return reply.integer(countOnes(entry.bytes, entry.start, entry.end));
-  if (request.count === 3 || request.count > 5) return reply.error(SYNTAX_ERROR);
-  const first = integerAt(client, request, 2);
-  const last = Number.isNaN(first) ? NaN : integerAt(client, request, 3);
-  if (Number.isNaN(last)) return;
+  if (count === 2) return reply.integer(countOnes(entry.bytes, entry.start, entry.end));
   if (first < 0 && first > last) return reply.integer(0);
-  const unitBits = unitAt(client, request, 4);
-  if (Number.isNaN(unitBits)) return;
   const from = offsetOf(first, unitBits, entry);
   const to = offsetAfter(last, unitBits, entry);
   if (from >= to) return reply.integer(0);
@@ -130,16 +130,16 @@ function bitpos(client: Client, request: Request): void {
   const bit = integerAt(client, request, 2);
   if (Number.isNaN(bit)) return;
   if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-  const entry = client.database.at(request, 1).forRead();
-  if (asType(client, entry, STRING) === null) return;
-  // A key that does not exist counts as an endless row of zeros.
-  if (!entry.exists) return reply.integer(bit === 1 ? -1 : 0);
   if (count > 6) return reply.error(SYNTAX_ERROR);
   const first = count > 3 ? integerAt(client, request, 3) : 0;
   const unitBits = Number.isNaN(first) ? NaN : unitAt(client, request, 5);
   if (Number.isNaN(unitBits)) return;
   const last = count > 4 ? integerAt(client, request, 4) : -1;
   if (Number.isNaN(last)) return;
+  const entry = client.database.at(request, 1).forRead();
+  if (asType(client, entry, STRING) === null) return;
+  // A key that does not exist counts as an endless row of zeros.
+  if (!entry.exists) return reply.integer(bit === 1 ? -1 : 0);
   const from = offsetOf(first, unitBits, entry);
   const to = offsetAfter(last, unitBits, entry);
   if (from >= to) return reply.integer(-1);

@@ -126,20 +126,24 @@ function lpos(client: Client, request: Request): void {
   for (const position of positions) reply.integer(position);
 }
 
+/** A number whose sign is a direction; NaN after an error. The lowest 64-bit integer has no positive counterpart. */
+function directedCountAt(client: Client, request: Request, index: number): number {
+  const count = integerAt(client, request, index);
+  if (!(count < Number.MIN_SAFE_INTEGER) || request.int64(index) !== INT64_MIN) return count;
+  client.reply.error(
+    'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807',
+  );
+  return NaN;
+}
+
 /** NaN after an error. */
 function rankAt(client: Client, request: Request, index: number): number {
-  const rank = integerAt(client, request, index);
-  // The lowest 64-bit integer has no positive counterpart.
-  if (rank < Number.MIN_SAFE_INTEGER && request.int64(index) === INT64_MIN)
-    client.reply.error(
-      'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807',
-    );
-  else if (rank === 0)
-    client.reply.error(
-      "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
-        'or use negative to start from the end of the list',
-    );
-  else return rank;
+  const rank = directedCountAt(client, request, index);
+  if (rank !== 0) return rank;
+  client.reply.error(
+    "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+      'or use negative to start from the end of the list',
+  );
   return NaN;
 }
 
@@ -177,7 +181,8 @@ function linsert(client: Client, request: Request): void {
 }
 
 function lrem(client: Client, request: Request): void {
-  const count = integerAt(client, request, 2);
+  // The stream or the log of an older server may have the lowest integer.
+  const count = client.isTrusted ? integerAt(client, request, 2) : directedCountAt(client, request, 2);
   if (Number.isNaN(count)) return;
   const entry = client.database.at(request, 1);
   const list = writeAs(client, entry, LIST);

@@ -100,7 +100,7 @@ const ofValkey = {
   'dual-channel-replication-enabled': yesNo(false, none),
   'enable-debug-assert': yesNo(false, atStart),
   'extended-redis-compatibility': yesNo(false, none),
-  'hash-seed': optionalText(atStart),
+  'hash-seed': optionalText({ ...atStart, sensitive: true }),
   'import-mode': yesNo(false, none),
   'io-threads-always-active': yesNo(false, hidden),
   'min-io-threads-avoid-copy-reply': number(7, 0, INT_MAX, hidden),

@@ -341,3 +341,7 @@ describe('errors in redis.conf', () => {
     );
   });
 });
+
+it('a file with more samples than CONFIG SET accepts opens with the most', () => {
+  expect(load('maxmemory-samples 100\n').config.values['maxmemory-samples']).toBe(64);
+});

@@ -56,7 +56,8 @@ describe('the values of a configuration', () => {
     );
     expect(valueOf(config, 'notify-keyspace-events')).toBe('gxKE');
     set(config, { 'notify-keyspace-events': 'g$lshzxetdmKn' });
-    expect(valueOf(config, 'notify-keyspace-events')).toBe('AnKm');
+    expect(valueOf(config, 'notify-keyspace-events')).toBe('AKm');
+    expect(config.values['notify-keyspace-events'] & KeyspaceEvents.NewKey).not.toBe(0);
   });
 });
 
