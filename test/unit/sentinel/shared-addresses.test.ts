@@ -10,7 +10,8 @@ function failMaster(sentinels: number, quorum: number): SentinelWorld {
   group.virtualWorld.changeAddress('sentinel-3');
   group.virtualWorld.changeAddress('sentinel-2', address);
   group.restart('sentinel-2');
-  group.advance(5000);
+  // The first sentinel needs this time to give up its connection to the third one.
+  group.advance(20_000);
   group.kill('server-1');
   group.advance(5000);
   return group;
