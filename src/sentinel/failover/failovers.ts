@@ -34,6 +34,7 @@ import {
   leadDurableGroup,
   saveRole,
 } from './orders.js';
+import { Reinstatement } from './reinstatement.js';
 import { URGENT_INFO_MS } from '../periods.js';
 import type { Sentinel } from '../sentinel.js';
 
@@ -71,8 +72,11 @@ export class Failovers {
   readonly #replacingEmpty = new WeakSet<Leadership>();
   /** The last epoch that this sentinel has opened. */
   #opened = { epoch: NO_EPOCH, atMs: -Infinity };
+  readonly #reinstatement: Reinstatement;
 
-  constructor(private readonly sentinel: FailoverContext) {}
+  constructor(private readonly sentinel: FailoverContext) {
+    this.#reinstatement = new Reinstatement(sentinel);
+  }
 
   /** Something about the master, its replicas or its sentinels changed. */
   look(master: MonitoredMaster): void {
@@ -171,6 +175,13 @@ export class Failovers {
 
   #lead(master: MonitoredMaster, { epoch, mode }: Extract<ElectionAction, { do: 'lead' }>): void {
     if (this.#crashes('election')) return;
+    if (mode === 'automatic' && this.#reinstatement.isDue(master)) {
+      this.#reinstatement.begin(master, epoch, (isMaster) => {
+        if (isMaster) this.drop(master);
+        else this.step(master, { kind: 'leadership-failed', noGoodReplica: false });
+      });
+      return;
+    }
     const nowMs = this.sentinel.nowMs();
     // An automatic failover needs INFO from after the agreement, an ordered one from after the order.
     const freshSinceMs = mode === 'automatic' ? (master.agreement.sinceMs ?? nowMs) : nowMs;

@@ -65,6 +65,8 @@ export class MonitoredMaster extends ServerInstance {
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
   private followed: { readonly host: string; readonly port: number } | null = null;
+  /** Its `replica-priority`, while it reports the role of a replica. */
+  private priority: number | null = null;
   /** The last published reason against a failover. Repetitions are not published. */
   publishedHold = '';
   readonly outlookLog = new OutlookLog();
@@ -173,6 +175,19 @@ export class MonitoredMaster extends ServerInstance {
     return null;
   }
 
+  /** Whether this server answers as a replica of a server of its plain group that is down, and has more data than the others. */
+  isBestReplica(nowMs: number): boolean {
+    if (this.isDurable || this.priority === 0 || !this.link.isUp) return false;
+    if (this.link.suspicion.isOverdue(nowMs, this.downAfterMs)) return false;
+    const replicas = [...this.replicas.values()];
+    if (!replicas.some(({ suspected, address }) => suspected && this.follows(address))) return false;
+    const generation = this.lineage.generationOf(this.replicationIds, true);
+    return replicas.every((replica) => {
+      const { suspected, dataGeneration, offset } = replica.facts(nowMs, 0);
+      return suspected || (dataGeneration <= generation && offset < this.offset);
+    });
+  }
+
   private get leadingReplica(): Replica | null {
     let latest: Replica | null = null;
     let latestTerm = -1;
@@ -255,6 +270,7 @@ export class MonitoredMaster extends ServerInstance {
     this.takeReport(report, text, askedMs, nowMs);
     this.replicationIds = replicationIdsOf(report);
     this.connected = report.replicas;
+    this.priority = report.priority;
     const isUnformed = report.durable !== null && !isFormed(report.durable);
     this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;
     if (this.hasLostData) this.disownData();

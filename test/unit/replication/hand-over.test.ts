@@ -199,6 +199,63 @@ describe('a plain master', () => {
   });
 });
 
+describe('after a hand-over that the sentinels have missed, while the successor is down', () => {
+  /** server-3 stops before the last write. With `isSeen` the file of the first sentinel names the successor. */
+  function stopAndRestart(isSeen: boolean): SentinelWorld {
+    const group = startGroup(['appendonly yes']);
+    terminate(group, 'server-3');
+    group.call('server-1', 'SET', 'k', 'last');
+    for (const name of SENTINELS) terminate(group, name);
+    for (const name of ['server-1', 'server-2']) terminate(group, name);
+    if (isSeen) {
+      const member = group.member('sentinel-1');
+      const adopted = member
+        .fileText(member.configPath)!
+        .replace(
+          `monitor ${MASTER_NAME} ${group.address('server-1')}`,
+          `monitor ${MASTER_NAME} ${group.address('server-2')}`,
+        )
+        .replace(
+          `known-replica ${MASTER_NAME} ${group.address('server-2')}`,
+          `known-replica ${MASTER_NAME} ${group.address('server-1')}`,
+        );
+      member.host.disk.put(member.configPath, adopted);
+      member.appendConfiguration([`sentinel config-epoch ${MASTER_NAME} 1`, 'sentinel current-epoch 1']);
+      group
+        .member('sentinel-2')
+        .appendConfiguration([`sentinel leader-epoch ${MASTER_NAME} 1`, 'sentinel current-epoch 1']);
+    }
+    for (const name of ['server-1', 'server-3', 'sentinel-2', 'sentinel-3']) group.restart(name);
+    group.advance(60_000);
+    return group;
+  }
+
+  it.each([false, true])(
+    'the former master leads again with its writes (one sentinel had adopted the successor: %s)',
+    (isSeen) => {
+      const group = stopAndRestart(isSeen);
+      expect(group.call('server-1', 'SET', 'later', 'yes')).toBe('OK');
+      expect(group.file('server-1')).not.toContain('replicaof');
+      for (const name of ['server-2', 'sentinel-1']) group.restart(name);
+      group.advance(15_000);
+      for (const name of SENTINELS) expect(announcedBy(group, name)).toBe('server-1');
+      for (const name of SERVERS) expect(group.call(name, 'MGET', 'k', 'later')).toEqual(['last', 'yes']);
+    },
+  );
+
+  it('a replica is promoted if the former master refuses the order', () => {
+    const group = startGroup(['appendonly yes'], {
+      'server-1': ['user default on nopass ~* &* +@all -slaveof'],
+    });
+    terminate(group, 'server-3');
+    group.call('server-1', 'SET', 'k', 'last');
+    for (const name of [...SENTINELS, 'server-1', 'server-2']) terminate(group, name);
+    for (const name of ['server-1', 'server-3', ...SENTINELS]) group.restart(name);
+    group.advance(60_000);
+    expect(announcedBy(group, 'sentinel-1')).toBe('server-3');
+  });
+});
+
 it('a replica whose snapshot has failed passes messages on, and ends only at a write', () => {
   const group = startGroup([], { 'server-2': ['save 3600 1', 'dbfilename ""'] }, []);
   group.call('server-2', 'BGSAVE');

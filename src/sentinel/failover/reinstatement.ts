@@ -1,0 +1,70 @@
+/**
+ * Makes the monitored server of a plain group the master again, after a hand-over that the sentinels have missed.
+ *
+ * When a whole group stops, the master may hand over while no majority of sentinels runs. It then restarts as a replica. If its
+ * successor stays down, a failover would promote another replica, which may have stopped earlier and lack writes.
+ */
+import { ReplyError } from '../../client/reply.js';
+import type { Epoch } from '../../failover/epoch.js';
+import { HELLO_CHANNEL } from '../../server/hello-channel.js';
+import { NOTHING } from '../configuration/persistent-state.js';
+import { GROUP_CHANGED } from '../hello.js';
+import type { MonitoredMaster } from '../instances/master.js';
+import type { Sentinel } from '../sentinel.js';
+import { saveRole } from './orders.js';
+
+/** The leader keeps its lead for this time, in which all sentinels read the new role. */
+const SETTLING_MS = 1000;
+
+export type ReinstatementContext = Pick<
+  Sentinel,
+  'hellos' | 'isWatched' | 'log' | 'nowMs' | 'platform' | 'reports' | 'store'
+>;
+
+export class Reinstatement {
+  /** For a server that an attempt has left a replica: since when it has had that role. It gets no second attempt. */
+  readonly #failed = new WeakMap<MonitoredMaster, number>();
+
+  constructor(private readonly sentinel: ReinstatementContext) {}
+
+  isDue(master: MonitoredMaster): boolean {
+    return (
+      this.#failed.get(master) !== master.reportedRoleSinceMs && master.isBestReplica(this.sentinel.nowMs())
+    );
+  }
+
+  /** @param done not called if another configuration has come meanwhile */
+  begin(master: MonitoredMaster, epoch: Epoch, done: (isMaster: boolean) => void): void {
+    const { log, platform, store } = this.sentinel;
+    const isCurrent = (): boolean =>
+      this.sentinel.isWatched(master) && master.configEpoch === epoch && master.leadership === null;
+    log.warning(
+      `${master.name}: the monitored server follows a server that is down, and has the most data. It becomes the master again.`,
+    );
+    // A sentinel that is away may have adopted the successor. Its configuration must lose against this one.
+    master.configEpoch = epoch;
+    store.save((isSaved) => {
+      if (!isCurrent()) return;
+      if (isSaved) this.#order(master);
+      platform.timers.after(SETTLING_MS, () => {
+        if (!isCurrent()) return;
+        const isMaster = master.reportedRole === 'master';
+        if (!isMaster) this.#failed.set(master, master.reportedRoleSinceMs);
+        done(isMaster);
+      });
+    });
+  }
+
+  /** The clients stay connected, because the address of the master is the same. */
+  #order(master: MonitoredMaster): void {
+    const { hellos, log, reports } = this.sentinel;
+    master.send('SLAVEOF', ['NO', 'ONE'], NOTHING, (reply) => {
+      if (reply instanceof ReplyError)
+        log.warning(`${master.name} refuses to become the master: ${reply.message}`);
+    });
+    reports.ask(master);
+    master.send('PUBLISH', [HELLO_CHANNEL, GROUP_CHANGED], NOTHING, null);
+    saveRole(master);
+    hellos.sendNow(master);
+  }
+}
