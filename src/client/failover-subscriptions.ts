@@ -43,6 +43,13 @@ export interface SubscriptionOptions {
   onListening(server: HostAndPort): void;
 }
 
+/** The new master in a message of a promotion or a switch, as it is announced. */
+export function masterInHint(channel: string, payload: string): HostAndPort {
+  const words = payload.split(' ');
+  const at = channel === SWITCH_CHANNEL ? words.length - 2 : 2;
+  return { host: words[at] ?? '', port: Number(words[at + 1]) };
+}
+
 /** Keeps {@link SUBSCRIPTIONS} subscriptions, if there are that many servers. The keys of its maps are addresses. */
 export class FailoverSubscriptions {
   private readonly subscriptions = new Map<string, Subscription>();

@@ -24,7 +24,7 @@ import {
   type DiscoveryOptions,
 } from './discovery.js';
 import { ClientError } from './errors.js';
-import { FailoverSubscriptions } from './failover-subscriptions.js';
+import { FailoverSubscriptions, masterInHint } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { NewestConfiguration } from './newest-configuration.js';
 import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
@@ -74,6 +74,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
   private readonly newest: NewestConfiguration;
+  /** The master in the hint that has started the present round, and the last sentinel that has repeated that hint. */
+  private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
 
   constructor(options: MasterDiscoveryOptions);
   /** @param platform the network and the timers to use */
@@ -108,7 +110,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,
       servers: () => this.sentinels,
-      onHint: (sentinel) => this.askFirst(sentinel),
+      onHint: (sentinel, channel, payload) => this.askFirst(sentinel, masterInHint(channel, payload)),
       onListening: () => this.startRound(),
     });
   }
@@ -149,6 +151,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   // Rounds of queries
 
   protected override newRound(): SentinelRound {
+    this.hint = null;
     return new SentinelRound(
       {
         masterName: this.masterName,
@@ -167,6 +170,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   }
 
   private finishRound(outcome: RoundOutcome): void {
+    const { hint } = this;
+    this.hint = null;
     this.queries.keepOnly(this.sentinels);
     if (outcome.kind === 'verified') {
       this.acceptMaster(outcome.master, outcome.connection);
@@ -175,13 +180,24 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
       this.endRound(new DiscoveryError(this.options.name, outcome.refusals));
     }
     if (this.isWatching) this.subscriptions.update();
+    if (hint === null || hint.repeatedBy === null) return;
+    if (outcome.kind !== 'verified' || !sameAddress(outcome.master.announced, hint.master))
+      this.askFirst(hint.repeatedBy);
   }
 
-  /** Asks the sentinels now, and first one that has reported a failover. */
-  askFirst(source: HostAndPort): void {
+  /**
+   * Asks the sentinels now, and first one that has reported a failover.
+   * @param master the new master in its report. All sentinels report it, and each would interrupt its verification.
+   */
+  askFirst(source: HostAndPort, master?: HostAndPort): void {
+    if (master !== undefined && this.hint !== null && sameAddress(this.hint.master, master)) {
+      this.hint.repeatedBy = source;
+      return;
+    }
     const sentinel = this.list.inOrder().find(({ address }) => sameAddress(address, source));
     if (sentinel !== undefined) this.list.moveToFront(sentinel);
     this.restartRound();
+    if (master !== undefined) this.hint = { master, repeatedBy: null };
   }
 
   // The master in use

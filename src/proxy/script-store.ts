@@ -9,6 +9,8 @@ const MAX_LOADED_SCRIPTS = 5000;
 const MAX_FOUND_SCRIPTS = 100;
 
 export class ScriptStore {
+  /** Counts the sources that were new. */
+  additions = 0;
   /** Sources, oldest first. Those of EVAL are apart, so that they cannot push out those of SCRIPT LOAD. */
   private readonly loaded = new BytesSet();
   private readonly evaluated = new BytesSet();
@@ -33,7 +35,10 @@ export class ScriptStore {
   add(source: string, origin: 'SCRIPT LOAD' | 'EVAL'): void {
     const { loaded, evaluated } = this;
     if (loaded.has(source) || source.length > MAX_TOTAL_BYTES) return;
-    if (!evaluated.delete(source)) this.totalBytes += source.length;
+    if (!evaluated.delete(source)) {
+      this.totalBytes += source.length;
+      this.additions++;
+    }
     (origin === 'EVAL' ? evaluated : loaded).add(source);
     this.shrink(evaluated, MAX_EVALUATED_SCRIPTS);
     this.shrink(loaded, MAX_LOADED_SCRIPTS);

@@ -5,7 +5,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import { credentialsFromText } from '../../client/credentials.js';
-import { FailoverSubscriptions } from '../../client/failover-subscriptions.js';
+import { FailoverSubscriptions, masterInHint } from '../../client/failover-subscriptions.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { ProxyContext } from '../context.js';
 
@@ -24,7 +24,8 @@ export interface NoticeListener {
   onBegun(master: HostAndPort): void;
   /** The failover that has begun last was given up. */
   onAborted(): void;
-  onPromoted(sentinel: HostAndPort): void;
+  /** @param master the new master, as the sentinels announce it */
+  onPromoted(sentinel: HostAndPort, master: HostAndPort): void;
 }
 
 export class FailoverNotices {
@@ -71,7 +72,7 @@ export class FailoverNotices {
       const [, , host, port] = payload.split(' ');
       this.listener.onBegun({ host, port: Number(port) });
     } else if (channel === PROMOTED) {
-      this.listener.onPromoted(sentinel);
+      this.listener.onPromoted(sentinel, masterInHint(channel, payload));
     } else if (formatAddress(sentinel) === this.lastCandidate) {
       this.listener.onAborted();
     }

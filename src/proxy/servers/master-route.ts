@@ -26,8 +26,8 @@ const LONGEST_HOLD_MS = 3000;
 /** The successor of a hand-over is a replica for a moment longer. It is asked this often, for at most this time. */
 const PROMOTION_POLL_MS = 4;
 const PROMOTION_MS = 200;
-/** A former master is watched this long, so that blocked commands can be interrupted there. */
-const RETIREMENT_MS = 2000;
+/** A former master is watched this long, so that blocked commands can be interrupted there. So is a reported successor. */
+const ASIDE_MS = 2000;
 /** Members that get a new address at each start must not fill the memory. */
 const MOST_MEMBERS = 64;
 
@@ -47,7 +47,10 @@ export class MasterRoute implements Route, ServerWatcher {
   private isFollowing = false;
   /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
-  private readonly retired = new Map<WatchedServer, Timer>();
+  /** Servers that are watched without being used. */
+  private readonly aside = new Map<WatchedServer, Timer>();
+  /** The server that a sentinel has reported as promoted. It is connected while the discovery verifies it. */
+  private successor: WatchedServer | null = null;
   /** When {@link server} first reported that it is a replica. */
   private replicaSinceMs: number | null = null;
   private promotionPoll: Timer | null = null;
@@ -94,7 +97,10 @@ export class MasterRoute implements Route, ServerWatcher {
       sentinels: () => this.discovery.sentinels,
       onBegun: (master) => this.beginHold(master),
       onAborted: () => this.endHold(),
-      onPromoted: (sentinel) => this.discovery.askFirst(sentinel),
+      onPromoted: (sentinel, master) => {
+        this.discovery.askFirst(sentinel, master);
+        this.prepareFor(this.toReachable(master));
+      },
     });
   }
 
@@ -124,7 +130,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.hold?.cancel();
     this.promotionPoll?.cancel();
     this.server?.close();
-    for (const [server, timer] of this.retired) {
+    for (const [server, timer] of this.aside) {
       timer.cancel();
       server.close();
     }
@@ -195,7 +201,7 @@ export class MasterRoute implements Route, ServerWatcher {
     } else {
       this.retire();
       this.replicaSinceMs = null;
-      this.server = new WatchedServer(this.context, address, this.pollIntervalMs, this);
+      this.server = this.takeSuccessor(address) ?? this.watch(address);
       this.endHold();
     }
     this.update();
@@ -212,12 +218,41 @@ export class MasterRoute implements Route, ServerWatcher {
     const { server } = this;
     if (server === null) return;
     this.server = null;
-    const timer = this.context.platform.timers.after(RETIREMENT_MS, () => {
-      this.retired.delete(server);
+    this.setAside(server);
+    this.owner.onChange();
+  }
+
+  private watch(address: HostAndPort): WatchedServer {
+    return new WatchedServer(this.context, address, this.pollIntervalMs, this);
+  }
+
+  private setAside(server: WatchedServer): void {
+    const timer = this.context.platform.timers.after(ASIDE_MS, () => {
+      this.aside.delete(server);
+      if (this.successor === server) this.successor = null;
       server.close();
     });
-    this.retired.set(server, timer);
-    this.owner.onChange();
+    this.aside.set(server, timer);
+  }
+
+  private prepareFor(address: HostAndPort): void {
+    const isWatched = [this.server, this.successor].some(
+      (server) => server !== null && sameAddress(server.address, address),
+    );
+    if (isWatched || !this.members.has(formatAddress(address))) return;
+    this.successor = this.watch(address);
+    this.setAside(this.successor);
+  }
+
+  private takeSuccessor(address: HostAndPort): WatchedServer | null {
+    const { successor } = this;
+    if (successor?.hasAllScripts !== true || !sameAddress(successor.address, address)) return null;
+    this.successor = null;
+    this.aside.get(successor)?.cancel();
+    this.aside.delete(successor);
+    // Its reports so far were ignored.
+    successor.recheck(() => undefined);
+    return successor;
   }
 
   private beginHold(master: HostAndPort): void {

@@ -46,6 +46,7 @@ export class WatchedServer {
   private readonly poll: Timer;
   private isClosed = false;
   private isPrepared = false;
+  private loadedAdditions = 0;
   private runId: string | null = null;
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
@@ -70,6 +71,11 @@ export class WatchedServer {
 
   get isSilent(): boolean {
     return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
+  }
+
+  /** Whether no script has become known since this server got them. */
+  get hasAllScripts(): boolean {
+    return this.loadedAdditions === this.context.scripts.additions;
   }
 
   /** Asks for the role. Calls back when a question that was sent after this call has been answered or has failed. */
@@ -141,6 +147,7 @@ export class WatchedServer {
   /** Identifies the process and loads the scripts. The replies come before that of ROLE. */
   private prepare(connection: ClientConnection): void {
     this.isPrepared = true;
+    this.loadedAdditions = this.context.scripts.additions;
     const ask = (args: readonly string[], then: (reply: Reply) => void): void =>
       connection.ask(args, (error, reply) => {
         if (error !== null) return;

@@ -144,6 +144,22 @@ describe('a failover', () => {
     discovery.stop();
   });
 
+  test('further reports of a failover do not interrupt the verification, and are heard if the first was outdated', () => {
+    for (const isFirstOutdated of [false, true]) {
+      const scene = new MasterDiscoveryWorld();
+      const discovery = scene.started({ pollIntervalMs: 60_000 });
+      const [first, second] = scene.sentinels;
+      const report = `slave b ${scene.b.address.host} ${scene.b.address.port} @ mymaster y 2`;
+      scene.promote();
+      for (const sentinel of isFirstOutdated ? [second] : [first, second]) sentinel!.switchTo(scene.b, 1);
+      for (const sentinel of [first, second]) sentinel!.publish('+promoted-slave', report);
+      scene.advance(30);
+      const source = (isFirstOutdated ? second : first)!.address;
+      expect(discovery.master).toMatchObject({ address: scene.b.address, source });
+      discovery.stop();
+    }
+  });
+
   test('messages about other masters are ignored', () => {
     const scene = new MasterDiscoveryWorld();
     const discovery = scene.started({ pollIntervalMs: 60_000 });
