@@ -5,7 +5,7 @@
  * because the group would wait for them otherwise.
  */
 import { dataMembers, majorityOf, type MemberList } from '../member-list.js';
-import type { GroupSize } from '../report.js';
+import type { GroupSize, Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 
 export function sizeOf(list: MemberList): GroupSize {
@@ -54,9 +54,12 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
     return (
       isMaster || servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
     );
-  return servers.every(
-    (report) =>
-      report.server?.counts === true &&
-      (!isMaster || report === own || report.server.acknowledgements === wanted),
-  );
+  const followsPlainMaster = ({ server }: Report): boolean =>
+    servers.some((other) => other.name === server?.master && other.server?.acknowledgements === 0);
+  return servers.every((report) => {
+    const hasRaised = report.server?.acknowledgements === wanted;
+    // A replica that is durable already cannot count before its master is.
+    const works = report.server?.counts === true || (hasRaised && followsPlainMaster(report));
+    return works && (!isMaster || report === own || hasRaised);
+  });
 }
