@@ -37,6 +37,8 @@ const LOOK_MS = 200;
 const CONFLICT_MS = 1500;
 /** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
 const READY_GRACE_MS = 5000;
+/** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
+const FAILOVER_REST_MS = 1000;
 
 export class Member {
   isReady = false;
@@ -60,6 +62,9 @@ export class Member {
   private isLookScheduled = false;
   private revision = 0;
   private announced = '';
+  /** The proxy's count of pauses at the last look, and the end of the last rest. */
+  private seenPauses = 0;
+  private restEndMs = -Infinity;
 
   /**
    * @param onEnd called once, when all parts have ended
@@ -204,11 +209,21 @@ export class Member {
   }
 
   private look(): void {
-    if (this.phase === 'stopping') return;
+    if (this.phase === 'stopping' || this.isResting()) return;
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
     this.announce();
+  }
+
+  private isResting(): boolean {
+    const nowMs = this.machine.platform.clock.monotonicMs();
+    const pauses = this.proxy?.counters.pauses ?? 0;
+    // Rests do not follow each other directly, and a smaller group waits for a restart, which is this member's work.
+    const mayRest = nowMs > this.restEndMs + FAILOVER_REST_MS && this.settings.list.names.length > 2;
+    if (pauses !== this.seenPauses && mayRest) this.restEndMs = nowMs + FAILOVER_REST_MS;
+    this.seenPauses = pauses;
+    return nowMs < this.restEndMs;
   }
 
   private form(): void {

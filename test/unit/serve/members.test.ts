@@ -1,7 +1,8 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
+import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { findLostWrite } from '../../../src/simulator/serve/served-rules.js';
 import {
@@ -269,6 +270,21 @@ describe('a formed group', () => {
     world.killPart('c', 'sentinel');
     world.advance(50);
     expect(world.isReady('c')).toBe(false);
+    untilReady(world, THREE.members);
+    expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);
+  });
+
+  test('rests during a failover, and then starts the former master again', ({ onTestFinished }) => {
+    const world = formed();
+    const [master] = world.masters;
+    const client = new ServedClient(world, 'list', () => THREE.members.filter((host) => host !== master));
+    world.advance(3000);
+    world.killPart(master, 'server');
+    world.advance(20);
+    const look = vi.spyOn(GroupKeeper.prototype, 'look');
+    onTestFinished(() => look.mockRestore());
+    expect(world.until(() => world.masters.some((host) => host !== master), 900)).toBe(true);
+    expect(look).not.toHaveBeenCalled();
     untilReady(world, THREE.members);
     expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);
   });
