@@ -2,6 +2,7 @@
  * Sends commands and prints their replies. It tracks the state of the connection that the prompt shows: the database,
  * an open transaction, subscriptions, and the node after a redirection.
  */
+import { delay } from '../platform/delay.js';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText, isWord, toLowerAscii } from '../resp/ascii.js';
@@ -191,7 +192,7 @@ export class CommandRunner {
       if (isWord(args[0]!, 'monitor') && isOk(reply)) return this.printMonitored(connection);
       await this.trackState(connection, args, reply);
       outcome = reply.type === 'error' ? 'error' : 'replied';
-      if (options.intervalMs > 0) await this.pause(options.intervalMs);
+      if (options.intervalMs > 0) await delay(this.platform.timers, options.intervalMs);
     }
     return outcome;
   }
@@ -344,10 +345,6 @@ export class CommandRunner {
 
   private printError(text: string): void {
     this.terminal.writeError(`${text}\n`);
-  }
-
-  private pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.platform.timers.after(delayMs, resolve));
   }
 }
 

@@ -7,6 +7,7 @@
  */
 import type { HostAndPort } from '../client/address.js';
 import type { ClientPlatform } from '../client/connection.js';
+import { delay } from '../platform/delay.js';
 import type { Platform } from '../platform/platform.js';
 import { LabError } from './errors.js';
 import { RELAY_HOST, type FaultNetwork } from './fault-network.js';
@@ -17,7 +18,6 @@ import { ProcessGuard } from './process-guard.js';
 import type { Engine } from './programs.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
 import { TopologyTls } from './topology-tls.js';
-import { sleep } from './wait.js';
 
 export interface TopologySettings {
   /**
@@ -256,7 +256,7 @@ export async function waitForFreePorts(platform: Platform, ports: readonly numbe
       return await requireFreePorts(platform, ports);
     } catch (error) {
       if (!(error instanceof LabError) || platform.clock.monotonicMs() > endMs) throw error;
-      await sleep(platform, ENDING_CHECK_MS);
+      await delay(platform.timers, ENDING_CHECK_MS);
     }
   }
 }

@@ -1,12 +1,9 @@
 /** Waits for a condition with a time limit, and reports the reason of a timeout. */
+import { delay } from '../platform/delay.js';
 import type { Platform } from '../platform/platform.js';
 import { LabError } from './errors.js';
 
 const CHECK_INTERVAL_MS = 10;
-
-export function sleep(platform: Pick<Platform, 'timers'>, delayMs: number): Promise<void> {
-  return new Promise((resolve) => platform.timers.after(delayMs, resolve));
-}
 
 /**
  * Waits until the condition is met.
@@ -27,6 +24,6 @@ export async function waitUntil(
     if (platform.clock.monotonicMs() - startMs > limitMs) {
       throw new LabError('NOT_READY', `Not ready in ${Math.round(limitMs)} ms: ${missing}`);
     }
-    await sleep(platform, CHECK_INTERVAL_MS);
+    await delay(platform.timers, CHECK_INTERVAL_MS);
   }
 }

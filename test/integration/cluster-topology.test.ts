@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
 import { LocalObserver } from '../../src/monitoring/live/local-observer.js';
+import { delay } from '../../src/platform/delay.js';
 import { clusterInfo } from '../../src/topologies/cluster/cluster-readiness.js';
 import {
   startClusterTopology,
@@ -11,7 +12,7 @@ import {
 import type { Member } from '../../src/topologies/member.js';
 import { isPortFree } from '../../src/topologies/ports/ports.js';
 import { repeatEngine } from '../../src/topologies/topology.js';
-import { sleep, waitUntil } from '../../src/topologies/wait.js';
+import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { needsEngines } from '../support/programs.js';
@@ -114,7 +115,7 @@ describe.each(clusterEngines)('a cluster of %s nodes', (engine) => {
       return state === 'fail' ? null : `state ${state}`;
     });
     // Longer than a failover with three masters takes, even with a second election.
-    await sleep(platform, 8 * NODE_TIMEOUT_MS);
+    await delay(platform.timers, 8 * NODE_TIMEOUT_MS);
     expect(await replica.info('role', 'replication')).toBe('slave');
     expect(await clusterInfo(alive, 'cluster_state')).toBe('fail');
     expect(await topology.ownerOf(0)).toBeNull();

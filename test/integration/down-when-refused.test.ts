@@ -2,6 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
 import { startCluster, startSentinelTopology as startEmbedded } from '../../src/index.js';
+import { delay } from '../../src/platform/delay.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
 import type { Member } from '../../src/topologies/member.js';
@@ -9,7 +10,7 @@ import type { Engine } from '../../src/topologies/programs.js';
 import { repeatEngine } from '../../src/topologies/topology.js';
 import { replicationProblem } from '../../src/topologies/readiness.js';
 import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { sleep, waitUntil } from '../../src/topologies/wait.js';
+import { waitUntil } from '../../src/topologies/wait.js';
 import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();
@@ -28,7 +29,7 @@ function untilRole(servers: readonly Member[], role: string): Promise<void> {
 
 async function freeze(master: Member): Promise<void> {
   master.pause();
-  await sleep(platform, FAULT_MS);
+  await delay(platform.timers, FAULT_MS);
   master.resume();
 }
 
@@ -38,7 +39,7 @@ async function lockOut(master: Member, name: string, value: string): Promise<voi
   const [, before] = (await connection.call('CONFIG', 'GET', name)) as string[];
   await connection.call('CONFIG', 'SET', name, value);
   for (const type of ['normal', 'pubsub']) await connection.call('CLIENT', 'KILL', 'TYPE', type);
-  await sleep(platform, FAULT_MS);
+  await delay(platform.timers, FAULT_MS);
   await connection.call('CONFIG', 'SET', name, before!);
   connection.close();
 }
@@ -89,7 +90,7 @@ test('a master whose name does not resolve is not suspected', OPTIONS, async () 
     sentinelDirectives,
   });
   onTestFinished(() => topology.close());
-  await sleep(platform, FAULT_MS);
+  await delay(platform.timers, FAULT_MS);
   const fields = fieldsOf(await topology.sentinels[0]!.call('SENTINEL', 'MASTER', 'nameless'));
   expect(fields?.get('flags')).toBe('master,disconnected');
 });

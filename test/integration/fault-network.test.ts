@@ -1,7 +1,8 @@
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { delay } from '../../src/platform/delay.js';
 import { FaultNetwork, type LinkRule } from '../../src/topologies/fault-network.js';
-import { sleep, waitUntil } from '../../src/topologies/wait.js';
+import { waitUntil } from '../../src/topologies/wait.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { freePort } from '../support/ports.js';
 
@@ -68,7 +69,7 @@ test('a cut link delivers nothing in either direction, and all data in order aft
   near.socket.write('b');
   await near.hears('ab');
   far.socket.write('c');
-  await sleep(platform, 50);
+  await delay(platform.timers, 50);
   expect(far.heard).toBe('a');
   network.heal();
   await far.hears('abc');
@@ -80,7 +81,7 @@ test('a cut link also holds back the end of a connection', async () => {
   await client.hears('a');
   network.apply(cutFrom('far'));
   client.socket.destroy();
-  await sleep(platform, 50);
+  await delay(platform.timers, 50);
   expect(closed.count).toBe(0);
   network.heal();
   await waitUntil(platform, 30_000, () => Promise.resolve(closed.count === 1 ? null : 'still open'));
@@ -92,7 +93,7 @@ test('delayed data keeps its order', async () => {
   const client = new Client('near');
   for (const letter of 'abcdef') {
     client.socket.write(letter);
-    await sleep(platform, 2);
+    await delay(platform.timers, 2);
   }
   await client.hears('abcdef');
 });

@@ -4,12 +4,12 @@
  * Two followers may write to one place without harm, because their objects have different names. They need no lock. The
  * younger one stands by while the segments of the older one appear, and takes over when they stop.
  */
+import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
 import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
 import { timelineOf } from '../format/timeline.js';
-import { delay } from '../waiting.js';
 import type { FollowerContext } from './context.js';
 import { Recorder } from './recorder.js';
 import { deleteExpired, writeIndexes } from './upkeep.js';

@@ -1,5 +1,6 @@
 /** Archives all shards: asks the masters for checkpoints, keeps a stream and a snapshot for each, and seals segments. */
 import { formatAddress } from '../../client/address.js';
+import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
@@ -8,7 +9,6 @@ import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
 import type { Fork, Manifest, Summary } from '../format/types.js';
 import type { ServerState } from '../taking/server-state.js';
-import { delay } from '../waiting.js';
 import { CheckpointLog } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
 import { SegmentQueue } from './segment-queue.js';

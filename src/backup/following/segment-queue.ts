@@ -1,9 +1,9 @@
 /** Stores segments in their order, and keeps them while the storage fails. */
+import { delay } from '../../platform/delay.js';
 import type { Timers } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
 import type { Place } from '../places/place.js';
-import { delay } from '../waiting.js';
 import type { Notes } from './notes.js';
 
 const RETRY_DELAY_MS = 1000;

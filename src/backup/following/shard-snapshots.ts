@@ -1,5 +1,6 @@
 /** Takes the snapshots of single shards that a follower's stream continues. Each master has one at a time at most. */
 import { formatAddress } from '../../client/address.js';
+import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { idOf } from '../format/names.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
@@ -7,7 +8,6 @@ import type { Manifest, Position } from '../format/types.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot } from '../taking/snapshot-source.js';
 import { withoutSessions } from '../taking/without-sessions.js';
-import { delay } from '../waiting.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */

@@ -1,10 +1,10 @@
 /** Signed requests to one bucket. The keys come from the environment only. */
 import { AwsV4Signer } from 'aws4fetch';
+import { delay } from '../../platform/delay.js';
 import { Sha256 } from '../../platform/node/hashing.js';
 import type { Platform } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { BackupError } from '../errors.js';
-import { delay } from '../waiting.js';
 
 const RETRY_DELAYS_MS = [100, 500, 2000];
 /** The limit of a request grows with its bytes, down to this speed. */

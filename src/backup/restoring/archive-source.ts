@@ -1,4 +1,5 @@
 /** A place of backups as the source of a restore. It gives the wanted moment exactly, or refuses. */
+import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
 import { readCatalog, type Catalog } from '../format/catalog.js';
@@ -46,7 +47,7 @@ async function catalogUntil(
     if (untilMs === null || ageMs < 0 || ageMs > FOLLOWER_WAIT_MS || catalog.summaries.length === 0)
       return catalog;
     if ((timelineOf(catalog).windows.at(-1)?.toMs ?? 0) >= untilMs) return catalog;
-    await new Promise<void>((resolve) => timers.after(FOLLOWER_POLL_MS, resolve));
+    await delay(timers, FOLLOWER_POLL_MS);
   }
 }
 

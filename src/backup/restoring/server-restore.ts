@@ -9,6 +9,7 @@ import { infoFields } from '../../client/info.js';
 import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
+import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { findMasters } from '../taking/masters.js';
 import { asChecked, Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
@@ -147,7 +148,7 @@ export class ServerRestore {
     const { clock } = this.platform;
     const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;
     for (let pauseMs = firstPauseMs; ; pauseMs = RETRY_PAUSE_MS) {
-      await this.pause(pauseMs);
+      await delay(this.platform.timers, pauseMs);
       try {
         return await Masters.open(finder, this.target);
       } catch (error) {
@@ -192,11 +193,7 @@ export class ServerRestore {
       (await infoNumber(link, 'memory', 'lazyfree_pending_objects')) > 0 &&
       this.platform.clock.monotonicMs() < endMs
     )
-      await this.pause(FREEING_PAUSE_MS);
-  }
-
-  private pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.platform.timers.after(ms, resolve));
+      await delay(this.platform.timers, FREEING_PAUSE_MS);
   }
 
   private async replaceFunctions(link: MasterLink, { functions }: Contents): Promise<void> {

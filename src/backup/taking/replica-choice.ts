@@ -1,6 +1,6 @@
 /** Chooses the server of a shard that a backup reads from. */
 import { formatAddress } from '../../client/address.js';
-import { delay } from '../waiting.js';
+import { delay } from '../../platform/delay.js';
 import { answersOf } from './masters.js';
 import { hasLink, readServer, type ServerState } from './server-state.js';
 import type { Servers } from './servers.js';

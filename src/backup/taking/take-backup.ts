@@ -1,4 +1,5 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
+import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { hasCode } from '../errors.js';
@@ -7,7 +8,6 @@ import { idOf, snapshotName } from '../format/names.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
 import type { Place } from '../places/place.js';
-import { delay } from '../waiting.js';
 import type { Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';

@@ -1,9 +1,10 @@
 /** Checks whether all nodes agree on the owners of the slots, and waits until they do. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import { infoFields } from '../../client/info.js';
+import { delay } from '../../platform/delay.js';
 import { NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
-import { pause, type ClusterSession } from './session.js';
+import type { ClusterSession } from './session.js';
 
 const POLL_INTERVAL_MS = 100;
 /** The interval between two dots is one second, as in redis-cli. */
@@ -43,7 +44,7 @@ export async function waitForJoin(session: ClusterSession, nodes: readonly Clust
         dots = 0;
       }
     }
-    await pause(session, POLL_INTERVAL_MS);
+    await delay(session.platform.timers, POLL_INTERVAL_MS);
   }
   report.line();
 }
@@ -96,7 +97,7 @@ async function waitFor(
   const startMs = session.platform.clock.monotonicMs();
   while (!(await condition())) {
     if (session.platform.clock.monotonicMs() - startMs > limitMs) return false;
-    await pause(session, POLL_INTERVAL_MS);
+    await delay(session.platform.timers, POLL_INTERVAL_MS);
   }
   return true;
 }

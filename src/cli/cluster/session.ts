@@ -32,7 +32,3 @@ export async function connectNode(
   session.connected.push(node);
   return node;
 }
-
-export function pause({ platform }: Pick<ClusterSession, 'platform'>, delayMs: number): Promise<void> {
-  return new Promise((resolve) => platform.timers.after(delayMs, resolve));
-}

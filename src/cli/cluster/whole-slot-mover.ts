@@ -5,11 +5,12 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { parseProgress } from '../../cluster/slot-migration/progress-text.js';
 import { pushAll } from '../../platform/arrays.js';
+import { delay } from '../../platform/delay.js';
 import { ClusterManagerError } from './errors.js';
 import type { SlotMove } from './key-transfer.js';
 import type { MoveProgress } from './move-progress.js';
 import type { ClusterNode } from './node.js';
-import { pause, type ClusterSession } from './session.js';
+import type { ClusterSession } from './session.js';
 import { SlotSet } from './slot-set.js';
 
 const POLL_INTERVAL_MS = 50;
@@ -81,7 +82,7 @@ async function moveParcel(
   if (reply instanceof ReplyError) return false;
   const wanted = ranges.map(({ first, last }) => `${first}-${last}`).join(' ');
   for (;;) {
-    await pause(session, POLL_INTERVAL_MS);
+    await delay(session.platform.timers, POLL_INTERVAL_MS);
     const found = (await migrationsOf(source)).find(
       ({ name, ranges: others }) => others === wanted && !earlier.has(name),
     );

@@ -1,4 +1,5 @@
 /** The server that a mode works with. Sends single commands or many at a time. */
+import { delay } from '../../platform/delay.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import type { WireReply } from '../../resp/reply-reader.js';
 import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
@@ -71,7 +72,7 @@ export class ModeServer {
   }
 
   pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.context.platform.timers.after(delayMs, resolve));
+    return delay(this.context.platform.timers, delayMs);
   }
 
   /** If the connection fails, the old one stays, and the next attempt follows. */

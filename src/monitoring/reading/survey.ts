@@ -2,6 +2,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
+import { delay } from '../../platform/delay.js';
 import type { BackupReport } from '../model/backup.js';
 import { addressIn, listedReplicas } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
@@ -68,7 +69,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
     const isComplete = answering.length === this.probes.size || this.target.mode === 'sentinel';
     if (answering.length > 0) {
-      await new Promise<void>((resolve) => this.platform.timers.after(SECOND_LOOK_MS, resolve));
+      await delay(this.platform.timers, SECOND_LOOK_MS);
       await Promise.all(answering.map((probe) => this.read(probe, isComplete)));
     }
     return this.readings;

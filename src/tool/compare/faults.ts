@@ -1,7 +1,7 @@
 /** The faults: how each one is applied to a topology, and how it ends. */
+import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import type { FaultNetwork, LinkRule, Party } from '../../topologies/fault-network.js';
-import { sleep } from '../../topologies/wait.js';
 import { expectsNewMaster, type Reaction } from './budget.js';
 import type { Interruption } from './interruption.js';
 import type { Fault } from './settings.js';
@@ -82,7 +82,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
       return flap(context);
   }
   if (expectsNewMaster(fault, context.column)) await context.failedOver();
-  else await sleep(platform, lastMs);
+  else await delay(platform.timers, lastMs);
 }
 
 /** Ends the fault. Resolves when ended processes run again. Starts no process after an interruption. */
@@ -98,9 +98,9 @@ export async function endFault({ subject, network, interruption }: FaultContext)
 async function flap({ platform, subject, network, timeoutMs }: FaultContext): Promise<void> {
   for (let times = 0; times < FLAPS; times++) {
     network?.apply(cutOff(subject.master.name));
-    await sleep(platform, FLAP_CUT_SHARE * timeoutMs);
+    await delay(platform.timers, FLAP_CUT_SHARE * timeoutMs);
     network?.heal();
-    await sleep(platform, FLAP_OPEN_SHARE * timeoutMs);
+    await delay(platform.timers, FLAP_OPEN_SHARE * timeoutMs);
   }
 }
 

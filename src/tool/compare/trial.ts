@@ -6,9 +6,10 @@ import type { ClientPlatform } from '../../client/connection.js';
 import { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { LiveStep } from '../../monitoring/live/signs.js';
 import { pushAll } from '../../platform/arrays.js';
+import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { FaultNetwork } from '../../topologies/fault-network.js';
-import { sleep, waitUntil } from '../../topologies/wait.js';
+import { waitUntil } from '../../topologies/wait.js';
 import {
   CUT_OFF_SIDE,
   injectFault,
@@ -105,7 +106,7 @@ async function observe(
   const countsRepeats = variants.includes('proxied');
   const workload = new Workload(platform, clients, rate, countsRepeats ? 'APPEND' : 'SET');
   workload.start();
-  await sleep(platform, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
+  await delay(platform.timers, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
 
   const faultMs = nowMs();
   const oldMaster = serverName(subject.master);
@@ -137,7 +138,7 @@ async function observe(
     failedOver: async () => {
       // If no replica takes over, the trial continues, and the results show that.
       await waitForWriters(1, downAfterMs + FAILOVER_LIMIT_MS, (server) => server !== oldMaster);
-      await sleep(platform, AFTER_FAILOVER_MS);
+      await delay(platform.timers, AFTER_FAILOVER_MS);
     },
   };
   await injectFault(fault, context);
@@ -145,7 +146,7 @@ async function observe(
   await endFault(context);
   const rejoined = subject.waitReady(REJOIN_LIMIT_MS).then(nowMs, () => null);
   await waitForWriters(clients.length, RECOVERY_LIMIT_MS);
-  await sleep(platform, AFTER_RECOVERY_MS);
+  await delay(platform.timers, AFTER_RECOVERY_MS);
   workload.stop();
   await waitUntil(platform, ANSWER_LIMIT_MS, () =>
     Promise.resolve(workload.pendingCount === 0 ? null : `${workload.pendingCount} operations unanswered`),
@@ -229,7 +230,7 @@ async function read(platform: Platform, client: WorkloadClient, key: string): Pr
   for (let attempt = 0; attempt < VERIFY_ATTEMPTS; attempt++) {
     answer = await new Promise<Answer>((resolve) => client.command(['GET', key], resolve));
     if (answer.kind === 'reply') return answer.value;
-    await sleep(platform, VERIFY_RETRY_MS);
+    await delay(platform.timers, VERIFY_RETRY_MS);
   }
   throw new Error(`${key} cannot be read: ${answer?.kind === 'error' ? answer.error : ''}`);
 }

@@ -1,4 +1,5 @@
 /** Gives an order to a member, and waits until the group serves. */
+import { delay } from '../../platform/delay.js';
 import { ServeError } from '../../serve/errors.js';
 import type { MemberName } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
@@ -49,6 +50,6 @@ export async function untilReport(
         'NO_ANSWER',
         `${member} has not got there in ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
       );
-    await new Promise<void>((resolve) => timers.after(CHECK_MS, resolve));
+    await delay(timers, CHECK_MS);
   }
 }

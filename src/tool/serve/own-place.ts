@@ -1,6 +1,7 @@
 /** Finds this machine in the list of members, and the address to listen on. */
 import type { HostAndPort } from '../../client/address.js';
 import type { Logger } from '../../log/logger.js';
+import { delay } from '../../platform/delay.js';
 import { machineName } from '../../platform/node/machine.js';
 import { isLoopbackHost, isNumericAddress } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
@@ -29,7 +30,7 @@ export async function findSelf(
     const place = await tryToFind(platform, flags, list);
     if (typeof place !== 'string') return place;
     notes.replace([place]);
-    await new Promise<void>((resolve) => platform.timers.after(RETRY_MS, resolve));
+    await delay(platform.timers, RETRY_MS);
   }
 }
 

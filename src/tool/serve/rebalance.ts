@@ -2,6 +2,7 @@
 import { ClusterCommandLine } from '../../cli/cluster/command-line.js';
 import { runClusterManager } from '../../cli/cluster/program.js';
 import { formatAddress } from '../../client/address.js';
+import { delay } from '../../platform/delay.js';
 import type { Terminal } from '../../platform/terminal.js';
 import { ServeError } from '../../serve/errors.js';
 import { addressOf, checkedList, parseMemberName, type MemberName } from '../../serve/member-list.js';
@@ -43,7 +44,7 @@ export async function rebalance(
       if (machine.clock.monotonicMs() > endMs) throw new ServeError('REFUSED', `${failure}: ${result}`);
       if (result !== told) terminal.write(`Waiting, because ${result}.\n`);
       told = result;
-      await new Promise<void>((resolve) => machine.timers.after(CHECK_MS, resolve));
+      await delay(machine.timers, CHECK_MS);
     }
   };
 

@@ -1,6 +1,7 @@
 /** Runs `vedette serve` from its flags to its exit status. */
 import { formatAddress } from '../../client/address.js';
 import type { Logger } from '../../log/logger.js';
+import { delay } from '../../platform/delay.js';
 import { keepFilesPrivate } from '../../platform/node/machine.js';
 import type { Platform } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -94,7 +95,7 @@ async function checkPorts(
           'PORT_IN_USE',
           `cannot listen on ${formatAddress(address)} (${kind}): ${systemErrorText(error)}`,
         );
-      await new Promise<void>((resolve) => platform.timers.after(PORT_RETRY_MS, resolve));
+      await delay(platform.timers, PORT_RETRY_MS);
     }
   }
 }

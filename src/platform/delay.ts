@@ -1,4 +1,5 @@
-import type { Timers } from '../platform/platform.js';
+/** A timer as a promise, for tools. Server-side code has no promises. */
+import type { Timers } from './platform.js';
 
 /** Resolves after a time, or at once when the signal is aborted. */
 export function delay(timers: Timers, delayMs: number, signal?: AbortSignal): Promise<void> {
