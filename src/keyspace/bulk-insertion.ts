@@ -77,8 +77,9 @@ export class BulkInsertion {
     index.touchAll(hashes, count);
     for (let i = 0; i < count; i++) {
       const address = addresses[i];
-      if (index.find(hashes[i], -1) !== -1 && this.isDuplicate(i)) return this.drop(i, count);
-      table.add(hashes[i], address);
+      if (index.tryInsert(hashes[i], address)) table.added(address);
+      else if (this.isDuplicate(i)) return this.drop(i, count);
+      else table.add(hashes[i], address);
       if (records.hasExpiry(address)) table.expiring.lookAgain(address, records.expiresAtMs(address));
     }
   }

@@ -4,6 +4,7 @@
  */
 
 import { STAGE_BYTES, Word } from '../kernels/code/areas.js';
+import { SHORTEST_FOLDED_BYTES } from '../kernels/code/folding.js';
 import { kernels, setWordOf, staged, wordOf } from '../kernels/workspace.js';
 import { viewOf } from '../resp/byte-ranges.js';
 
@@ -18,7 +19,13 @@ export class Crc64 {
     for (let from = start; from < end; from += STAGE_BYTES) {
       const length = Math.min(STAGE_BYTES, end - from);
       const at = staged(bytes, from, length);
-      kernels.extendCrc64(at, at + length);
+      if (length < SHORTEST_FOLDED_BYTES) kernels.extendCrc64(at, at + length);
+      else {
+        const rest = kernels.foldForCrc(at, at + length, 64);
+        setWordOf(Word.Checksum, 0, 0);
+        setWordOf(Word.Checksum, 1, 0);
+        kernels.extendCrc64(rest, wordOf(Word.Next));
+      }
     }
     this.low = wordOf(Word.Checksum, 0);
     this.high = wordOf(Word.Checksum, 1);

@@ -29,13 +29,27 @@ export function counted(
   };
 }
 
-/** The head for {@link counted} of a collection that chooses its form by the count. */
-export function announcing(value: Value, expect: (count: number) => void): (input: RdbInput) => number {
+/**
+ * As {@link counted}, for a collection that chooses its form by the count.
+ * @param readItem returns false if it notices a repeated item, which `LargeValue.endLoad` may also do
+ * @param repeated the reason against that
+ */
+export function distinct(
+  value: Value,
+  expect: (count: number) => void,
+  readItem: (input: RdbInput) => boolean,
+  repeated: string,
+): LoadStep {
+  let remaining = -1;
   return (input) => {
-    const count = input.lengthOf();
-    expect(count);
-    value.large?.expect(count);
-    return count;
+    if (remaining === -1) {
+      remaining = input.lengthOf();
+      expect(remaining);
+      value.large?.expect(remaining);
+    } else if (readItem(input)) remaining--;
+    else corrupt(repeated);
+    if (remaining > 0) return false;
+    return value.large?.endLoad() !== false || corrupt(repeated);
   };
 }
 

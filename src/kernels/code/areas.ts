@@ -36,7 +36,10 @@ export const COMPRESSED = LISTPACK + 4 * STAGE_BYTES + SLACK_BYTES;
 /** The union of some HyperLogLogs, in the dense encoding. */
 export const UNION = COMPRESSED + 2 * LONGEST_STRING + SLACK_BYTES;
 
-export const WORKSPACE_BYTES = UNION + 12 * KIB + SLACK_BYTES;
+/** See folding.ts. Zeros precede it. */
+export const FOLDED = UNION + 12 * KIB + SLACK_BYTES + 4 * KIB;
+
+export const WORKSPACE_BYTES = FOLDED + STAGE_BYTES + 8 * KIB;
 
 /** The positions of the {@link WORDS}. */
 export const enum Word {

@@ -23,6 +23,12 @@ export type Double = f64;
   return ctz<i32>(~i8x16.bitmask(i8x16.eq(v128.load(first), v128.load(second))));
 }
 
+@inline export function mixVector(from: Int, to: Int, at: Int, first: Int, second: Int, third: Int, fourth: Int): void {
+  const near = v128.xor(v128.load(at - first), v128.load(at - second));
+  const far = v128.xor(v128.load(at - third), v128.load(at - fourth));
+  v128.store(to, v128.xor(v128.load(from), v128.xor(near, far)));
+}
+
 export function formatWide(at: Int, to: Int): Int {
   const value = load<i64>(at);
   if (value < 0) store<u8>(to++, 45);

@@ -53,6 +53,14 @@ export function clearVector(at: Int): void {
   for (let i = 0; i < 16; i += 4) store32(at + i, 0);
 }
 
+/** Copies a vector, and adds (by exclusive or) the vectors at four distances before a position. */
+export function mixVector(from: Int, to: Int, at: Int, first: Int, second: Int, third: Int, fourth: Int): void {
+  for (let i = 0; i < 16; i += 4) {
+    const sum = load32(at + i - first) ^ load32(at + i - second) ^ load32(at + i - third) ^ load32(at + i - fourth);
+    store32(to + i, load32(from + i) ^ sum);
+  }
+}
+
 /** The number of equal bytes at the beginning of two vectors. */
 export function equalInVectors(first: Int, second: Int): Int {
   for (let i = 0; i < 16; i += 4) {

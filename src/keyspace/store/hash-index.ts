@@ -49,6 +49,11 @@ class Segment {
     this.cells = this.newCells();
   }
 
+  /** The load is at most three quarters, because longer runs would cost more time than they save memory. */
+  get isFull(): boolean {
+    return (this.used + 1) * 4 > (this.slotMask + 1) * 3;
+  }
+
   home(hash: number): number {
     return (hash << this.depth) >>> (HASH_BITS - this.slotBits);
   }
@@ -226,13 +231,26 @@ export class HashIndex {
 
   insert(hash: number, reference: number): void {
     let segment = this.directory[hash >>> this.directoryShift];
-    // The load is at most three quarters, because longer runs would cost more time than they save memory.
-    while ((segment.used + 1) * 4 > (segment.slotMask + 1) * 3) {
+    while (segment.isFull) {
       this.makeRoom(segment, hash);
       segment = this.directory[hash >>> this.directoryShift];
     }
     segment.insert(hash, reference);
     this.size++;
+  }
+
+  /** Inserts a pair with one search. Returns false, without a change, if the index has the hash or needs more room. */
+  tryInsert(hash: number, reference: number): boolean {
+    const segment = this.directory[hash >>> this.directoryShift];
+    const { cells, slotMask } = segment;
+    if (segment.isFull) return false;
+    let slot = segment.home(hash);
+    for (; cells[2 * slot + 1] !== 0; slot = (slot + 1) & slotMask) if (cells[2 * slot] === hash) return false;
+    cells[2 * slot] = hash;
+    cells[2 * slot + 1] = reference;
+    segment.used++;
+    this.size++;
+    return true;
   }
 
   remove(hash: number, reference: number): void {

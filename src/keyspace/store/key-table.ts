@@ -97,6 +97,11 @@ export class KeyTable implements Prefetchable {
   /** Adds a new record, whose key must not exist. */
   add(hash: number, address: number): void {
     this.index.insert(hash, address);
+    this.added(address);
+  }
+
+  /** Completes a new record that the index has. */
+  added(address: number): void {
     this.size++;
     if (this.records.hasExpiry(address)) this.expiring.add(address);
     this.slots?.added(address);

@@ -36,4 +36,9 @@ export abstract class LargeValue {
   expect(_size: number): void {
     // Only a dictionary can prepare for it.
   }
+
+  /** Completes a load. Returns false if a member is repeated. */
+  endLoad(): boolean {
+    return true;
+  }
 }

@@ -2,6 +2,9 @@
  * CRC-32 (as in gzip) over a range of bytes. It runs over each byte of the log, mostly in short ranges, where a call into zlib
  * would cost more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
  */
+import { STAGE_BYTES, Word } from '../../kernels/code/areas.js';
+import { SHORTEST_FOLDED_BYTES } from '../../kernels/code/folding.js';
+import { kernels, setWordOf, staged, wordOf, workspace } from '../../kernels/workspace.js';
 import { crc32 } from '../../platform/node/crc32.js';
 import { viewOf } from '../../resp/byte-ranges.js';
 
@@ -14,6 +17,21 @@ export const EMPTY_CHECKSUM = 0;
 
 /** The checksum after further bytes. */
 export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end = bytes.length): number {
+  let crc = checksum;
+  let from = start;
+  while (end - from >= SHORTEST_FOLDED_BYTES) {
+    const length = Math.min(STAGE_BYTES, end - from);
+    const at = staged(bytes, from, length);
+    // The state of this CRC is the inverse of its result.
+    setWordOf(Word.Checksum, 0, ~crc);
+    const rest = kernels.foldForCrc(at, at + length, 32);
+    crc = extendByTables(~0, workspace, rest, wordOf(Word.Next));
+    from += length;
+  }
+  return extendByTables(crc, bytes, from, end);
+}
+
+function extendByTables(checksum: number, bytes: Buffer, start: number, end: number): number {
   const view = viewOf(bytes);
   if (end - start >= SHORTEST_FOR_ZLIB_BYTES && crc32 !== undefined)
     return crc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), checksum >>> 0) | 0;

@@ -39,13 +39,12 @@ export class CommandReader {
   /** The number of complete lines, for messages to the user. */
   lines = 0;
 
-  /** The checksum of the commands and annotations up to {@link wholeBytes}. */
-  wholeChecksum = EMPTY_CHECKSUM;
-
   private buffer = NO_BYTES;
   /** The checksum up to `checked` in the buffer. */
   private checksum = EMPTY_CHECKSUM;
   private checked = 0;
+  /** The checksum before an item that begins in bytes that have left the buffer. */
+  private itemChecksum = EMPTY_CHECKSUM;
   private end = 0;
   private position = 0;
   /** Bytes of the file before the buffer. */
@@ -68,6 +67,23 @@ export class CommandReader {
     return this.itemStart;
   }
 
+  /** The checksum of the commands and annotations up to {@link wholeBytes}. */
+  get wholeChecksum(): number {
+    return this.checksumAt(this.itemStart);
+  }
+
+  /**
+   * The checksum up to {@link wholeBytes}, or up to its value before the last call of {@link next}. The offsets must not
+   * descend. It is computed on demand, because long ranges are much faster than many short ones.
+   */
+  checksumAt(offset: number): number {
+    const position = offset - this.bytesBefore;
+    if (position < 0) return this.itemChecksum;
+    this.checksum = extendChecksum(this.checksum, this.buffer, this.checked, position);
+    this.checked = position;
+    return this.checksum;
+  }
+
   /** Whether an item has begun and is not complete. The file must not end here. */
   get isInsideItem(): boolean {
     return this.remaining > 0 || this.position < this.end;
@@ -87,7 +103,8 @@ export class CommandReader {
   /** Adds a block, which may be reused afterwards. */
   feed(block: Buffer): void {
     if (this.end + block.length > this.buffer.length) {
-      this.updateChecksum();
+      this.itemChecksum = this.wholeChecksum;
+      this.checksumAt(this.offset);
       this.checked = 0;
       const left = this.end - this.position;
       const needed = left + block.length;
@@ -153,13 +170,6 @@ export class CommandReader {
 
   private endItem(): void {
     this.itemStart = this.offset;
-    this.updateChecksum();
-    this.wholeChecksum = this.checksum;
-  }
-
-  private updateChecksum(): void {
-    this.checksum = extendChecksum(this.checksum, this.buffer, this.checked, this.position);
-    this.checked = this.position;
   }
 
   private readAnnotation(): Found {

@@ -180,7 +180,7 @@ export class LogFileLoad {
         continue;
       }
       if (this.unlessZeros !== null) return null;
-      const { wholeBytes: start, wholeChecksum: checksum } = commands;
+      const start = commands.wholeBytes;
       switch (commands.next()) {
         case 'more':
           return null;
@@ -192,7 +192,7 @@ export class LogFileLoad {
           return null;
         }
         case 'annotation':
-          if (position.take(commands.annotation, checksum)) unmarked.release();
+          if (position.take(commands.annotation, commands.checksumAt(start))) unmarked.release();
           break;
         case 'command': {
           const { request } = commands;
@@ -200,7 +200,11 @@ export class LogFileLoad {
             return { kind: 'unknown command', offset: start, name: request.text(0) };
           const mayWait = this.parts.server.role === 'replica' && position.current !== null;
           position.leave();
-          if (mayWait || unmarked.count > 0) unmarked.add({ request: request.keep(), start, checksum });
+          const waits = mayWait || unmarked.count > 0;
+          // A file is cut only before the first waiting command, or before a transaction.
+          const mayBeCut = (waits && unmarked.count === 0) || request.isWord(0, 'multi');
+          const checksum = mayBeCut ? commands.checksumAt(start) : EMPTY_CHECKSUM;
+          if (waits) unmarked.add({ request: request.keep(), start, checksum });
           else this.execute({ request, start, checksum });
         }
       }

@@ -13,7 +13,7 @@ export interface LoggedCommand {
   readonly request: Request;
   /** Bytes of the file before the command. */
   readonly start: number;
-  /** The checksum of these bytes. */
+  /** The checksum of these bytes, if the command is MULTI or the first one that waits. */
   readonly checksum: number;
 }
 

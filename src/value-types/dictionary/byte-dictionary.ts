@@ -23,12 +23,17 @@ export const NO_ENTRY = -1;
 
 /** The objects of a dictionary on V8's heap. */
 const OWN_BYTES = 1024;
+/** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
+const LOADED_AT_ONCE = 16;
 
 export class ByteDictionary extends LargeValue implements Prefetchable {
   /** Its references are addresses plus one, because 0 is an address. */
   private readonly index = new HashIndex();
   /** The expire times by position, once an entry has had one. */
   times: TimeQueue | null = null;
+  /** The hashes of the last entries of {@link load}, which the index lacks. */
+  private loadedHashes: Int32Array | null = null;
+  private unindexed = 0;
 
   /** @param onMoved gets the former addresses of the entries that have left a segment; these can still be read */
   constructor(
@@ -112,6 +117,26 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return this.addresses.at(position);
   }
 
+  /**
+   * Adds an entry of a snapshot, whose value the caller writes. It enters the index together with the following ones, so that
+   * the processor waits for the memory of all of them at once. Nothing may search or remove before {@link endLoad}.
+   * @returns the address, or {@link NO_ENTRY} if this key or an earlier one is repeated. The dictionary is useless then.
+   */
+  load(bytes: Buffer, start: number, length: number, valueLength: number): number {
+    const { entries } = this;
+    const hashes = (this.loadedHashes ??= new Int32Array(LOADED_AT_ONCE));
+    const address = entries.add(bytes, start, length, valueLength);
+    entries.setPosition(address, this.addresses.push(address));
+    hashes[this.unindexed++] = hashBytes(bytes, start, start + length, this.hashSeed);
+    return this.unindexed < LOADED_AT_ONCE || this.indexLoaded(hashes) ? address : NO_ENTRY;
+  }
+
+  override endLoad(): boolean {
+    const hashes = this.loadedHashes;
+    this.loadedHashes = null;
+    return hashes === null || this.indexLoaded(hashes);
+  }
+
   /** Whether the last call of {@link place} added its entry. */
   isNew = false;
 
@@ -188,6 +213,21 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     this.addresses.free();
     this.times?.free();
     this.entries.freeAll();
+  }
+
+  private indexLoaded(hashes: Int32Array): boolean {
+    const { entries, index, unindexed: count } = this;
+    const first = this.size - count;
+    this.unindexed = 0;
+    index.touchAll(hashes, count);
+    for (let i = 0; i < count; i++) {
+      const address = this.addresses.at(first + i);
+      if (index.tryInsert(hashes[i], address + 1)) continue;
+      const bytes = entries.bytesOf(address);
+      if (this.findHashed(hashes[i], bytes, entries.keyStart(address), entries.keyLength(address)) !== NO_ENTRY) return false;
+      index.insert(hashes[i], address + 1);
+    }
+    return true;
   }
 
   private findHashed(hash: number, bytes: Buffer, start: number, length: number): number {

@@ -47,25 +47,27 @@ export function rdbType(value: Value, output: RdbOutput): ValueTypeCode {
 
 export function encode(value: Value, output: RdbOutput): Steps {
   const type = rdbType(value, output);
-  if (type === ValueTypeCode.HashListpack && value.length < SHORTEST_BORDER_BYTES) {
-    const at = staged(value.bytes, value.start, value.length);
-    output.encodedListpack(kernels.encodeNamed(at, at + value.length));
-    return NO_STEPS;
-  }
-  const hash = new Hash(value);
   if (type === ValueTypeCode.HashMetadata || type === ValueTypeCode.HashListpackEx)
-    output.int64(hash.earliestMs);
-  if (type === ValueTypeCode.HashListpack || type === ValueTypeCode.HashListpackEx) {
-    const { listpack } = output;
-    while (hash.next()) {
-      listpack.appendRange(hash.bytes, hash.fieldStart, hash.fieldEnd);
-      listpack.appendRange(hash.bytes, hash.valueStart, hash.valueEnd);
-      if (hash.hasTimes) listpack.appendInteger(finiteOr(hash.expiresAtMs, 0));
-    }
-    output.endListpack();
-    return NO_STEPS;
+    output.int64(new Hash(value).earliestMs);
+  if (type !== ValueTypeCode.HashListpack && type !== ValueTypeCode.HashListpackEx)
+    return encodePairs(new Hash(value), type, output);
+  if (value.length >= SHORTEST_BORDER_BYTES) encodeLongListpack(new Hash(value), output);
+  else {
+    const at = staged(value.bytes, value.start, value.length);
+    const end = at + value.length;
+    output.encodedListpack(type === ValueTypeCode.HashListpack ? kernels.encodeNamed(at, end) : kernels.encodeTimed(at, end));
   }
-  return encodePairs(hash, type, output);
+  return NO_STEPS;
+}
+
+function encodeLongListpack(hash: Hash, output: RdbOutput): void {
+  const { listpack } = output;
+  while (hash.next()) {
+    listpack.appendRange(hash.bytes, hash.fieldStart, hash.fieldEnd);
+    listpack.appendRange(hash.bytes, hash.valueStart, hash.valueEnd);
+    if (hash.hasTimes) listpack.appendInteger(finiteOr(hash.expiresAtMs, 0));
+  }
+  output.endListpack();
 }
 
 function* encodePairs(hash: Hash, type: ValueTypeCode, output: RdbOutput): Steps {
@@ -98,7 +100,7 @@ export const loaders: ValueType['loaders'] = {
   [ValueTypeCode.ValkeyHashWithExpiry]: (value) => loadPairs(value, addValkeyPair),
 };
 
-export const wholeLoaders: ValueType['wholeLoaders'] = { [ValueTypeCode.HashListpack]: loadListpack };
+export const wholeLoaders: ValueType['wholeLoaders'] = { [ValueTypeCode.HashListpack]: loadListpack, [ValueTypeCode.HashListpackEx]: loadTimedListpack };
 
 function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
   let step: LoadStep | null = null;
@@ -166,6 +168,17 @@ function loadListpack(value: Value, input: RdbInput): boolean {
     elements >> 1,
     input,
   );
+}
+
+function loadTimedListpack(value: Value, input: RdbInput): boolean {
+  const { hashMaxListpackEntries, hashMaxListpackValue } = value.limits;
+  // The earliest time follows from the fields.
+  input.skip(8);
+  const elements = listElements(input.blob());
+  if (elements <= 0 || elements % 3 !== 0 || elements > 3 * hashMaxListpackEntries) return false;
+  value.setVariant(HAD_TIMES | HAS_EXTENSION);
+  const length = kernels.packTimed(elements, limitForKernel(hashMaxListpackValue), LATEST_MS);
+  return fillPacked(value, length, (elements / 3) | 0, input);
 }
 
 /** The formats of Redis have room for 48 bits, although its commands allow 46. */

@@ -111,12 +111,15 @@ function* encodeMembers(set: MemberSet, output: RdbOutput): Steps {
 
 function loadMembers(value: Value): LoadStep {
   const set = new MemberSet(value);
-  return counted(
-    (input) => {
-      if (!add(set, input.range(loaded))) corrupt('Duplicate set members detected');
-    },
-    announcing(value, (count) => set.expect(count, true)),
-  );
+  return distinct(value, (count) => set.expect(count, true), (input) => loadMember(set, input.range(loaded)), 'Duplicate set members detected');
+}
+
+function loadMember(set: MemberSet, member: ByteRange): boolean {
+  const dictionary = set.value.large as ByteDictionary | null;
+  if (dictionary === null) return add(set, member);
+  const address = dictionary.load(member.bytes, member.start, member.length, 0);
+  member.clear();
+  return address !== NO_ENTRY;
 }
 
 /** Before version 11 a snapshot has a small set member by member. */
