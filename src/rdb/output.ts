@@ -89,7 +89,7 @@ export class RdbOutput {
 
   /** Returns the collected bytes and starts a new buffer. */
   take(): Buffer {
-    const taken = this.bytes.subarray(0, this.used);
+    const taken = withView(this.bytes.subarray(0, this.used));
     this.bytes = this.spare.pop() ?? allocateBytes(FIRST_CAPACITY + this.used + (this.used >>> 2));
     this.clear();
     return taken;

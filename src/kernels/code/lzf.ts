@@ -28,19 +28,23 @@ let nextBase = 0;
  * @param thorough 1 or 0; see `LzfEffort`
  */
 export function compressLzf(start: Int, length: Int, thorough: Int): Int {
-  const isThorough = thorough !== 0;
   if (nextBase > 0x3f00_0000) {
     for (let at = 0; at < 4 << TABLE_BITS; at += 16) clearVector(MATCH_TABLE + at);
     nextBase = 0;
   }
   const base = nextBase - start;
   nextBase += length;
+  if (thorough !== 0) return compress(start, length, base, 32 - TABLE_BITS, true);
+  // A part of the table is enough, and stays in the processor's first cache.
+  return compress(start, length, base, length >= 1024 ? 20 : leadingZeros(length) - 2, false);
+}
+
+/** @inline */
+function compress(start: Int, length: Int, base: Int, shift: Int, isThorough: boolean): Int {
   // The bytes of the shortest match.
   const mask = isThorough ? 0xff_ffff : -1;
   // The step grows by one byte for every 32 bytes since the last match.
   const stepShift = isThorough ? 31 : 5;
-  // A short string uses only a part of the table, which stays in the processor's cache.
-  const shift = isThorough || length >= 1 << (TABLE_BITS - 3) ? 32 - TABLE_BITS : leadingZeros(length) - 2;
   const end = start + length;
   // As in Redis, the last two bytes are never a part of a match, and the first position is never a source.
   const matchEnd = end - 2;
@@ -48,18 +52,23 @@ export function compressLzf(start: Int, length: Int, thorough: Int): Int {
   let out = COMPRESSED;
   let literalStart = start;
   let position = start + 1;
+  let word = load32(position) & mask;
+  let slot = slotOf(word, shift);
   while (position <= lastStart) {
-    const word = load32(position) & mask;
-    const slot = slotOf(word, shift);
+    // The next word is read before the table is written, because a read may wait for earlier writes.
+    const next = position + 1 + ((position - literalStart) >> stepShift);
+    const nextWord = load32(next) & mask;
     const noted = load32(slot) - base;
     store32(slot, position + base);
-    const distance = position - noted - 1;
-    // All bits are set if the noted position is too early. Position 0 is read in its place.
-    const isStale = ((noted - start - 1) | (FARTHEST - 1 - distance)) >> 31;
-    if ((((load32(noted & ~isStale) & mask) ^ word) | isStale) !== 0) {
-      position += 1 + ((position - literalStart) >> stepShift);
+    // Position 0 is read in the place of one that an earlier call has noted.
+    const isOwn = (start - noted) >> 31;
+    if ((load32(noted & isOwn) & mask) !== word || isOwn === 0 || position - noted > FARTHEST) {
+      position = next;
+      word = nextWord;
+      slot = slotOf(nextWord, shift);
       continue;
     }
+    const distance = position - noted - 1;
     for (; position - literalStart > LONGEST_LITERAL; literalStart += LONGEST_LITERAL)
       out = putLiterals(literalStart, LONGEST_LITERAL, out);
     out = putLiterals(literalStart, position - literalStart, out);
@@ -76,8 +85,12 @@ export function compressLzf(start: Int, length: Int, thorough: Int): Int {
     position += matched;
     literalStart = position;
     // Only the end of a match becomes a source of later ones, because hashing all of it takes long and gains little.
-    store32(slotOf(load32(position - 2) & mask, shift), position - 2 + base);
-    store32(slotOf(load32(position - 1) & mask, shift), position - 1 + base);
+    const firstSlot = slotOf(load32(position - 2) & mask, shift);
+    const secondSlot = slotOf(load32(position - 1) & mask, shift);
+    word = load32(position) & mask;
+    slot = slotOf(word, shift);
+    store32(firstSlot, position - 2 + base);
+    store32(secondSlot, position - 1 + base);
   }
   for (; end - literalStart > LONGEST_LITERAL; literalStart += LONGEST_LITERAL)
     out = putLiterals(literalStart, LONGEST_LITERAL, out);

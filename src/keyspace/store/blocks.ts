@@ -50,6 +50,11 @@ export function useRegions(source: Regions | null): void {
   regions = source;
 }
 
+/** Whether the memory of a freed block serves the next ones. */
+export function usesRegions(): boolean {
+  return regions !== null;
+}
+
 /** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */
 export function allocateBlock(leastBytes: number): Buffer {
   if (leastBytes > LARGEST_CLASS_BYTES) return newBlock(leastBytes, null);

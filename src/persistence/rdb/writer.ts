@@ -10,6 +10,7 @@ import type { Crc64 } from '../../rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import type { RdbOutput } from '../../rdb/output.js';
+import { allocateBytes } from '../../resp/byte-ranges.js';
 import { beginValue, type WrittenKey } from './value-writing.js';
 
 export class RdbWriter {
@@ -70,7 +71,7 @@ export function writeFunction(output: RdbOutput, source: string): void {
  * The end of a snapshot: the end mark, and the checksum of all bytes including the mark. Without a checksum it is zero.
  */
 export function makeTrailer(crc: Crc64 | null): Buffer {
-  const trailer = Buffer.alloc(9);
+  const trailer = allocateBytes(9).fill(0);
   trailer[0] = Opcode.End;
   if (crc !== null) {
     crc.update(trailer, 0, 1);

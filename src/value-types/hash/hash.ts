@@ -8,6 +8,7 @@
  */
 import { NEVER, TimeQueue } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
+import type { ByteRange } from '../../resp/byte-range.js';
 import { copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import {
@@ -188,6 +189,18 @@ export class Hash {
     const dictionary = value.large as ByteDictionary;
     this.place = put(dictionary, field, fieldStart, fieldEnd, source, start, end);
     return dictionary.isNew;
+  }
+
+  /** As {@link set}, for a field of a snapshot; see {@link ByteDictionary.load}. */
+  load(field: ByteRange, { bytes, start, end }: ByteRange): boolean {
+    const { dictionary } = this;
+    if (dictionary === null) return this.set(field.bytes, field.start, field.end, bytes, start, end);
+    const address = dictionary.load(field.bytes, field.start, field.length, end - start);
+    if (address === NO_ENTRY) return false;
+    const { entries } = dictionary;
+    copyBytes(bytes, start, entries.bytesOf(address), entries.valueStart(address), end - start);
+    this.place = dictionary.size - 1;
+    return true;
   }
 
   /** Prepares an empty hash for so many fields. In the packed form each of them would be searched among all earlier ones. */

@@ -11,9 +11,7 @@ import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.j
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import {
-  announcing,
-  compact,
-  counted,
+  compact, distinct,
   fillPacked,
   limitForKernel,
   listElements,
@@ -113,12 +111,7 @@ function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
 
 function loadPairs(value: Value, readPair: (input: RdbInput, hash: Hash) => boolean): LoadStep {
   const hash = new Hash(value);
-  return counted(
-    (input) => {
-      if (!readPair(input, hash)) corrupt('Duplicate hash fields detected');
-    },
-    announcing(value, (count) => hash.expect(count)),
-  );
+  return distinct(value, (count) => hash.expect(count), (input) => readPair(input, hash), 'Duplicate hash fields detected');
 }
 
 function addPair(input: RdbInput, hash: Hash, atMs: number): boolean {
@@ -189,7 +182,7 @@ function checked(atMs: PackedElement): number {
 }
 
 function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number, isMissing = false): boolean {
-  const isNew = hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end, isMissing);
+  const isNew = isMissing ? hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end, true) : hash.load(field, value);
   if (atMs !== NEVER) hash.setExpiry(atMs, true);
   field.clear();
   value.clear();

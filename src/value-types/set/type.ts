@@ -3,17 +3,14 @@ import { DECLINED, LONGEST_STRING, PACKED } from '../../kernels/code/areas.js';
 import { kernels, staged, workspace } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
-import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
-import {
-  announcing,
-  compact,
-  counted,
+import { NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
+import { compact, distinct,
   fillPacked,
   limitForKernel,
   listElements,

@@ -2,7 +2,7 @@
 import type { HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import { compareRanges, viewOf } from '../../resp/byte-ranges.js';
-import { ByteDictionary } from '../dictionary/byte-dictionary.js';
+import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { searched } from './boundary.js';
 import { LOADED_SLOTS, RankedTree, SLOTS } from './ranked-tree.js';
 
@@ -69,8 +69,8 @@ export class ScoredMembers extends LargeValue {
   }
 
   /**
-   * Adds a member of a snapshot. Returns false if it exists. Snapshots begin with the greatest member, so the order gets a
-   * whole leaf at a time, and needs no search.
+   * Adds a member of a snapshot. Returns false if it notices a repeated one. Nothing else may be called before
+   * {@link endLoad}. Snapshots begin with the greatest member, so the order gets a whole leaf at a time, and needs no search.
    */
   load(bytes: Buffer, start: number, end: number, score: number): boolean {
     const { dictionary, size, unordered } = this;
@@ -83,17 +83,21 @@ export class ScoredMembers extends LargeValue {
         score,
         unordered > 0 ? dictionary.at(size - 1) : this.order.addressAt(0),
       );
-    if (!isFirst || unordered === LOADED_SLOTS) this.endLoad();
-    const address = dictionary.place(bytes, start, end - start, SCORE_BYTES);
-    if (!dictionary.isNew) return false;
+    if (!isFirst || unordered === LOADED_SLOTS) this.orderLoaded();
+    const address = dictionary.load(bytes, start, end - start, SCORE_BYTES);
+    if (address === NO_ENTRY) return false;
     this.writeScore(address, score);
     if (isFirst) this.unordered++;
     else this.order.insert(this.rankOf(address, score), score, address);
     return true;
   }
 
-  /** Completes the order after {@link load}. */
-  endLoad(): void {
+  override endLoad(): boolean {
+    this.orderLoaded();
+    return this.dictionary.endLoad();
+  }
+
+  private orderLoaded(): void {
     const { dictionary, order, size, unordered } = this;
     this.unordered = 0;
     if (unordered === LOADED_SLOTS)

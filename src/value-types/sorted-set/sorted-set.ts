@@ -160,7 +160,7 @@ export class SortedSet {
     if (count > MOST_PACKED_MEMBERS) this.enlarge();
   }
 
-  /** Adds a member of a snapshot. Returns false if the set has it. Nothing else may be called before {@link endLoad}. */
+  /** Adds a member of a snapshot. See {@link ScoredMembers.load}. */
   load(member: Buffer, start: number, end: number, score: number): boolean {
     const { large } = this;
     if (large !== null) {
@@ -170,10 +170,6 @@ export class SortedSet {
     if (this.find(member, start, end)) return false;
     this.insert(member, start, end, score);
     return true;
-  }
-
-  endLoad(): void {
-    this.large?.endLoad();
   }
 
   /** Changes the score of the member that {@link find} has found. The arguments name it again, outside of this set. */

@@ -11,7 +11,7 @@ import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { doubleIn } from '../../resp/number-bytes.js';
 import { formatDouble, parseDouble } from '../../resp/numbers.js';
-import { announcing, compact, counted, fillPacked, limitForKernel, listElements } from '../loading.js';
+import { compact, distinct, fillPacked, limitForKernel, listElements } from '../loading.js';
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 
@@ -114,15 +114,7 @@ function readTextScore(input: RdbInput): number {
 
 function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadStep {
   const set = new SortedSet(value);
-  const step = counted(
-    (input) => add(set, input.range(loadedMember), readScore(input)),
-    announcing(value, (count) => set.expectLoad(count)),
-  );
-  return (input) => {
-    const isComplete = step(input);
-    if (isComplete) set.endLoad();
-    return isComplete;
-  };
+  return distinct(value, (count) => set.expectLoad(count), (input) => add(set, input.range(loadedMember), readScore(input)), 'Duplicate zset fields detected');
 }
 
 function loadCompact(value: Value, read: typeof readListpack, name: string): LoadStep {
@@ -154,8 +146,9 @@ function loadListpack(value: Value, input: RdbInput): boolean {
   return length <= MOST_PACKED_BYTES && fillPacked(value, length, count, input);
 }
 
-function add(set: SortedSet, member: ByteRange, score: number): void {
+function add(set: SortedSet, member: ByteRange, score: number): boolean {
   if (Number.isNaN(score)) corrupt(NAN_SCORE);
-  if (!set.load(member.bytes, member.start, member.end, score)) corrupt('Duplicate zset fields detected');
+  const isNew = set.load(member.bytes, member.start, member.end, score);
   member.clear();
+  return isNew;
 }
