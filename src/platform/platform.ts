@@ -219,6 +219,11 @@ export interface FileHandle {
   ): void;
   /** fsync: the bytes written so far survive a crash once this has called back without an error. */
   sync(callback: (error: NodeJS.ErrnoException | null) => void): void;
+  /**
+   * As {@link sync}, but later writes do not wait for it. All other operations do. A platform without it keeps the order of all
+   * operations.
+   */
+  syncAside?(callback: (error: NodeJS.ErrnoException | null) => void): void;
   /** Truncates the file. A position beyond the new end moves to the end. */
   truncate(sizeBytes: number, callback: (error: NodeJS.ErrnoException | null) => void): void;
   close(callback: (error: NodeJS.ErrnoException | null) => void): void;

@@ -14,7 +14,7 @@ export const LARGEST_BLOCK_BYTES = 256 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 const SHORT_FILE_BYTES = 4 * PIECE_BYTES;
 /** The thread that reads shares its core with V8's compiler and garbage collector, so it is late at times. */
-const PIECES_AHEAD = 6;
+const PIECES_AHEAD = 4;
 
 type BlockCallback = (error: Error | null, block: Buffer) => void;
 
@@ -92,9 +92,11 @@ export class FileBlocks {
       const { room } = this.current;
       this.current = next;
       this.deliveredBytes = 0;
+      // If the thread that reads is behind, it gets the used piece again. Otherwise that is left for the data.
+      const isBehind = ahead.length === 0;
+      if (isBehind) freeBlock(room);
       while (next.isFull && ahead.length + this.runningReads < (this.readsIntoStore ? PIECES_AHEAD : 1)) this.read();
-      // The reads have their memory, so this piece is left for the data.
-      freeBlock(room);
+      if (!isBehind) freeBlock(room);
     }
     this.waiting = null;
     const block = this.current.bytes.subarray(this.deliveredBytes, this.deliveredBytes + this.blockBytes);

@@ -5,13 +5,18 @@
 
 import { dirname } from 'node:path';
 import { isError } from '../../platform/is-error.js';
-import type { Platform } from '../../platform/platform.js';
+import type { FileHandle, Platform } from '../../platform/platform.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import type { SnapshotFrame } from './snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from './snapshot-walk.js';
 
 /** With `rdb-save-incremental-fsync` the file is synced after this many bytes, so that the last fsync is short. */
 export const SYNC_INTERVAL_BYTES = 8 * 1024 * 1024;
+
+export function syncWhileWriting(handle: FileHandle, callback: (error: Error | null) => void): void {
+  if (handle.syncAside === undefined) handle.sync(callback);
+  else handle.syncAside(callback);
+}
 
 /**
  * The header, the checksum and the trailer that make a file of a snapshot's bytes. {@link SnapshotFrame} makes an RDB
@@ -38,8 +43,8 @@ export interface SnapshotFileOwner {
 }
 
 /** The owner pauses when more bytes than this wait for the disk. */
-const HIGH_WATER_BYTES = 16 * 1024 * 1024;
-const LOW_WATER_BYTES = 4 * 1024 * 1024;
+const HIGH_WATER_BYTES = 6 * 1024 * 1024;
+const LOW_WATER_BYTES = 3 * 1024 * 1024;
 
 export class SnapshotFile implements SnapshotReceiver {
   private pendingBytes = 0;
@@ -99,7 +104,7 @@ export class SnapshotFile implements SnapshotReceiver {
     this.unsyncedBytes += bytes.length;
     if (!this.incrementalSync || this.unsyncedBytes < SYNC_INTERVAL_BYTES) return;
     this.unsyncedBytes = 0;
-    handle.sync((error) => {
+    syncWhileWriting(handle, (error) => {
       if (error !== null) this.fail(error);
     });
   }

@@ -2,7 +2,7 @@
  * An open file. Node runs file operations on a thread pool in any order. This class starts each operation when the
  * previous one has finished, so that appends, syncs and truncations of a file stay in order.
  */
-import { close, fsync, ftruncate, read, truncate, write, writeSync } from 'node:fs';
+import { close, fsync, ftruncate, read, truncate, write, writeSync, writev } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
@@ -13,9 +13,21 @@ const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
 /** The errors for a descriptor that lacks the right to change existing bytes. */
 const NO_WRITE_ACCESS = ['EPERM', 'EACCES', 'EBADF'];
 
+/** The most buffers in one call of the system. */
+const MOST_GATHERED = 256;
+
+interface Write {
+  readonly bytes: Buffer;
+  readonly callback: Done;
+}
+
 export class NodeFileHandle implements FileHandle {
   private readonly waiting: (() => void)[] = [];
   private busy = false;
+  /** The writes of the last waiting operation, which further ones may join. */
+  private gathered: Write[] | null = null;
+  /** While {@link syncAside} runs: the operation that waits for it, if there is one. */
+  private aside: { next: (() => void) | null } | null = null;
   private position = 0;
   /** With O_APPEND the kernel chooses the position. */
   private readonly appends: boolean;
@@ -29,7 +41,15 @@ export class NodeFileHandle implements FileHandle {
   }
 
   write(bytes: Buffer, callback: Done): void {
-    this.enqueue(() => this.writeFrom(bytes, 0, callback));
+    // Each operation takes a turn of the event loop, so single writes would never catch up with an owner that writes in each turn.
+    if (this.gathered !== null && this.gathered.length < MOST_GATHERED) return void this.gathered.push({ bytes, callback });
+    const writes = [{ bytes, callback }];
+    const waits = this.busy;
+    this.enqueue(() => {
+      if (this.gathered === writes) this.gathered = null;
+      this.writeAll(writes, 0, 0);
+    });
+    if (waits) this.gathered = writes;
   }
 
   writeSync(bytes: Buffer): void {
@@ -57,11 +77,23 @@ export class NodeFileHandle implements FileHandle {
   }
 
   sync(callback: Done): void {
-    this.enqueue(() => fsync(this.descriptor, (error) => this.finish(() => callback(error))));
+    this.enqueueAfterSync(() => fsync(this.descriptor, (error) => this.finish(() => callback(error))));
+  }
+
+  syncAside(callback: Done): void {
+    this.enqueueAfterSync(() => {
+      const aside: typeof this.aside = (this.aside = { next: null });
+      fsync(this.descriptor, (error) => {
+        this.aside = null;
+        aside.next?.();
+        callback(error);
+      });
+      this.finish(() => undefined);
+    });
   }
 
   truncate(sizeBytes: number, callback: Done): void {
-    this.enqueue(() =>
+    this.enqueueAfterSync(() =>
       this.truncateNow(sizeBytes, (error) => {
         if (error === null) this.position = Math.min(this.position, sizeBytes);
         this.finish(() => callback(error));
@@ -70,7 +102,7 @@ export class NodeFileHandle implements FileHandle {
   }
 
   close(callback: Done): void {
-    this.enqueue(() => close(this.descriptor, (error) => this.finish(() => callback(error ?? null))));
+    this.enqueueAfterSync(() => close(this.descriptor, (error) => this.finish(() => callback(error ?? null))));
   }
 
   /** Windows refuses to truncate through a descriptor for appending. The file is then opened once more, by its path. */
@@ -82,22 +114,34 @@ export class NodeFileHandle implements FileHandle {
   }
 
   /** Writes the rest again if the kernel accepts only a part, for example near the end of the disk. */
-  private writeFrom(bytes: Buffer, start: number, callback: Done): void {
-    const position = this.appends ? null : this.position;
-    const count = Math.min(bytes.length - start, MOST_BYTES_PER_CALL);
-    write(this.descriptor, bytes, start, count, position, (error, byteCount) => {
+  private writeAll(writes: readonly Write[], first: number, writtenBytes: number): void {
+    const buffers = [writes[first].bytes.subarray(writtenBytes, writtenBytes + MOST_BYTES_PER_CALL)];
+    let room = MOST_BYTES_PER_CALL - buffers[0].length;
+    for (let i = first + 1; i < writes.length && (room -= writes[i].bytes.length) > 0; i++) buffers.push(writes[i].bytes);
+    const done = (error: NodeJS.ErrnoException | null, byteCount: number): void => {
+      let next = first;
       if (error === null) {
         this.position += byteCount;
-        if (start + byteCount < bytes.length) {
-          this.writeFrom(bytes, start + byteCount, callback);
-          return;
-        }
+        let left = writtenBytes + byteCount;
+        for (; next < writes.length && left >= writes[next].bytes.length; next++) left -= writes[next].bytes.length;
+        if (next < writes.length) return this.writeAll(writes, next, left);
       }
-      this.finish(() => callback(error));
+      this.finish(() => writes.forEach(({ callback }, index) => callback(index < next ? null : error)));
+    };
+    const position = this.appends ? null : this.position;
+    if (buffers.length === 1) write(this.descriptor, buffers[0], 0, buffers[0].length, position, done);
+    else writev(this.descriptor, buffers, position, done);
+  }
+
+  private enqueueAfterSync(operation: () => void): void {
+    this.enqueue(() => {
+      if (this.aside === null) operation();
+      else this.aside.next = operation;
     });
   }
 
   private enqueue(operation: () => void): void {
+    this.gathered = null;
     if (this.busy) {
       this.waiting.push(operation);
     } else {

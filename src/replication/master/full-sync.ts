@@ -24,7 +24,7 @@ import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js'
 
 const MARK_HEX_DIGITS = 40;
 /** The snapshot pauses while every replica has more than this left to receive. */
-const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
+const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 /** It also pauses while one has more than this left, because the master would otherwise hold the whole snapshot for it. */
 const MAX_LAGGING_BYTES = 16 * 1024 * 1024;
 

@@ -10,7 +10,7 @@ import type { DatasetProblem } from '../../persistence/errors.js';
 import type { SnapshotFacts } from '../../persistence/loading/keyspace-loader.js';
 import type { FileLoad } from '../../persistence/loading/file-load.js';
 import { refusalOf, SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
-import { SYNC_INTERVAL_BYTES } from '../../persistence/snapshot/snapshot-file.js';
+import { SYNC_INTERVAL_BYTES, syncWhileWriting } from '../../persistence/snapshot/snapshot-file.js';
 import { RdbError } from '../../rdb/errors.js';
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -117,7 +117,7 @@ export class DiskLoad implements SnapshotLoad {
     this.unsyncedBytes += filledBytes;
     if (this.unsyncedBytes >= SYNC_INTERVAL_BYTES) {
       this.unsyncedBytes = 0;
-      handle.sync((error) => this.written(0, error));
+      syncWhileWriting(handle, (error) => this.written(0, error));
     }
     if (!this.isPaused && this.unwrittenBytes > MAX_UNWRITTEN_BYTES) this.setPaused(true);
   }
