@@ -14,9 +14,13 @@ import { LARGEST_BLOCK_BYTES } from './loading/file-blocks.js';
 import { FileLoad, loadFileSync } from './loading/file-load.js';
 import { KeyspaceLoader, type LoadOptions, type SnapshotFacts } from './loading/keyspace-loader.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
+import { expectGrowth } from '../keyspace/store/blocks.js';
 import { RdbError } from '../rdb/errors.js';
 
 export const LOADING = 'LOADING Redis is loading the dataset in memory';
+
+/** A dataset takes about so many times the bytes of its file. */
+const USUAL_EXPANSION = 1.5;
 
 export class Loading {
   private progress: LoadingProgress | null = null;
@@ -40,6 +44,7 @@ export class Loading {
     this.progress = { startedAtMs: server.platform.clock.nowMs(), totalBytes, loadedBytes: 0, isAsync };
     server.persistenceStatus.loading = this.progress;
     server.gates.add(this.gate);
+    if (totalBytes > 0) expectGrowth(USUAL_EXPANSION * totalBytes);
   }
 
   setLoadedBytes(bytes: number): void {
@@ -51,6 +56,7 @@ export class Loading {
     this.progress = null;
     this.server.persistenceStatus.loading = null;
     this.server.gates.remove(this.gate);
+    expectGrowth(0);
   }
 
   /**

@@ -50,9 +50,9 @@ export function useRegions(source: Regions | null): void {
   regions = source;
 }
 
-/** Whether the memory of a freed block serves the next ones. */
-export function usesRegions(): boolean {
-  return regions !== null;
+/** See {@link Regions.expectGrowth}. */
+export function expectGrowth(sizeBytes: number): void {
+  regions?.expectGrowth(sizeBytes);
 }
 
 /** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */

@@ -7,6 +7,7 @@
  * 32 MiB, when the garbage collector has freed it. So a region has at least that size; its pages take no memory before they
  * are written to. A sparse region is retired: it serves no more blocks, its owners move theirs, and the collector frees it.
  */
+import { isAllocationFailure } from '../../platform/is-error.js';
 import { withView } from '../../resp/byte-ranges.js';
 import { classOf, classOfHole, CLASS_COUNT } from './block-sizes.js';
 
@@ -14,6 +15,8 @@ const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
 const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
 /** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
 const GROWTH = 1 / 16;
+/** For the same reason a load gets regions in advance: as many bytes as it has, and at least so many. */
+const LEAST_ADVANCE_BYTES = 256 * 1024 * 1024;
 const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
 const FORESEEN_BYTES = 128 * 1024;
@@ -54,6 +57,9 @@ export class Regions {
   private windowBytes = SMALLEST_WINDOW_BYTES;
   private readonly regions = new Map<ArrayBufferLike, Region>();
   private newest: Region | null = null;
+  /** During a load: the buffers for the next regions, and the bytes that may still be made in advance. */
+  private spareBuffers: ArrayBuffer[] = [];
+  private expectedBytes = 0;
   /** By class: the holes that have room for a block of it. */
   private readonly holes: Extent[][] = Array.from({ length: CLASS_COUNT }, () => []);
   /** Frees the blocks that nobody gave back. */
@@ -66,6 +72,12 @@ export class Regions {
     if (sizeBytes >= FORESEEN_BYTES && !this.hasRoom(sizeBytes, FORESEEN_BLOCKS))
       this.unfittingBytes = sizeBytes;
     return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
+  }
+
+  /** Announces about how much a load will take; 0 at its end. */
+  expectGrowth(sizeBytes: number): void {
+    this.expectedBytes = sizeBytes;
+    this.spareBuffers = [];
   }
 
   /** A block in one of the holes that are too small for the blocks that are wanted; null if none has room. */
@@ -220,8 +232,7 @@ export class Regions {
     this.unfittingBytes = sizeBytes;
     let region = this.newest;
     if (region === null || region.touchedBytes + sizeBytes > (region.buffer?.byteLength ?? 0)) {
-      const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), LARGEST_REGION_BYTES);
-      const { buffer } = Buffer.allocUnsafeSlow(Math.max(SMALLEST_REGION_BYTES, grownBytes));
+      const buffer = this.spareBuffers.pop() ?? this.newBuffer();
       this.newest = region = new Region(buffer);
       this.regions.set(buffer, region);
     }
@@ -229,6 +240,25 @@ export class Regions {
     region.touchedBytes += sizeBytes;
     this.touchedBytes += sizeBytes;
     return { region, start, sizeBytes, position: 0 };
+  }
+
+  private newBuffer(): ArrayBuffer {
+    const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), LARGEST_REGION_BYTES);
+    const sizeBytes = Math.max(SMALLEST_REGION_BYTES, grownBytes);
+    const { buffer } = Buffer.allocUnsafeSlow(sizeBytes);
+    const advanceBytes = this.regions.size === 0 ? 0 : Math.max(LEAST_ADVANCE_BYTES, this.touchedBytes);
+    this.expectedBytes -= sizeBytes;
+    try {
+      for (let bytes = 0; bytes < advanceBytes && this.expectedBytes > 0; bytes += sizeBytes) {
+        this.spareBuffers.push(Buffer.allocUnsafeSlow(sizeBytes).buffer);
+        this.expectedBytes -= sizeBytes;
+      }
+    } catch (error) {
+      if (!isAllocationFailure(error)) throw error;
+      // The process is near a limit, so the heap may need that memory.
+      this.expectGrowth(0);
+    }
+    return buffer;
   }
 
   private release({ region, start, sizeBytes }: Extent): void {

@@ -1,5 +1,6 @@
 /** The steps of a load that concern the rest of the server: discarding the old dataset, and announcing the new one. */
 import type { Keyspace } from '../../keyspace/keyspace.js';
+import { expectGrowth } from '../../keyspace/store/blocks.js';
 import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../../persistence/persistence.js';
 import type { Server } from '../../server/server.js';
@@ -20,11 +21,13 @@ export class DatasetAside {
   constructor(private readonly context: SnapshotLoadContext) {
     this.built = context.server.keyspace.emptyCopy();
     this.loader = context.persistence.loading.newLoader(this.built, false);
+    expectGrowth(Infinity);
   }
 
   /** Makes it the server's dataset. */
   install(): void {
     const { server, persistence } = this.context;
+    expectGrowth(0);
     persistence.loading.recordResult(this.loader);
     server.keyspace.databases.forEach((database, index) => {
       const { table } = database;
@@ -36,6 +39,7 @@ export class DatasetAside {
 
   /** Gives the memory of an incomplete dataset back. */
   discard(): void {
+    expectGrowth(0);
     for (const { table } of this.built.databases) this.context.server.keyspace.discard(table);
   }
 }

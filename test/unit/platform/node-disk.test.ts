@@ -63,6 +63,33 @@ describe('an open file', () => {
     expect(readFileSync(path, 'latin1')).toBe('aaabc');
   });
 
+  test('many waiting writes arrive in order, and the last sync waits for those beside them', async () => {
+    const path = join(directory, 'file');
+    const file = await open(path, 'write');
+    const pieces = Array.from({ length: 700 }, (_, i) => (i % 50 === 0 ? '' : `${i},`));
+    const written: number[] = [];
+    let syncs = 0;
+    for (const [i, piece] of pieces.entries()) {
+      file.write(Buffer.from(piece), (error) => written.push(error === null ? i : -1));
+      if (i % 300 === 299) file.syncAside?.((error) => (syncs += error === null ? 1 : NaN));
+    }
+    await done((callback) => file.sync(callback));
+    expect(syncs).toBe(2);
+    await done((callback) => file.close(callback));
+    expect(written).toEqual(pieces.map((_, i) => i));
+    expect(readFileSync(path, 'latin1')).toBe(pieces.join(''));
+  });
+
+  test('each of several waiting writes gets the error', async () => {
+    const path = join(directory, 'file');
+    writeFileSync(path, '');
+    const file = await open(path, 'read');
+    const codes: unknown[] = [];
+    for (let i = 0; i < 3; i++) file.write(Buffer.from('x'), (error) => codes.push(error?.code));
+    await done((callback) => file.close(callback));
+    expect(codes).toEqual(['EBADF', 'EBADF', 'EBADF']);
+  });
+
   test('mode write empties a file, and mode append continues it', async () => {
     const path = join(directory, 'file');
     for (const [mode, expected] of [

@@ -1,5 +1,6 @@
 /** Values that are built in bulk equal those that commands build element by element. */
 import { describe, expect, it } from 'vitest';
+import { HashIndex } from '../../../../src/keyspace/store/hash-index.js';
 import { withFooter } from '../../../../src/persistence/rdb/dump-payload.js';
 import { ValueTypeCode } from '../../../../src/rdb/format.js';
 import { RdbOutput } from '../../../../src/rdb/output.js';
@@ -62,6 +63,50 @@ describe('a large sorted set of a snapshot', () => {
     server.call('RESTORE', 'z', 0, pairsPayload(pairs));
     expect(server.logged('Duplicate zset fields detected')).toHaveLength(1);
     expect(server.call('EXISTS', 'z')).toBe(0);
+  });
+});
+
+describe('a large collection of a snapshot', () => {
+  it.each([
+    [ValueTypeCode.Set, 1, 'Duplicate set members detected'],
+    [ValueTypeCode.Hash, 2, 'Duplicate hash fields detected'],
+  ])('of type %i is refused with a repeated member, wherever that is', (type, stride, reason) => {
+    const server = new ReplicationWorld().start('server');
+    for (const repeated of [1, 100, 640, 998, 999]) {
+      const payload = payloadOf(type, (output) => {
+        output.lengthOf(1000);
+        for (let i = 0; i < 1000 * stride; i++) output.string(`m${i === repeated * stride ? i - stride : i}`);
+      });
+      server.call('RESTORE', 'key', 0, payload);
+    }
+    expect(server.logged(reason)).toHaveLength(5);
+    expect(server.call('EXISTS', 'key')).toBe(0);
+  });
+
+  it.each([-2, -1, 7])('a list with list-max-listpack-size %i has its elements and can change', (setting) => {
+    const server = new ReplicationWorld().start('server');
+    server.call('CONFIG', 'SET', 'list-max-listpack-size', setting);
+    const elements = Array.from({ length: 5000 }, (_, i) => (i < 3000 ? String(i % 100) : `${i}`.padEnd(i % 300, '.')));
+    for (let i = 0; i < elements.length; i += 500) server.call('RPUSH', 'list', ...elements.slice(i, i + 500));
+    server.call('DEBUG', 'RELOAD');
+    expect(server.call('LRANGE', 'list', 0, -1)).toEqual(elements);
+    expect(server.call('LINDEX', 'list', 4321)).toBe(elements[4321]);
+    server.call('LTRIM', 'list', 2998, 3001);
+    expect(server.call('LRANGE', 'list', 0, -1)).toEqual(elements.slice(2998, 3002));
+  });
+});
+
+describe('an index with an announced size', () => {
+  it.each([30_000, 1000, 2 ** 53])('finds its references, and grows with them if the size is %i', (announced) => {
+    const index = new HashIndex();
+    index.expect(announced);
+    const hashOf = (reference: number): number => Math.imul(reference, 0x9e3779b1);
+    for (let reference = 1; reference <= 30_000; reference++) index.insert(hashOf(reference), reference);
+    const found: number[] = [];
+    index.scan(0, Infinity, found);
+    expect(new Set(found).size).toBe(30_000);
+    expect(found.every((each) => index.referenceAt(hashOf(each), index.find(hashOf(each), -1)) === each)).toBe(true);
+    expect(index.sizeBytes).toBeLessThan(30_000 * 100);
   });
 });
 

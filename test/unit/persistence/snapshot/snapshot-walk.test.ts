@@ -222,6 +222,21 @@ describe('SnapshotWalk', () => {
     }
   });
 
+  it('a snapshot has the keys that compaction moves behind it', () => {
+    const keyspace = newKeyspace();
+    callWithItems(keyspace, ['MSET'], 30_000, (i) => [`key ${i}`, `${i} `.padEnd(250, '.')]);
+    callWithItems(keyspace, ['DEL'], 30_000, (i) => [i % 8 === 0 ? 'missing' : `key ${i}`]);
+    call(keyspace, 'SET', 'k'.repeat(40_000), 'a record with a chunk of its own');
+    const before = contentsOf(keyspace);
+    const timers = new ManualTimers();
+    const collector = new Collector();
+    new SnapshotWalk(keyspace, timers, options, collector, () => undefined);
+    let moved = 0;
+    for (let turn = 0; timers.turn(); turn++) if (turn > 3) moved += keyspace.databases[0].table.compact(3000);
+    expect(moved).toBeGreaterThan(1000);
+    expect(contentsOfSnapshot(Buffer.concat(collector.pieces))).toEqual(before);
+  });
+
   it('the bytes come in slices that are not much larger than 128 KiB', () => {
     const keyspace = newKeyspace();
     callWithItems(keyspace, ['HSET', 'hash'], 100_000, (i) => [`field ${i}`, `value ${i}`]);
