@@ -21,7 +21,8 @@ export const SHORTEST_FOLDED_BYTES = 8192;
 export function foldForCrc(start: Int, end: Int, bits: Int): Int {
   const droppedBytes = (end - start - KEPT_BYTES) & ~15;
   copyVector(start, FOLDED);
-  for (let at = 0; at < bits >> 3; at += 4) store32(FOLDED + at, load32(start + at) ^ load32(Word.Checksum + at));
+  for (let at = 0; at < bits >> 3; at += 4)
+    store32(FOLDED + at, load32(start + at) ^ load32(Word.Checksum + at));
   fold(start + 16, FOLDED + 16, FOLDED + 16, droppedBytes - 16, bits);
   // The bytes that remain are added to no others.
   const gap = FOLDED + droppedBytes;

@@ -54,9 +54,18 @@ export function clearVector(at: Int): void {
 }
 
 /** Copies a vector, and adds (by exclusive or) the vectors at four distances before a position. */
-export function mixVector(from: Int, to: Int, at: Int, first: Int, second: Int, third: Int, fourth: Int): void {
+export function mixVector(
+  from: Int,
+  to: Int,
+  at: Int,
+  first: Int,
+  second: Int,
+  third: Int,
+  fourth: Int,
+): void {
   for (let i = 0; i < 16; i += 4) {
-    const sum = load32(at + i - first) ^ load32(at + i - second) ^ load32(at + i - third) ^ load32(at + i - fourth);
+    const sum =
+      load32(at + i - first) ^ load32(at + i - second) ^ load32(at + i - third) ^ load32(at + i - fourth);
     store32(to + i, load32(from + i) ^ sum);
   }
 }

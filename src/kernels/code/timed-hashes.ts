@@ -33,7 +33,8 @@ export function packTimed(count: Int, longestBytes: Int, latestMs: Double): Int 
     if (length > longestBytes) return DECLINED;
     const time = contentOf(i + 2);
     if (lengthOf(i + 2) === INTEGER && time === 0) continue;
-    if (lengthOf(i + 2) !== WIDE_INTEGER || field !== timedEnd || length + TIME_BYTES >= LONG_ELEMENT) return DECLINED;
+    if (lengthOf(i + 2) !== WIDE_INTEGER || field !== timedEnd || length + TIME_BYTES >= LONG_ELEMENT)
+      return DECLINED;
     if (loadWide(time) < lastMs || loadWide(time) > latestMs) return DECLINED;
     lastMs = loadWide(time);
     store8(value, length + TIME_BYTES);

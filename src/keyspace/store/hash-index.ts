@@ -245,7 +245,8 @@ export class HashIndex {
     const { cells, slotMask } = segment;
     if (segment.isFull) return false;
     let slot = segment.home(hash);
-    for (; cells[2 * slot + 1] !== 0; slot = (slot + 1) & slotMask) if (cells[2 * slot] === hash) return false;
+    for (; cells[2 * slot + 1] !== 0; slot = (slot + 1) & slotMask)
+      if (cells[2 * slot] === hash) return false;
     cells[2 * slot] = hash;
     cells[2 * slot + 1] = reference;
     segment.used++;

@@ -42,7 +42,8 @@ export class NodeFileHandle implements FileHandle {
 
   write(bytes: Buffer, callback: Done): void {
     // Each operation takes a turn of the event loop, so single writes would never catch up with an owner that writes in each turn.
-    if (this.gathered !== null && this.gathered.length < MOST_GATHERED) return void this.gathered.push({ bytes, callback });
+    if (this.gathered !== null && this.gathered.length < MOST_GATHERED)
+      return void this.gathered.push({ bytes, callback });
     const writes = [{ bytes, callback }];
     const waits = this.busy;
     this.enqueue(() => {
@@ -102,7 +103,9 @@ export class NodeFileHandle implements FileHandle {
   }
 
   close(callback: Done): void {
-    this.enqueueAfterSync(() => close(this.descriptor, (error) => this.finish(() => callback(error ?? null))));
+    this.enqueueAfterSync(() =>
+      close(this.descriptor, (error) => this.finish(() => callback(error ?? null))),
+    );
   }
 
   /** Windows refuses to truncate through a descriptor for appending. The file is then opened once more, by its path. */
@@ -116,14 +119,18 @@ export class NodeFileHandle implements FileHandle {
   /** Writes the rest again if the kernel accepts only a part, for example near the end of the disk. */
   private writeAll(writes: readonly Write[], first: number, writtenBytes: number): void {
     const buffers = [writes[first].bytes.subarray(writtenBytes, writtenBytes + MOST_BYTES_PER_CALL)];
-    let room = MOST_BYTES_PER_CALL - buffers[0].length;
-    for (let i = first + 1; i < writes.length && (room -= writes[i].bytes.length) > 0; i++) buffers.push(writes[i].bytes);
+    for (let i = first + 1, sizeBytes = buffers[0].length; i < writes.length; i++) {
+      sizeBytes += writes[i].bytes.length;
+      if (sizeBytes >= MOST_BYTES_PER_CALL) break;
+      buffers.push(writes[i].bytes);
+    }
     const done = (error: NodeJS.ErrnoException | null, byteCount: number): void => {
       let next = first;
       if (error === null) {
         this.position += byteCount;
         let left = writtenBytes + byteCount;
-        for (; next < writes.length && left >= writes[next].bytes.length; next++) left -= writes[next].bytes.length;
+        for (; next < writes.length && left >= writes[next].bytes.length; next++)
+          left -= writes[next].bytes.length;
         if (next < writes.length) return this.writeAll(writes, next, left);
       }
       this.finish(() => writes.forEach(({ callback }, index) => callback(index < next ? null : error)));

@@ -224,7 +224,10 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
       const address = this.addresses.at(first + i);
       if (index.tryInsert(hashes[i], address + 1)) continue;
       const bytes = entries.bytesOf(address);
-      if (this.findHashed(hashes[i], bytes, entries.keyStart(address), entries.keyLength(address)) !== NO_ENTRY) return false;
+      if (
+        this.findHashed(hashes[i], bytes, entries.keyStart(address), entries.keyLength(address)) !== NO_ENTRY
+      )
+        return false;
       index.insert(hashes[i], address + 1);
     }
     return true;

@@ -11,7 +11,8 @@ import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.j
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import {
-  compact, distinct,
+  compact,
+  distinct,
   fillPacked,
   limitForKernel,
   listElements,
@@ -53,7 +54,9 @@ export function encode(value: Value, output: RdbOutput): Steps {
   else {
     const at = staged(value.bytes, value.start, value.length);
     const end = at + value.length;
-    output.encodedListpack(type === ValueTypeCode.HashListpack ? kernels.encodeNamed(at, end) : kernels.encodeTimed(at, end));
+    output.encodedListpack(
+      type === ValueTypeCode.HashListpack ? kernels.encodeNamed(at, end) : kernels.encodeTimed(at, end),
+    );
   }
   return NO_STEPS;
 }
@@ -98,7 +101,10 @@ export const loaders: ValueType['loaders'] = {
   [ValueTypeCode.ValkeyHashWithExpiry]: (value) => loadPairs(value, addValkeyPair),
 };
 
-export const wholeLoaders: ValueType['wholeLoaders'] = { [ValueTypeCode.HashListpack]: loadListpack, [ValueTypeCode.HashListpackEx]: loadTimedListpack };
+export const wholeLoaders: ValueType['wholeLoaders'] = {
+  [ValueTypeCode.HashListpack]: loadListpack,
+  [ValueTypeCode.HashListpackEx]: loadTimedListpack,
+};
 
 function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
   let step: LoadStep | null = null;
@@ -111,7 +117,12 @@ function afterEarliest(load: (earliestMs: number) => LoadStep): LoadStep {
 
 function loadPairs(value: Value, readPair: (input: RdbInput, hash: Hash) => boolean): LoadStep {
   const hash = new Hash(value);
-  return distinct(value, (count) => hash.expect(count), (input) => readPair(input, hash), 'Duplicate hash fields detected');
+  return distinct(
+    value,
+    (count) => hash.expect(count),
+    (input) => readPair(input, hash),
+    'Duplicate hash fields detected',
+  );
 }
 
 function addPair(input: RdbInput, hash: Hash, atMs: number): boolean {
@@ -182,7 +193,9 @@ function checked(atMs: PackedElement): number {
 }
 
 function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number, isMissing = false): boolean {
-  const isNew = isMissing ? hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end, true) : hash.load(field, value);
+  const isNew = isMissing
+    ? hash.set(field.bytes, field.start, field.end, value.bytes, value.start, value.end, true)
+    : hash.load(field, value);
   if (atMs !== NEVER) hash.setExpiry(atMs, true);
   field.clear();
   value.clear();

@@ -10,7 +10,9 @@ import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { allocateBytes, copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import { NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
-import { compact, distinct,
+import {
+  compact,
+  distinct,
   fillPacked,
   limitForKernel,
   listElements,
@@ -108,7 +110,12 @@ function* encodeMembers(set: MemberSet, output: RdbOutput): Steps {
 
 function loadMembers(value: Value): LoadStep {
   const set = new MemberSet(value);
-  return distinct(value, (count) => set.expect(count, true), (input) => loadMember(set, input.range(loaded)), 'Duplicate set members detected');
+  return distinct(
+    value,
+    (count) => set.expect(count, true),
+    (input) => loadMember(set, input.range(loaded)),
+    'Duplicate set members detected',
+  );
 }
 
 function loadMember(set: MemberSet, member: ByteRange): boolean {

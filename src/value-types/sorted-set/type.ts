@@ -114,7 +114,12 @@ function readTextScore(input: RdbInput): number {
 
 function loadPairs(value: Value, readScore: (input: RdbInput) => number): LoadStep {
   const set = new SortedSet(value);
-  return distinct(value, (count) => set.expectLoad(count), (input) => add(set, input.range(loadedMember), readScore(input)), 'Duplicate zset fields detected');
+  return distinct(
+    value,
+    (count) => set.expectLoad(count),
+    (input) => add(set, input.range(loadedMember), readScore(input)),
+    'Duplicate zset fields detected',
+  );
 }
 
 function loadCompact(value: Value, read: typeof readListpack, name: string): LoadStep {

@@ -1,7 +1,15 @@
 /** The kernels give the results of the general code, as WebAssembly and as JavaScript. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { COMPRESSED, DECLINED, EXPANDED, LISTPACK, PACKED, STAGE, Word } from '../../../src/kernels/code/areas.js';
+import {
+  COMPRESSED,
+  DECLINED,
+  EXPANDED,
+  LISTPACK,
+  PACKED,
+  STAGE,
+  Word,
+} from '../../../src/kernels/code/areas.js';
 import * as portable from '../../../src/kernels/code/entry.js';
 import { memory } from '../../../src/kernels/code/machine.js';
 import { kernels, workspace, type Kernels } from '../../../src/kernels/workspace.js';
@@ -20,31 +28,45 @@ import { beginLoad, loadWhole } from '../../../src/value-types/index.js';
 
 const powers = [0, 7, 12, 15, 23, 31, 32, 48, 53, 63].map((bits) => 1n << BigInt(bits));
 const tens = Array.from({ length: 20 }, (_, exponent) => 10n ** BigInt(exponent));
-const integer = fc.oneof(
-  fc.constantFrom(...[...powers, ...tens].flatMap((limit) => [-limit - 1n, -limit, limit - 1n, limit])),
-  fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n }),
-  fc.integer(),
-).map(String);
+const integer = fc
+  .oneof(
+    fc.constantFrom(...[...powers, ...tens].flatMap((limit) => [-limit - 1n, -limit, limit - 1n, limit])),
+    fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n }),
+    fc.integer(),
+  )
+  .map(String);
 const text = fc.oneof(
   integer,
   fc.string({ maxLength: 20 }),
   fc.constantFrom('', '-', '-0', '007', '+1', '12a', '1234 '),
   fc.constantFrom(63, 64, 125, 126, 248, 249, 254, 255, 256).map((length) => 'x'.repeat(length)),
 );
-const score = fc.oneof(fc.integer(), fc.maxSafeInteger(), fc.double({ noNaN: true }), fc.constant(1)).map((each) => each + 0);
+const score = fc
+  .oneof(fc.integer(), fc.maxSafeInteger(), fc.double({ noNaN: true }), fc.constant(1))
+  .map((each) => each + 0);
 
 const named = fc.uniqueArray(text, { minLength: 1, maxLength: 12 });
 const pairs = fc.uniqueArray(fc.tuple(text, text), { minLength: 1, selector: ([field]) => field });
 const scored = fc
   .uniqueArray(fc.tuple(text, score), { minLength: 1, selector: ([member]) => member })
   .map((all) => all.sort(([a, x], [b, y]) => (x === y ? (a < b ? -1 : 1) : x - y)).flat());
-const timed = fc.tuple(pairs, fc.nat(3)).map(([all, untimed]) =>
-  all.flatMap(([field, value], i) => [field, value.slice(0, 248), i > 0 && i >= all.length - untimed ? 0 : 2e12 + (i >> 1)]),
-);
-const streamNode = fc.array(fc.tuple(text, fc.option(text)), { minLength: 1 }).map((entries) => [
-  ...[entries.length, 0, 1, 'field', 0],
-  ...entries.flatMap(([value, field], i) => (field === null ? [2, i * 70, 0 - i, value, 4] : [0, i * 70, 0 - i, 1, field, value, 6])),
-]);
+const timed = fc
+  .tuple(pairs, fc.nat(3))
+  .map(([all, untimed]) =>
+    all.flatMap(([field, value], i) => [
+      field,
+      value.slice(0, 248),
+      i > 0 && i >= all.length - untimed ? 0 : 2e12 + (i >> 1),
+    ]),
+  );
+const streamNode = fc
+  .array(fc.tuple(text, fc.option(text)), { minLength: 1 })
+  .map((entries) => [
+    ...[entries.length, 0, 1, 'field', 0],
+    ...entries.flatMap(([value, field], i) =>
+      field === null ? [2, i * 70, 0 - i, value, 4] : [0, i * 70, 0 - i, 1, field, value, 6],
+    ),
+  ]);
 
 function listpackOf(elements: readonly (string | number)[]): Buffer {
   const builder = new ListpackBuilder();
@@ -58,7 +80,8 @@ function listpackOf(elements: readonly (string | number)[]): Buffer {
 function prose(random: SeededRandom, length: number): Buffer {
   const words = Array.from({ length: 1 + random.integer(900) }, () => random.integer(2 ** 30).toString(36));
   let made = '';
-  while (made.length < length) made += words[random.integer(words.length)].repeat(random.integer(40) === 0 ? 70 : 1);
+  while (made.length < length)
+    made += words[random.integer(words.length)].repeat(random.integer(40) === 0 ? 70 : 1);
   return Buffer.from(made.slice(0, length));
 }
 
@@ -73,10 +96,27 @@ describe.each<[string, Kernels, Buffer]>([
   const stage = (input: Buffer): number => STAGE + input.copy(bytes, STAGE);
   const copyOf = (at: number, length: number): Buffer => Buffer.from(bytes.subarray(at, at + length));
 
-  it.each<[string, fc.Arbitrary<(string | number)[]>, (count: number) => number, (end: number, count: number) => number]>([
+  it.each<
+    [
+      string,
+      fc.Arbitrary<(string | number)[]>,
+      (count: number) => number,
+      (end: number, count: number) => number,
+    ]
+  >([
     ['a set', named, (count) => run.packNamed(count, 1, 300), (end) => run.encodeNamed(STAGE, end)],
-    ['a hash', pairs.map((all) => all.flat()), (count) => run.packNamed(count, 2, 300), (end) => run.encodeNamed(STAGE, end)],
-    ['a hash with times', timed, (count) => run.packTimed(count, 300, 3e12), (end) => run.encodeTimed(STAGE, end)],
+    [
+      'a hash',
+      pairs.map((all) => all.flat()),
+      (count) => run.packNamed(count, 2, 300),
+      (end) => run.encodeNamed(STAGE, end),
+    ],
+    [
+      'a hash with times',
+      timed,
+      (count) => run.packTimed(count, 300, 3e12),
+      (end) => run.encodeTimed(STAGE, end),
+    ],
     ['a sorted set', scored, (count) => run.packScored(count, 300), (end) => run.encodeScored(STAGE, end)],
     ['a list', named, (count) => run.packRun(0, count), (_end, count) => run.encodeRun(STAGE, count)],
     [
@@ -97,24 +137,27 @@ describe.each<[string, Kernels, Buffer]>([
     fc.assert(property, { seed: 1, numRuns: 150 });
   });
 
-  it.each([0, 1])('LZF with the effort %i gives bytes that depend on the input alone, and expands them', (thorough) => {
-    const random = new SeededRandom(1);
-    for (const length of [4, 5, 21, 33, 34, 64, 300, 1024, 1500, 9000, 65_536]) {
-      const input = prose(random, length);
-      input.copy(workspace, STAGE + 7);
-      const expectedBytes = kernels.compressLzf(STAGE + 7, length, thorough);
-      const expected = Buffer.from(workspace.subarray(COMPRESSED, COMPRESSED + expectedBytes));
-      stage(input);
-      const compressed = copyOf(COMPRESSED, run.compressLzf(STAGE, length, thorough));
-      expect(compressed.equals(expected)).toBe(true);
-      expect(run.expandLzf(STAGE, stage(compressed), EXPANDED, EXPANDED + length)).toBe(EXPANDED + length);
-      expect(copyOf(EXPANDED, length).equals(input)).toBe(true);
-    }
-  });
+  it.each([0, 1])(
+    'LZF with the effort %i gives bytes that depend on the input alone, and expands them',
+    (thorough) => {
+      const random = new SeededRandom('1');
+      for (const length of [4, 5, 21, 33, 34, 64, 300, 1024, 1500, 9000, 65_536]) {
+        const input = prose(random, length);
+        input.copy(workspace, STAGE + 7);
+        const expectedBytes = kernels.compressLzf(STAGE + 7, length, thorough);
+        const expected = Buffer.from(workspace.subarray(COMPRESSED, COMPRESSED + expectedBytes));
+        stage(input);
+        const compressed = copyOf(COMPRESSED, run.compressLzf(STAGE, length, thorough));
+        expect(compressed.equals(expected)).toBe(true);
+        expect(run.expandLzf(STAGE, stage(compressed), EXPANDED, EXPANDED + length)).toBe(EXPANDED + length);
+        expect(copyOf(EXPANDED, length).equals(input)).toBe(true);
+      }
+    },
+  );
 
   it('folding keeps the CRC-64', () => {
     for (const length of [8192, 8201, 50_015]) {
-      const input = prose(new SeededRandom(length), length);
+      const input = prose(new SeededRandom(String(length)), length);
       const expected = new Crc64();
       for (let at = 0; at < length; at += 1001) expected.update(input, at, Math.min(length, at + 1001));
       bytes.fill(0, Word.Checksum, Word.Checksum + 8);
@@ -126,7 +169,7 @@ describe.each<[string, Kernels, Buffer]>([
 });
 
 it('checksums of long ranges equal those of their short parts', () => {
-  const input = prose(new SeededRandom(2), 400_003);
+  const input = prose(new SeededRandom('2'), 400_003);
   const [whole, parts] = [new Crc64(), new Crc64()];
   let checksum = 0;
   for (let at = 0; at < input.length; at += 499) {
@@ -142,7 +185,7 @@ it('checksums of long ranges equal those of their short parts', () => {
 });
 
 it('a compressed string that is longer than the workspace is expanded in pieces', () => {
-  const random = new SeededRandom(3);
+  const random = new SeededRandom('3');
   const parts = Array.from({ length: 12 }, () => prose(random, 30_000 + random.integer(30_000)));
   const compressed = parts.map((part) => {
     const sizeBytes = kernels.compressLzf(STAGE, part.copy(workspace, STAGE), 1);
@@ -159,26 +202,42 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
   [ValueTypeCode.HashListpack, pairs.map((all) => all.flat())],
   [ValueTypeCode.HashListpackEx, timed],
   [ValueTypeCode.SortedSetListpack, scored],
-])('a listpack of type %i that is loaded in one call, also a damaged one, gives the value of the general code', (type, elements) => {
-  const limits = { ...DEFAULT_ENCODING_LIMITS, hashMaxListpackValue: 255, setMaxListpackValue: 255, zsetMaxListpackValue: 255 };
-  const contentOf = ({ variant, count, bytes, start, end }: DetachedValue): unknown => [variant, count, bytes.latin1Slice(start, end)];
-  let loaded = 0;
-  const property = fc.property(elements, fc.option(fc.tuple(fc.nat(), fc.nat(255)), { freq: 3 }), (given, damage) => {
-    const listpack = listpackOf(given);
-    if (damage !== null) listpack[damage[0] % listpack.length] = damage[1];
-    const output = new RdbOutput(true);
-    if (type === ValueTypeCode.HashListpackEx) output.int64(2e12);
-    output.blob(listpack);
-    const input = new RdbInput();
-    input.append(output.take());
-    const whole = new DetachedValue(TypeCode.None, limits);
-    if (!loadWhole(type, whole, input)) return;
-    loaded++;
-    input.rewind(0);
-    const { value, step } = beginLoad(type, limits);
-    while (!step(input));
-    expect(contentOf(whole)).toEqual(contentOf(value));
-  });
-  fc.assert(property, { seed: 1, numRuns: 400 });
-  expect(loaded).toBeGreaterThan(100);
-});
+])(
+  'a listpack of type %i that is loaded in one call, also a damaged one, gives the value of the general code',
+  (type, elements) => {
+    const limits = {
+      ...DEFAULT_ENCODING_LIMITS,
+      hashMaxListpackValue: 255,
+      setMaxListpackValue: 255,
+      zsetMaxListpackValue: 255,
+    };
+    const contentOf = ({ variant, count, bytes, start, end }: DetachedValue): unknown => [
+      variant,
+      count,
+      bytes.latin1Slice(start, end),
+    ];
+    let loaded = 0;
+    const property = fc.property(
+      elements,
+      fc.option(fc.tuple(fc.nat(), fc.nat(255)), { freq: 3 }),
+      (given, damage) => {
+        const listpack = listpackOf(given);
+        if (damage !== null) listpack[damage[0] % listpack.length] = damage[1];
+        const output = new RdbOutput(true);
+        if (type === ValueTypeCode.HashListpackEx) output.int64(2e12);
+        output.blob(listpack);
+        const input = new RdbInput();
+        input.append(output.take());
+        const whole = new DetachedValue(TypeCode.None, limits);
+        if (!loadWhole(type, whole, input)) return;
+        loaded++;
+        input.rewind(0);
+        const { value, step } = beginLoad(type, limits);
+        while (!step(input));
+        expect(contentOf(whole)).toEqual(contentOf(value));
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: 400 });
+    expect(loaded).toBeGreaterThan(100);
+  },
+);

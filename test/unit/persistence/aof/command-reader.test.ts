@@ -26,17 +26,22 @@ function read(text: string): { found: (string | string[])[]; reader: CommandRead
 }
 
 describe('the reader of an append-only file', () => {
-  it.each([1, 7, 100, 5000])('the checksum before an item is known after it, in blocks of %i bytes', (blockBytes) => {
-    const file = Buffer.from(Array.from({ length: 60 }, (_, i) => `*1\r\n$${i * 3}\r\n${'abc'.repeat(i)}\r\n`).join(''));
-    const reader = new CommandReader();
-    let items = 0;
-    for (let at = 0; at < file.length; at += blockBytes) {
-      reader.feed(file.subarray(at, at + blockBytes));
-      for (let start = reader.wholeBytes; reader.next() === 'command'; start = reader.wholeBytes)
-        if (++items % 3 === 0) expect(reader.checksumAt(start)).toBe(extendChecksum(0, file, 0, start));
-    }
-    expect([items, reader.wholeChecksum]).toEqual([60, extendChecksum(0, file)]);
-  });
+  it.each([1, 7, 100, 5000])(
+    'the checksum before an item is known after it, in blocks of %i bytes',
+    (blockBytes) => {
+      const file = Buffer.from(
+        Array.from({ length: 60 }, (_, i) => `*1\r\n$${i * 3}\r\n${'abc'.repeat(i)}\r\n`).join(''),
+      );
+      const reader = new CommandReader();
+      let items = 0;
+      for (let at = 0; at < file.length; at += blockBytes) {
+        reader.feed(file.subarray(at, at + blockBytes));
+        for (let start = reader.wholeBytes; reader.next() === 'command'; start = reader.wholeBytes)
+          if (++items % 3 === 0) expect(reader.checksumAt(start)).toBe(extendChecksum(0, file, 0, start));
+      }
+      expect([items, reader.wholeChecksum]).toEqual([60, extendChecksum(0, file)]);
+    },
+  );
 
   it('commands and annotations are found in blocks of any size', () => {
     const bytes = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((c) => String.fromCharCode(c)) });

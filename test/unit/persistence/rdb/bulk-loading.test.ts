@@ -86,8 +86,11 @@ describe('a large collection of a snapshot', () => {
   it.each([-2, -1, 7])('a list with list-max-listpack-size %i has its elements and can change', (setting) => {
     const server = new ReplicationWorld().start('server');
     server.call('CONFIG', 'SET', 'list-max-listpack-size', setting);
-    const elements = Array.from({ length: 5000 }, (_, i) => (i < 3000 ? String(i % 100) : `${i}`.padEnd(i % 300, '.')));
-    for (let i = 0; i < elements.length; i += 500) server.call('RPUSH', 'list', ...elements.slice(i, i + 500));
+    const elements = Array.from({ length: 5000 }, (_, i) =>
+      i < 3000 ? String(i % 100) : `${i}`.padEnd(i % 300, '.'),
+    );
+    for (let i = 0; i < elements.length; i += 500)
+      server.call('RPUSH', 'list', ...elements.slice(i, i + 500));
     server.call('DEBUG', 'RELOAD');
     expect(server.call('LRANGE', 'list', 0, -1)).toEqual(elements);
     expect(server.call('LINDEX', 'list', 4321)).toBe(elements[4321]);
@@ -97,17 +100,22 @@ describe('a large collection of a snapshot', () => {
 });
 
 describe('an index with an announced size', () => {
-  it.each([30_000, 1000, 2 ** 53])('finds its references, and grows with them if the size is %i', (announced) => {
-    const index = new HashIndex();
-    index.expect(announced);
-    const hashOf = (reference: number): number => Math.imul(reference, 0x9e3779b1);
-    for (let reference = 1; reference <= 30_000; reference++) index.insert(hashOf(reference), reference);
-    const found: number[] = [];
-    index.scan(0, Infinity, found);
-    expect(new Set(found).size).toBe(30_000);
-    expect(found.every((each) => index.referenceAt(hashOf(each), index.find(hashOf(each), -1)) === each)).toBe(true);
-    expect(index.sizeBytes).toBeLessThan(30_000 * 100);
-  });
+  it.each([30_000, 1000, 2 ** 53])(
+    'finds its references, and grows with them if the size is %i',
+    (announced) => {
+      const index = new HashIndex();
+      index.expect(announced);
+      const hashOf = (reference: number): number => Math.imul(reference, 0x9e3779b1);
+      for (let reference = 1; reference <= 30_000; reference++) index.insert(hashOf(reference), reference);
+      const found: number[] = [];
+      index.scan(0, Infinity, found);
+      expect(new Set(found).size).toBe(30_000);
+      expect(
+        found.every((each) => index.referenceAt(hashOf(each), index.find(hashOf(each), -1)) === each),
+      ).toBe(true);
+      expect(index.sizeBytes).toBeLessThan(30_000 * 100);
+    },
+  );
 });
 
 describe('a listpack', () => {

@@ -232,7 +232,8 @@ describe('SnapshotWalk', () => {
     const collector = new Collector();
     new SnapshotWalk(keyspace, timers, options, collector, () => undefined);
     let moved = 0;
-    for (let turn = 0; timers.turn(); turn++) if (turn > 3) moved += keyspace.databases[0].table.compact(3000);
+    for (let turn = 0; timers.turn(); turn++)
+      if (turn > 3) moved += keyspace.databases[0].table.compact(3000);
     expect(moved).toBeGreaterThan(1000);
     expect(contentsOfSnapshot(Buffer.concat(collector.pieces))).toEqual(before);
   });
