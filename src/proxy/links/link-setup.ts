@@ -45,16 +45,20 @@ export class LinkSetup {
   start(): void {
     this.step(
       () => this.checkProtection(),
-      () =>
-        this.step(
-          () => this.logIn(),
-          () =>
-            this.step(
-              () => this.recover(),
-              () => this.restore(),
-            ),
-        ),
+      () => this.logInAndRecover(),
     );
+  }
+
+  private logInAndRecover(): void {
+    const recover = (): void =>
+      this.step(
+        () => this.recover(),
+        () => this.restore(),
+      );
+    if (this.session.question === null) return this.step(() => this.logIn(), recover);
+    // The question goes with the login, which saves a round trip. A refused login ends the link before the answer is read.
+    this.logIn();
+    recover();
   }
 
   /**
