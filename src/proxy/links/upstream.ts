@@ -220,7 +220,7 @@ export class Upstream implements LegOwner, SetupOwner {
       cause,
       wasListening: isListening(conversation),
       wasSlow: leg.watch.wasSlow || this.owner.isSlow,
-      wasIdle: leg.watch.wasIdle && leg.isDrained,
+      wasIdle: leg.watch.wasIdle && leg.isDrained && link.nextOwnRequest === null,
       repeats: leg.isDrained ? 0 : this.patience.attempts,
     };
     const inquiry = new Inquiry(conversation, leg, mayBeOnPurpose ? ending : null, (purpose) => {

@@ -55,7 +55,7 @@ export interface Ending {
   readonly wasListening: boolean;
   /** The client has left output unread in the last seconds. */
   readonly wasSlow: boolean;
-  /** The link had no command in flight, and no reply since the last check. */
+  /** The link had no command in flight, not even one of the proxy, and no reply since the last check. */
   readonly wasIdle: boolean;
   /** How many links in a row have ended during the same command, without a refusal. */
   readonly repeats: number;

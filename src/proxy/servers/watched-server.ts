@@ -195,6 +195,8 @@ export class WatchedServer {
   noteDenial(command: string, reply: Reply, consequence: string): void {
     if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
       return;
+    // A former master ends the commands that have waited for its hand-over with this error.
+    if (reply.code === 'READONLY') return;
     this.deniedCommands.add(command);
     this.context.log.warning(`${this.name} refuses the proxy's ${command}: ${reply.message}. ${consequence}`);
   }

@@ -19,7 +19,7 @@ class Group {
   readonly network = this.world.virtualWorld.network;
   readonly logLines: string[] = [];
   readonly proxy: Proxy;
-  private readonly client: CommandLink;
+  private client: CommandLink;
   private readonly replies: Reply[] = [];
 
   constructor(...lines: string[]) {
@@ -36,10 +36,20 @@ class Group {
     this.proxy = new Proxy(platform, settings, log);
     this.proxy.start(() => undefined);
     world.until(() => this.proxy.master !== null);
-    const owner = { onConnect: () => undefined, onClose: () => this.replies.push('closed') };
-    const address = { host: world.address('proxy'), port: 6380 };
-    this.client = new CommandLink(world.virtualWorld.createProcess('client').network, address, {}, owner);
+    this.client = this.connect('client');
     this.call('INCR n');
+  }
+
+  /** Goes on with a new client, which has sent nothing. */
+  changeClient(): void {
+    this.client = this.connect('second client');
+    this.world.advance(20);
+  }
+
+  private connect(name: string): CommandLink {
+    const owner = { onConnect: () => undefined, onClose: () => this.replies.push('closed') };
+    const address = { host: this.world.address('proxy'), port: 6380 };
+    return new CommandLink(this.world.virtualWorld.createProcess(name).network, address, {}, owner);
   }
 
   send(...commands: string[]): void {
@@ -197,6 +207,16 @@ it('the proxy asks again if the replicas of a durable group have not confirmed t
   group.network.cut(['proxy'], [MASTER]);
   group.world.advance(600);
   heal();
+  expect(group.call()).toEqual([2]);
+});
+
+it('a new client whose session cannot be opened in time is not taken for an idle one', () => {
+  const group = new Group('min-replicas-to-acknowledge 1');
+  group.changeClient();
+  group.world.pause(REPLICA);
+  group.send('INCR n');
+  expect([group.isClosedSoon(), group.isClosedSoon()]).toEqual([false, false]);
+  group.world.resume(REPLICA);
   expect(group.call()).toEqual([2]);
 });
 
