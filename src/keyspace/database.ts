@@ -82,6 +82,24 @@ export class Database {
     this.scan(0, Infinity, visit);
   }
 
+  /** Visits the keys whose bytes pass a test, in no order. It is faster than a scan, but `visit` must change no key. */
+  forEachWhere(
+    passes: (bytes: Buffer, start: number, end: number) => boolean,
+    visit: (entry: Entry) => void,
+  ): void {
+    const { table } = this;
+    const { records } = table;
+    const entry = new Entry(this);
+    table.index.forEachBatch((addresses, count) => {
+      for (let i = 0; i < count; i++) records.touch(addresses[i]);
+      for (let i = 0; i < count; i++) {
+        const address = addresses[i];
+        if (passes(records.bytesOf(address), records.keyStart(address), records.valueStart(address)))
+          visit(entry.locateRecord(table, address));
+      }
+    });
+  }
+
   /** A random key, or one of those with an expire time. */
   random(random: Randomness, onlyExpiring = false): Entry | undefined {
     const address = this.table.random(random, onlyExpiring);

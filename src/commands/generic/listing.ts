@@ -1,6 +1,7 @@
 /** Commands that find keys: KEYS, SCAN, RANDOMKEY. They leave out the keys of slots that are being imported. */
 import type { Entry } from '../../keyspace/entry.js';
 import { isWord } from '../../resp/ascii.js';
+import { equalBytes } from '../../resp/byte-ranges.js';
 import { rangeMatchesGlob } from '../../resp/glob.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -65,11 +66,22 @@ function isListed(entry: Entry, pattern: string | null): boolean {
 }
 
 function keys(client: Client, request: Request): void {
-  const pattern = request.is(1, '*') ? null : request.text(1);
+  const pattern = request.text(1);
+  const { buffer } = request;
+  const patternStart = request.startOf(1);
+  // Most patterns begin with plain bytes, which are compared as words.
+  const plainBytes = pattern.search(/[*?[\\]|$/);
+  const rest = pattern.slice(plainBytes);
   const found = new FoundKeys();
-  client.database.forEach((entry) => {
-    if (isListed(entry, pattern) && !entry.isExpired) found.add(entry);
-  });
+  client.database.forEachWhere(
+    (bytes, start, end) =>
+      end - start >= plainBytes &&
+      equalBytes(bytes, start, buffer, patternStart, plainBytes) &&
+      rangeMatchesGlob(rest, bytes, start + plainBytes, end),
+    (entry) => {
+      if (isListed(entry, null) && !entry.isExpired) found.add(entry);
+    },
+  );
   client.reply.arrayHeader(found.count);
   found.write(client);
 }
