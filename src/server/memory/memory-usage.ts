@@ -22,6 +22,12 @@ const STARTUP_BYTES = 1024 * 1024;
 const COPIES_OF_UNIT = 3;
 /** Deletions may add so much to a unit, however short memory is. */
 const SMALL_UNIT_BYTES = 1024 * 1024;
+/**
+ * The count grows by at most so many times the bytes that the process notes as taken, and by some blocks that were kept
+ * for reuse. The worst case is a short command that copies the longest value of a record.
+ */
+const MOST_GROWTH_PER_TAKEN_BYTE = 128;
+const UNNOTED_BYTES = 4 * 1024 * 1024;
 /** Pause between two rounds of an eviction that needs several. */
 const EVICTION_PAUSE_MS = 1;
 
@@ -32,6 +38,8 @@ export class MemoryUsage implements Gate {
   readonly process: ProcessMemory;
   private readonly eviction: Eviction;
   private isEvictionScheduled = false;
+  /** The value of `takenBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
+  private withinLimitUpTo = 0;
 
   constructor(private readonly server: Server) {
     this.eviction = new Eviction(server);
@@ -75,6 +83,7 @@ export class MemoryUsage implements Gate {
   check(): void {
     const { server } = this;
     const { values } = server.config;
+    this.withinLimitUpTo = 0;
     const limitsClients = values['maxmemory-clients'].amount !== 0;
     server.clients.measuresMemory = values.maxmemory > 0 || limitsClients;
     if (server.clients.measuresMemory) server.clients.measure();
@@ -88,7 +97,7 @@ export class MemoryUsage implements Gate {
   refusal(client: Client, command: Command): string | null {
     const { server } = this;
     if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
-    const hasRoom = this.makeRoom();
+    const hasRoom = this.process.takenBytes < this.withinLimitUpTo || this.makeRoom();
     if (this.process.isNearLimit) this.process.noteCount(this.read());
     if (hasRoom && !this.process.isFull) return null;
     const { transaction } = client;
@@ -121,6 +130,8 @@ export class MemoryUsage implements Gate {
     const { maxmemory } = this.server.config.values;
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
+    const roomBytes = maxmemory - usedBytes - UNNOTED_BYTES;
+    this.withinLimitUpTo = this.process.takenBytes + roomBytes / MOST_GROWTH_PER_TAKEN_BYTE;
     return usedBytes <= maxmemory || usedBytes - this.notCountedBytes <= maxmemory;
   }
 

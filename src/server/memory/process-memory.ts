@@ -122,7 +122,7 @@ export class ProcessMemory {
   }
 
   /** An estimate of all memory that was ever taken. It only grows, because the system's figure falls late. */
-  private get takenBytes(): number {
+  get takenBytes(): number {
     return this.notedBytes + blockCounts.allocatedBytes;
   }
 

@@ -32,6 +32,15 @@ function countOf(pattern: string): number {
 }
 
 describe('keys', () => {
+  test('short commands that copy values stop at a limit that was far away, without a periodic check', () => {
+    const limitBytes = infoField('used_memory') + 12_000_000;
+    client.call('config', 'set', 'maxmemory', limitBytes);
+    client.call('set', 'k', 'x'.repeat(8000));
+    for (let i = 0; i < 2000; i++) client.call('copy', 'k', i);
+    expect(client.call('copy', 'k', 'last')).toEqual(OUT_OF_MEMORY);
+    expect(infoField('used_memory')).toBeLessThan(limitBytes + 50_000);
+  });
+
   test.each([
     ['allkeys-lrm', 10, 0],
     ['volatile-lrm', 10, 0],
