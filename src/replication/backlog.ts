@@ -13,7 +13,7 @@ const MIN_BACKLOG_BYTES = 16 * 1024;
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** The backlog is trimmed by whole blocks, so a block is only a small part of it. */
 const BLOCKS_PER_BACKLOG = 16;
-const MOST_SPARE_BLOCKS = 64;
+const MOST_SPARE_BLOCKS = 512;
 
 class Block {
   /** The length of the buffer. Reading it from a Buffer takes longer. */
@@ -47,6 +47,8 @@ export class Backlog {
   private capacityBytes: number;
   /** The buffers of dropped blocks. As garbage they would make V8 collect its whole heap every few megabytes. */
   private spare: Buffer[] = [];
+  /** So many of them were never taken since the last {@link releaseSpare}. */
+  private unneededSpare = 0;
 
   /**
    * @param sizeBytes how many bytes to keep
@@ -93,6 +95,12 @@ export class Backlog {
     this.trim();
   }
 
+  /** Periodic work: gives up the buffers that a replica which lagged has left, unless they were needed again. */
+  releaseSpare(): void {
+    this.spare.splice(0, this.unneededSpare);
+    this.unneededSpare = this.spare.length;
+  }
+
   /** Appends a copy of the bytes. */
   append(bytes: Buffer, start = 0, end = bytes.length): void {
     let taken = start;
@@ -130,6 +138,7 @@ export class Backlog {
 
   private addBlock(): void {
     const block = new Block(this.tail.end, this.spare.pop() ?? allocateBytes(this.blockBytes));
+    this.unneededSpare = Math.min(this.unneededSpare, this.spare.length);
     this.capacityBytes += block.capacity;
     this.tail.next = block;
     this.tail = block;

@@ -38,6 +38,8 @@ export class PeriodicWork {
     replicas.everySecond(nowMs);
     fullSync.everySecond(nowMs);
     turnEnd.noteProgress();
+    this.replication.history.stream.backlog?.releaseSpare();
+    this.replication.translated.history?.stream.backlog?.releaseSpare();
     this.replication.group.everySecond();
     if (this.replication.role !== null) return this.replication.translated.keepAlive(nowMs);
     this.pingReplicas(nowMs);

@@ -12,13 +12,15 @@ import { positionMark, type LogEnd } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
+/** Under heavy writes the buffer fills during each fsync, so a large one outlasts the second between two of them. */
+const MOST_IDLE_CHECKS = 15;
 
 export class CommandBuffer {
   private bytes = allocateBytes(INITIAL_BYTES);
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = INITIAL_BYTES;
   private used = 0;
-  private wasNeeded = false;
+  private idleChecks = 0;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
   /** The position of the last mark in the present file. */
@@ -84,7 +86,7 @@ export class CommandBuffer {
   }
 
   clear(): void {
-    if (this.used > this.capacity / 8) this.wasNeeded = true;
+    if (this.used > this.capacity / 8) this.idleChecks = 0;
     this.updateChecksum();
     this.used = 0;
     this.checkedBytes = 0;
@@ -92,9 +94,8 @@ export class CommandBuffer {
 
   /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
   shrink(): void {
-    if (!this.wasNeeded && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
+    if (++this.idleChecks > MOST_IDLE_CHECKS && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
       this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
-    this.wasNeeded = false;
   }
 
   private updateChecksum(): void {
