@@ -9,12 +9,11 @@
  * Vedette's sentinels. Each way ends after `--failovers` or `--seconds`, whichever comes first. A plain failover takes about nine
  * seconds, because sentinels wait for eight before they make the old master a replica.
  */
-import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { executablePath } from '../../dist/topologies/programs.js';
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
 import * as harness from './support/harness.mjs';
+import { startHaproxy, startProxy } from './support/proxies.mjs';
 
 const { alternate, median, platform, printTable, readOptions, redisBenchmark, until, using, withPool } =
   harness;
@@ -38,29 +37,6 @@ function startGroup(engine, replicas, sentinels) {
     downAfterMs: 5000,
     isDurable: options.durable,
     serverDirectives: engine === 'vedette' ? ['shutdown-on-sigterm failover'] : [],
-  });
-}
-
-/** Starts the program that `commandAt` returns for a free port, and resolves when it answers. */
-async function startProgram(pool, commandAt) {
-  const address = { host: '127.0.0.1', port: await pool.freePort() };
-  const program = await pool.start('vedette', [], { address, command: commandAt(String(address.port)) });
-  await until(() => program.call('PING'));
-  return program;
-}
-
-function startProxy(pool, group) {
-  const sentinels = group.sentinels.flatMap(({ address }) => ['--sentinel', `127.0.0.1:${address.port}`]);
-  return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...sentinels, '--port', port]);
-}
-
-function startHaproxy(pool, group) {
-  return startProgram(pool, (port) => {
-    const file = `${pool.directory}/haproxy.cfg`;
-    const timeouts = ['connect', 'client', 'server'].map((name) => `timeout ${name} 60s\n`).join('');
-    const route = `bind 127.0.0.1:${port}\nserver master 127.0.0.1:${group.servers[0].address.port}\n`;
-    writeFileSync(file, `global\nnbthread 1\nmaxconn 1000\nlisten redis\nmode tcp\n${timeouts}${route}`);
-    return ['haproxy', '-db', '-f', file];
   });
 }
 

@@ -1,0 +1,27 @@
+/** Starts a proxy in front of a group, as a member of a pool. */
+import { writeFileSync } from 'node:fs';
+import { executablePath } from '../../../dist/topologies/programs.js';
+import { until } from './harness.mjs';
+
+/** Starts the program that `commandAt` returns for a free port, and resolves when it answers. */
+async function startProgram(pool, commandAt) {
+  const address = { host: '127.0.0.1', port: await pool.freePort() };
+  const program = await pool.start('vedette', [], { address, command: commandAt(String(address.port)) });
+  await until(() => program.call('PING'));
+  return program;
+}
+
+export function startProxy(pool, group) {
+  const sentinels = group.sentinels.flatMap(({ address }) => ['--sentinel', `127.0.0.1:${address.port}`]);
+  return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...sentinels, '--port', port]);
+}
+
+export function startHaproxy(pool, group) {
+  return startProgram(pool, (port) => {
+    const file = `${pool.directory}/haproxy.cfg`;
+    const timeouts = ['connect', 'client', 'server'].map((name) => `timeout ${name} 60s\n`).join('');
+    const route = `bind 127.0.0.1:${port}\nserver master 127.0.0.1:${group.servers[0].address.port}\n`;
+    writeFileSync(file, `global\nnbthread 1\nmaxconn 1000\nlisten redis\nmode tcp\n${timeouts}${route}`);
+    return ['haproxy', '-db', '-f', file];
+  });
+}
