@@ -8,7 +8,7 @@
 import { instantiate } from '../platform/node/web-assembly.js';
 import { copyBytes, viewOf, withView } from '../resp/byte-ranges.js';
 import { doubleIn, writeDouble } from '../resp/number-bytes.js';
-import { STAGE, STAGE_BYTES, WORKSPACE_BYTES, type Word } from './code/areas.js';
+import { LONGEST_STRING, PAYLOAD, STAGE, STAGE_BYTES, WORKSPACE_BYTES, type Word } from './code/areas.js';
 import * as portable from './code/entry.js';
 import { memory } from './code/machine.js';
 import { COMPILED_KERNELS } from './compiled.js';
@@ -23,11 +23,14 @@ const compiled = COMPILED_KERNELS === null ? null : instantiate(COMPILED_KERNELS
 
 export const kernels: Kernels = compiled === null ? portable : (compiled.functions as Kernels);
 export const workspace: Buffer = compiled === null ? memory : withView(Buffer.from(compiled.memory));
+/** A part of the workspace as a buffer of its own. */
+export const payloadRoom = withView(workspace.subarray(PAYLOAD, PAYLOAD + LONGEST_STRING));
 const view = viewOf(workspace);
 
 /** The position of some bytes in the workspace. Bytes that lie elsewhere are copied, and stay until the next call. */
 export function staged(bytes: Buffer, start: number, length: number): number {
   if (bytes === workspace) return start;
+  if (bytes === payloadRoom) return PAYLOAD + start;
   if (length > STAGE_BYTES) throw new Error('kernels: the bytes do not fit on the stage');
   copyBytes(bytes, start, workspace, STAGE, length);
   return STAGE;

@@ -234,6 +234,18 @@ export class Entry extends Value {
     this.take(source);
   }
 
+  /** As {@link replace}, but to all observers the key is removed and created again. */
+  renew(source: Value, expiresAtMs: number | null): void {
+    // The lists of a slot and of extended keys treat a new key differently.
+    if (this.exists && (this.table.slots !== null || (this.variant & HAS_EXTENSION) !== 0)) this.remove();
+    if (!this.exists) return this.replace(source, expiresAtMs);
+    this.keyspace.hooks.beforeRemoval?.(this);
+    if (this.type === TypeCode.String) this.reportRemoval();
+    this.replace(source, expiresAtMs);
+    this.ready();
+    this.notify(NEW_KEY);
+  }
+
   /** A value that another key can take while this key keeps its own. Taking leaves the bytes of a record alone. */
   copyToTake(): Value {
     return this.outside === null ? this : this.copy();

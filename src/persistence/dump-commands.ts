@@ -104,7 +104,7 @@ function dump(
   }
   const id = 4 * options.version + (options.backLengths === 'long' ? 2 : 0) + (options.compression ? 1 : 0);
   let encoder = encoders.get(id);
-  if (encoder === undefined) encoders.set(id, (encoder = new DumpEncoder(options)));
+  if (encoder === undefined) encoders.set(id, (encoder = new DumpEncoder(options, true)));
   encoder.reply(entry, dialect, client.reply);
 }
 
@@ -133,7 +133,7 @@ function restore(
   // Before a key takes the value, a running snapshot may write the old one. That reads no input.
   input.lendsBytes = true;
   const decoded =
-    largePayloads.take(request) ??
+    (LargePayloads.isLarge(request) ? largePayloads.take(request) : null) ??
     decodePayloadIn(
       input,
       request.buffer,
@@ -151,18 +151,18 @@ function restore(
   if (config.values['sanitize-dump-payload'] !== 'no') server.statistics.dumpPayloadSanitizations++;
   const entry = database.at(request, 1).forWrite();
   const { exists } = entry;
-  if (exists) entry.remove();
   reply.ok();
   const atMs = timeToLive === 0 ? null : withinInt64(timeToLive + (options.isAbsolute ? 0 : keyspace.nowMs));
   // A replica keeps expired keys until its master deletes them.
   if (atMs !== null && atMs <= keyspace.nowMs && keyspace.expiryMode === 'delete') {
     decoded.content.free();
     if (!exists) return;
+    entry.remove();
     const word = config.values['lazyfree-lazy-server-del'] ? 'UNLINK' : 'DEL';
     dispatcher.propagateAs(client, 2)?.text(word).copy(request, 1);
     return entry.changed(DELETED);
   }
-  entry.replace(decoded.content, atMs);
+  entry.renew(decoded.content, atMs);
   entry.access = markFor(options, config.values['maxmemory-policy'], keyspace.accessMark, keyspace.nowMs);
   entry.changed(RESTORED);
   propagateRestore(

@@ -3,8 +3,8 @@
  * primitives of the format (lengths, strings, doubles, ids).
  */
 
-import { COMPRESSED, LISTPACK } from '../kernels/code/areas.js';
-import { workspace } from '../kernels/workspace.js';
+import { COMPRESSED, LISTPACK, PAYLOAD } from '../kernels/code/areas.js';
+import { kernels, payloadRoom, workspace } from '../kernels/workspace.js';
 import { allocateBytes, copyBytes, scratchBytesOf, viewOf, withView } from '../resp/byte-ranges.js';
 import { integerIn } from '../resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
@@ -37,7 +37,6 @@ const MOST_SPARE_BUFFERS = 128;
 export class RdbOutput {
   /** For a value that is written as a listpack. It must be finished within one step. */
   readonly listpack: ListpackBuilder;
-  private bytes: Buffer = allocateBytes(FIRST_CAPACITY);
   private readonly spare: Buffer[] = [];
   private used = 0;
   private extraWorkBytes = 0;
@@ -50,6 +49,7 @@ export class RdbOutput {
     public version: WritableRdbVersion = DEFAULT_RDB_VERSION,
     backLengths: BackLengthForm = 'long',
     effort: LzfEffort = 'thorough',
+    private bytes: Buffer = allocateBytes(FIRST_CAPACITY),
   ) {
     this.listpack = new ListpackBuilder(backLengths);
     this.compressor = compression ? new LzfCompressor(effort) : null;
@@ -104,9 +104,15 @@ export class RdbOutput {
     if (this.spare.length < MOST_SPARE_BUFFERS) this.spare.push(withView(Buffer.from(taken.buffer)));
   }
 
+  /** Adds bytes that the caller writes. Returns their position in {@link collected}. */
+  skip(count: number): number {
+    this.reserve(count);
+    return (this.used += count) - count;
+  }
+
   byte(value: number): void {
     this.reserve(1);
-    this.bytes[this.used++] = value;
+    viewOf(this.bytes).setUint8(this.used++, value);
   }
 
   int32(value: number): void {
@@ -131,8 +137,10 @@ export class RdbOutput {
 
   /** An unsigned number in the format's variable-length form. */
   lengthOf(value: number | bigint): void {
-    if (typeof value === 'number' && value < 0x40) this.byte(value);
-    else this.longLength(value);
+    if (typeof value !== 'number' || value >= 0x4000) return this.longLength(value);
+    this.reserve(2);
+    viewOf(this.bytes).setUint16(this.used, value < 0x40 ? value << 8 : 0x4000 | value);
+    this.used += value < 0x40 ? 1 : 2;
   }
 
   private longLength(value: number | bigint): void {
@@ -142,9 +150,6 @@ export class RdbOutput {
       bytes[this.used] = 0x81;
       bytes.writeBigUInt64BE(value, this.used + 1);
       this.used += 9;
-    } else if (value < 0x4000) {
-      bytes[this.used++] = 0x40 | (value >>> 8);
-      bytes[this.used++] = value & 0xff;
     } else if (value < UINT32_LIMIT) {
       bytes[this.used] = 0x80;
       bytes.writeUInt32BE(value, this.used + 1);
@@ -235,7 +240,8 @@ export class RdbOutput {
 
   rawRange(bytes: Buffer, start: number, length: number): void {
     this.reserve(length);
-    copyBytes(bytes, start, this.bytes, this.used, length);
+    if (this.bytes === payloadRoom && bytes === workspace) kernels.copy(start, PAYLOAD + this.used, length);
+    else copyBytes(bytes, start, this.bytes, this.used, length);
     this.used += length;
   }
 

@@ -21,7 +21,7 @@ export const STAGE = NAME_TABLE + 16 * KIB;
 
 // A value that was read stays valid while others are written, because RESTORE lets a snapshot save the old value in between.
 
-/** The bytes of a snapshot that is being read. */
+/** The bytes of a snapshot or a payload that is being read. */
 export const WINDOW = STAGE + STAGE_BYTES + SLACK_BYTES;
 export const EXPANDED = WINDOW + WINDOW_BYTES + SLACK_BYTES;
 /** Eight bytes for each element of a listpack, which has at least two. */
@@ -36,8 +36,11 @@ export const COMPRESSED = LISTPACK + 4 * STAGE_BYTES + SLACK_BYTES;
 /** The union of some HyperLogLogs, in the dense encoding. */
 export const UNION = COMPRESSED + 2 * LONGEST_STRING + SLACK_BYTES;
 
+/** A reply of DUMP that is being written. */
+export const PAYLOAD = UNION + 12 * KIB + SLACK_BYTES;
+
 /** See folding.ts. Zeros precede it. */
-export const FOLDED = UNION + 12 * KIB + SLACK_BYTES + 4 * KIB;
+export const FOLDED = PAYLOAD + LONGEST_STRING + SLACK_BYTES + 4 * KIB;
 
 export const WORKSPACE_BYTES = FOLDED + STAGE_BYTES + 8 * KIB;
 

@@ -6,7 +6,7 @@ import { DECLINED, LISTPACK, PACKED, Word } from './areas.js';
 import { lengthOfPacked, LONG_ELEMENT, putPacked, startOfPacked } from './listpack-reading.js';
 import { endListpack, FIRST_ELEMENT, putElement, putText } from './listpack-writing.js';
 import { load32, store32, store8, type Int } from './machine.js';
-import { beginNames, isNewName } from './names.js';
+import { beginNames, isNewElement, isNewName } from './names.js';
 
 /** @param stride 1 for a set and 2 for a hash */
 export function packNamed(count: Int, stride: Int, longestBytes: Int): Int {
@@ -17,7 +17,7 @@ export function packNamed(count: Int, stride: Int, longestBytes: Int): Int {
     const start = to;
     to = putPacked(i, start);
     if (lengthOfPacked(start) > longestBytes) return DECLINED;
-    if ((i & (stride - 1)) === 0 && !isNewName(start, to, slotBits)) return DECLINED;
+    if ((i & (stride - 1)) === 0 && !isNewElement(i, start, slotBits)) return DECLINED;
   }
   return to - PACKED;
 }
@@ -27,11 +27,8 @@ export function findRepeated(count: Int): Int {
   const slotBits = beginNames(count);
   if (slotBits === 0) return DECLINED;
   for (let i = 0, at = PACKED; i < count; i++) {
-    const end = startOfPacked(at) + lengthOfPacked(at);
-    const following = load32(end);
-    if (!isNewName(at, end, slotBits)) return DECLINED;
-    store32(end, following);
-    at = end;
+    if (!isNewName(startOfPacked(at), lengthOfPacked(at), slotBits)) return DECLINED;
+    at = startOfPacked(at) + lengthOfPacked(at);
   }
   return 0;
 }

@@ -1,6 +1,7 @@
 /** The kernels that other code may call. */
 export { combineBits, countOnes } from './bitmaps.js';
 export { encodeNamed, encodeRun, findRepeated, packNamed, packRun, widthOfIntset } from './collections.js';
+export { copy } from './copying.js';
 export { extendCrc64 } from './crc64.js';
 export { foldForCrc } from './folding.js';
 export { encodeTimed, packTimed } from './timed-hashes.js';

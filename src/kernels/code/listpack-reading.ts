@@ -1,7 +1,7 @@
 /** Checks a listpack and lists its elements. Further kernels turn them into packed elements (value-types/packed-elements.ts). */
 import { DECLINED, ELEMENTS, Word } from './areas.js';
 import { copy } from './copying.js';
-import { formatWide, load16, load32, load8, store32, store8, type Int } from './machine.js';
+import { formatShort, formatWide, load16, load32, load8, store32, store8, type Int } from './machine.js';
 
 /** In the place of an element's length: its other word is the integer itself, or the position of its 64 bits. */
 export const INTEGER = -1;
@@ -75,6 +75,11 @@ export function contentOf(index: Int): Int {
 /** Writes an element as a packed one. Returns the position after it. @inline */
 export function putPacked(index: Int, to: Int): Int {
   const length = lengthOf(index);
+  if (length === INTEGER && contentOf(index) >= 0 && contentOf(index) < 100_000_000) {
+    const end = formatShort(contentOf(index), to + 1);
+    store8(to, end - to - 1);
+    return end;
+  }
   if (length >>> 8 !== 0 || length === LONG_ELEMENT) return putOther(length, contentOf(index), to);
   store8(to, length);
   copy(contentOf(index), to + 1, length);

@@ -53,7 +53,7 @@ function putLongText(start: Int, length: Int, to: Int): Int {
   return to + sizeBytes + 2;
 }
 
-/** Writes {@link Word.Integer}. */
+/** Writes {@link Word.Integer}. @inline */
 export function putWide(to: Int): Int {
   const low = load32(Word.Integer);
   const high = load32(Word.Integer + 4);

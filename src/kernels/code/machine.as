@@ -33,11 +33,11 @@ export function formatWide(at: Int, to: Int): Int {
   const value = load<i64>(at);
   if (value < 0) store<u8>(to++, 45);
   const magnitude = <u64>(value < 0 ? -value : value);
-  if (magnitude < 100_000_000) return formatLeading(<u32>magnitude, to);
+  if (magnitude < 100_000_000) return formatShort(<i32>magnitude, to);
   const upper = magnitude / 100_000_000;
-  if (upper < 100_000_000) to = formatLeading(<u32>upper, to);
+  if (upper < 100_000_000) to = formatShort(<i32>upper, to);
   else {
-    to = formatLeading(<u32>(upper / 100_000_000), to);
+    to = formatShort(<i32>(upper / 100_000_000), to);
     store<u64>(to, eightDigits(<u32>(upper % 100_000_000)) | ZEROS);
     to += 8;
   }
@@ -47,9 +47,8 @@ export function formatWide(at: Int, to: Int): Int {
 
 const ZEROS: u64 = 0x3030_3030_3030_3030;
 
-/** Up to eight digits without leading zeros. */
-@inline function formatLeading(value: u32, to: Int): Int {
-  const digits = eightDigits(value);
+@inline export function formatShort(value: Int, to: Int): Int {
+  const digits = eightDigits(<u32>value);
   const zeroBits = ctz<u64>(digits | (<u64>1 << 56)) & 56;
   store<u64>(to, (digits | ZEROS) >> zeroBits);
   return to + 8 - <i32>(zeroBits >> 3);

@@ -107,6 +107,11 @@ export function storeWide(at: Int, value: Double): void {
   view.setInt32(at + 4, Math.floor(value / 2 ** 32), true);
 }
 
+/** Writes a natural number of up to eight digits as text. Returns the position after it. */
+export function formatShort(value: Int, to: Int): Int {
+  return writeInteger(memory, to, value, integerLength(value));
+}
+
 /** Writes the integer of 64 bits at a position as text. Returns the position after it. */
 export function formatWide(at: Int, to: Int): Int {
   const value = loadWide(at);

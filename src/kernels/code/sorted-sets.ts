@@ -25,7 +25,7 @@ import {
   type Double,
   type Int,
 } from './machine.js';
-import { beginNames, isNewName } from './names.js';
+import { beginNames, isNewElement } from './names.js';
 
 const WHOLE_SCORE_LIMIT: Double = 281_474_976_710_656;
 const SAFE_LIMIT: Double = 9_007_199_254_740_992;
@@ -42,7 +42,7 @@ export function packScored(count: Int, longestBytes: Int): Int {
   for (let i = 0; i < count; i += 2) {
     const member = to;
     to = putPacked(i, member);
-    if (lengthOfPacked(member) > longestBytes || !isNewName(member, to, slotBits)) return DECLINED;
+    if (lengthOfPacked(member) > longestBytes || !isNewElement(i, member, slotBits)) return DECLINED;
     const score = scoreOf(i + 1);
     if (score !== score) return DECLINED;
     if (i > 0 && score <= lastScore && (score < lastScore || !follows(member, lastMember))) return DECLINED;
@@ -53,6 +53,7 @@ export function packScored(count: Int, longestBytes: Int): Int {
   return to - PACKED;
 }
 
+/** @inline */
 function scoreOf(index: Int): Double {
   const length = lengthOf(index);
   const content = contentOf(index);
@@ -71,7 +72,7 @@ function follows(element: Int, other: Int): boolean {
   return length > otherLength;
 }
 
-/** Negative zero becomes zero, because a listpack cannot hold it. */
+/** Negative zero becomes zero, because a listpack cannot hold it. @inline */
 function putScore(score: Double, to: Int): Int {
   if (!(score >= 0 && score < WHOLE_SCORE_LIMIT && Math.floor(score) === score)) {
     store8(to, 8);

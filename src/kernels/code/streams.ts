@@ -83,7 +83,7 @@ function putNumber(value: Int, start: Int): Int {
   return to + 1;
 }
 
-/** Adds both lengths to an entry that was written after one free byte. */
+/** Adds both lengths to an entry that was written after one free byte. @inline */
 function endEntry(start: Int, end: Int): Int {
   const length = end - start - 1;
   if (length < LONG_ELEMENT) {

@@ -12,7 +12,7 @@ import {
 } from './listpack-reading.js';
 import { endListpack, FIRST_ELEMENT, putElement, putInteger, putText, putWide } from './listpack-writing.js';
 import { load16, load32, loadWide, store16, store32, store8, type Double, type Int } from './machine.js';
-import { beginNames, isNewName } from './names.js';
+import { beginNames, isNewElement } from './names.js';
 
 const HEAD_BYTES = 4;
 const TIME_BYTES = 6;
@@ -27,7 +27,7 @@ export function packTimed(count: Int, longestBytes: Int, latestMs: Double): Int 
   for (let i = 0; i < count; i += 3) {
     const field = to;
     const value = putPacked(i, field);
-    if (lengthOfPacked(field) > longestBytes || !isNewName(field, value, slotBits)) return DECLINED;
+    if (lengthOfPacked(field) > longestBytes || !isNewElement(i, field, slotBits)) return DECLINED;
     to = putPacked(i + 1, value);
     const length = lengthOfPacked(value);
     if (length > longestBytes) return DECLINED;

@@ -3,6 +3,8 @@
  * FUNCTION DUMP has function opcodes in place of the value.
  */
 
+import { LONGEST_STRING, WINDOW } from '../../kernels/code/areas.js';
+import { payloadRoom, workspace } from '../../kernels/workspace.js';
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
@@ -18,7 +20,7 @@ import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } fr
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { extensionOf, loadWhole } from '../../value-types/index.js';
 import type { Steps } from '../../value-types/value-type.js';
@@ -44,6 +46,8 @@ export const WRONG_FOOTER = {
   reason: 'DUMP payload version or checksum are wrong',
 } as const;
 
+const NO_CONTENT = 'The value is empty or has an unexpected type';
+
 export interface DumpOptions {
   /** The version for values without an extension. */
   readonly version?: WritableRdbVersion;
@@ -60,8 +64,18 @@ export class DumpEncoder {
   private readonly output: RdbOutput;
   private readonly classicVersion: WritableRdbVersion;
 
-  constructor({ compression, backLengths, version = DEFAULT_RDB_VERSION }: DumpOptions) {
-    this.output = new RdbOutput(compression, version, backLengths);
+  /** @param isForReplies only {@link reply} is called, so short payloads can be made where their checksum needs no copy */
+  constructor(
+    { compression, backLengths, version = DEFAULT_RDB_VERSION }: DumpOptions,
+    isForReplies = false,
+  ) {
+    this.output = new RdbOutput(
+      compression,
+      version,
+      backLengths,
+      'thorough',
+      isForReplies ? payloadRoom : undefined,
+    );
     this.classicVersion = version;
   }
 
@@ -116,10 +130,8 @@ export class DumpEncoder {
   private addFooter(crc: Crc64): void {
     const { output } = this;
     const { version } = output;
-    output.byte(version & 0xff);
-    output.byte(version >>> 8);
-    const checksumAt = output.length;
-    output.int64(0);
+    const checksumAt = output.skip(FOOTER_BYTES) + 2;
+    viewOf(output.collected).setUint16(checksumAt - 2, version, true);
     crc.update(output.collected, 0, checksumAt);
     crc.writeTo(output.collected, checksumAt);
   }
@@ -146,17 +158,24 @@ export function decodePayloadIn(
   limits: EncodingLimits,
   verifyChecksum: boolean,
 ): DecodedDump<DetachedValue> {
+  if (bytes !== workspace && end - start <= LONGEST_STRING) {
+    // Then neither the checksum nor the value needs a copy of its own.
+    copyBytes(bytes, start, workspace, WINDOW, end - start);
+    return decodePayloadIn(input, workspace, WINDOW, WINDOW + end - start, limits, verifyChecksum);
+  }
   if (!isFooterRight(bytes, start, end, verifyChecksum)) return WRONG_FOOTER;
   input.restart(bytes, end - FOOTER_BYTES, start);
   input.version = viewOf(bytes).getUint16(end - FOOTER_BYTES, true);
-  return decoding(() => {
+  try {
     const type = input.valueType();
     const whole = new DetachedValue(TypeCode.None, limits);
-    if (loadWhole(type, whole, input)) return whole;
+    if (loadWhole(type, whole, input)) return { ok: true, content: whole };
     const { value, step } = beginSupportedLoad(type, input, limits);
     while (!step(input));
-    return value.isEmptied ? null : value;
-  });
+    return value.isEmptied ? badFormat(NO_CONTENT) : { ok: true, content: value };
+  } catch (problem) {
+    return refusalOf(problem);
+  }
 }
 
 /** The payload of FUNCTION DUMP: the sources of all libraries. */
@@ -190,18 +209,20 @@ export function decodeFunctionsPayload(
 export function decoding<T>(decode: () => T | null): DecodedDump<T> {
   try {
     const content = decode();
-    return content === null
-      ? badFormat('The value is empty or has an unexpected type')
-      : { ok: true, content };
+    return content === null ? badFormat(NO_CONTENT) : { ok: true, content };
   } catch (problem) {
-    if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
-    if (problem instanceof NoRoomToExpand)
-      return { ok: false, problem: 'memory', reason: 'The value does not fit' };
-    if (!(problem instanceof MalformedPart)) throw problem;
-    return problem.code === 'corrupt'
-      ? badFormat(problem.reason)
-      : { ok: false, problem: 'unsupported', reason: problem.reason };
+    return refusalOf(problem);
   }
+}
+
+function refusalOf(problem: unknown): DecodedDump<never> {
+  if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
+  if (problem instanceof NoRoomToExpand)
+    return { ok: false, problem: 'memory', reason: 'The value does not fit' };
+  if (!(problem instanceof MalformedPart)) throw problem;
+  return problem.code === 'corrupt'
+    ? badFormat(problem.reason)
+    : { ok: false, problem: 'unsupported', reason: problem.reason };
 }
 
 function badFormat(reason: string): { ok: false; problem: 'format'; reason: string } {

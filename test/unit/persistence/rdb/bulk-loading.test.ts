@@ -118,6 +118,24 @@ describe('an index with an announced size', () => {
   );
 });
 
+describe('RESTORE with REPLACE', () => {
+  it('reports a new key, and drops the old expire time', () => {
+    const world = new ReplicationWorld();
+    const server = world.start('server');
+    const listener = server.connect();
+    server.call('SET', 'h', 'old', 'EX', 100);
+    server.call('CONFIG', 'SET', 'notify-keyspace-events', 'Kgn');
+    server.send(listener, 'SUBSCRIBE', '__keyspace@0__:h');
+    server.call('RESTORE', 'h', 0, listpackPayload(ValueTypeCode.HashListpack, ['f', 'v']), 'REPLACE');
+    const heard: unknown[] = [];
+    world.until(() => heard.push(...listener.replies()) >= 3);
+    expect(heard.slice(1, 3)).toEqual(
+      ['new', 'restore'].map((event) => ['message', '__keyspace@0__:h', event]),
+    );
+    expect([server.call('HGETALL', 'h'), server.call('TTL', 'h')]).toEqual([['f', 'v'], -1]);
+  });
+});
+
 describe('a listpack', () => {
   it('gives a sorted set its order, whatever the order of its own', () => {
     const server = new ReplicationWorld().start('server');
