@@ -155,6 +155,20 @@ describe.each<[string, Kernels, Buffer]>([
     },
   );
 
+  it.each([
+    [['a', 'long name', 'b', 'long name']],
+    [['7', 'x', '7', 'y']],
+    [['', 'x', 'y', '']],
+  ])('a repeated member is declined: %j', (members) => {
+    expect(run.packNamed(run.listElements(STAGE, stage(listpackOf(members))), 1, 64)).toBe(DECLINED);
+  });
+
+  it('a member is repeated if it is there as an integer and as its digits', () => {
+    const listpack = listpackOf(['12345', 'x2345']);
+    listpack[listpack.indexOf('x')] = '1'.charCodeAt(0);
+    expect(run.packNamed(run.listElements(STAGE, stage(listpack)), 1, 64)).toBe(DECLINED);
+  });
+
   it('folding keeps the CRC-64', () => {
     for (const length of [8192, 8201, 50_015]) {
       const input = prose(new SeededRandom(String(length)), length);
