@@ -30,6 +30,8 @@ export class KeyTable implements Prefetchable {
   readonly index = new HashIndex();
   readonly expiring: ExpiringRecords;
   size = 0;
+  /** Changes whenever a record moves. */
+  moves = 0;
   private readonly extended: (ExtendedKeys | undefined)[] = [];
 
   constructor(
@@ -132,6 +134,7 @@ export class KeyTable implements Prefetchable {
     copyBytes(bytes, keyStart + keyLength, records.bytesOf(to), records.valueStart(to), keptBytes);
     records.setWord(to, Word.Value, records.word(from, Word.Value));
     records.setWord(to, Word.Snapshot, records.word(from, Word.Snapshot));
+    this.moves = (this.moves + 1) & 0x3fff_ffff;
     this.index.replace(hash, from, to);
     this.slots?.moved(from, to);
     if (((marks >> Shift.Variant) & HAS_EXTENSION) !== 0)

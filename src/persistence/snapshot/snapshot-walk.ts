@@ -275,14 +275,14 @@ export class SnapshotWalk implements SnapshotObserver {
     const next = sections[this.sectionNumber];
     this.select(next);
     this.writer.sizeHint(next.keys, next.keysWithExpiry);
-    this.unsaved = new UnsavedRecords(next.table.records.memory, this.number);
+    this.unsaved = new UnsavedRecords(next.table, this.number);
     return true;
   }
 
   /** Writes keys up to a large one, the end of the slice or the end of the section. */
   private writeKeys(section: Section, unsaved: UnsavedRecords): void {
     unsaved.resume();
-    while (section.unsavedKeys > 0) {
+    while (section.unsavedKeys > 0 && !unsaved.isComplete) {
       const address = unsaved.next();
       this.searchBytes += address === 0 ? PAGE_COST_BYTES : KEY_COST_BYTES;
       if (address !== 0) this.write(section, this.entry.locateRecord(section.table, address));
