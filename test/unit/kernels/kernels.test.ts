@@ -155,13 +155,12 @@ describe.each<[string, Kernels, Buffer]>([
     },
   );
 
-  it.each([
-    [['a', 'long name', 'b', 'long name']],
-    [['7', 'x', '7', 'y']],
-    [['', 'x', 'y', '']],
-  ])('a repeated member is declined: %j', (members) => {
-    expect(run.packNamed(run.listElements(STAGE, stage(listpackOf(members))), 1, 64)).toBe(DECLINED);
-  });
+  it.each([[['a', 'long name', 'b', 'long name']], [['7', 'x', '7', 'y']], [['', 'x', 'y', '']]])(
+    'a repeated member is declined: %j',
+    (members) => {
+      expect(run.packNamed(run.listElements(STAGE, stage(listpackOf(members))), 1, 64)).toBe(DECLINED);
+    },
+  );
 
   it('a member is repeated if it is there as an integer and as its digits', () => {
     const listpack = listpackOf(['12345', 'x2345']);
