@@ -56,7 +56,7 @@ export class HostNames {
    * @param onMoved called if the caller got the last addresses, and the look-up then finds that they are wrong
    */
   resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
-    const known = this.known.get(name);
+    const known = this.lastAnswer(name);
     if (known !== undefined && this.clock.monotonicMs() < known.answeredAtMs + REUSE_MS)
       return this.timers.after(0, () => callback(null, known.addresses, false));
     const caller: Caller = { callback, onMoved, timer: null };
@@ -89,12 +89,16 @@ export class HostNames {
     );
   }
 
+  private lastAnswer(name: string): KnownName | undefined {
+    return this.known.get(name);
+  }
+
   private begin(name: string): Set<Caller> {
     const callers = new Set<Caller>();
     this.lookUps.set(name, callers);
     this.lookUp(name, (error, addresses) => {
       this.lookUps.delete(name);
-      const last = this.known.get(name);
+      const last = this.lastAnswer(name);
       const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
       const known =
         error === null
