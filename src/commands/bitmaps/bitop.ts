@@ -84,9 +84,10 @@ function bitop(client: Client, request: Request): void {
   // The newer operations also propagate their result.
   if (!mayTake(client, length * (isClassic ? 1 : COPIES_OF_NEWER_OPERATIONS))) return;
   const result = new DetachedValue(TypeCode.String, database.keyspace.limits);
-  if (length > 0) compute(operation, sources, length, result);
+  // A running snapshot uses the stage to save the old value, so that comes first.
   const target = database.at(request, 2).forWrite();
   if (length > 0) {
+    compute(operation, sources, length, result);
     target.replace(result);
     target.changed(SET);
   } else if (target.exists) {
@@ -103,6 +104,10 @@ function bitop(client: Client, request: Request): void {
 
 function compute(operation: Operation, sources: Source[], length: number, result: DetachedValue): void {
   result.variant = StringVariant.Raw;
+  if (length <= PIECE_BYTES) {
+    computePiece(operation, sources, 0, length);
+    return result.fill(workspace, RESULT, length, 0, true);
+  }
   result.resize(length, 0);
   for (let offset = 0; offset < length; offset += PIECE_BYTES) {
     const pieceBytes = Math.min(PIECE_BYTES, length - offset);
