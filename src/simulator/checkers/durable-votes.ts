@@ -5,6 +5,7 @@
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from '../run/scene.js';
+import { voterOf } from './voters.js';
 
 export function checkDurableVotes(scene: Scene): void {
   // If several sentinels share an id, a vote cannot be assigned to one of them.
@@ -14,7 +15,7 @@ export function checkDurableVotes(scene: Scene): void {
   scene.on('failover-event', (member, event) => {
     members.set(event.node, member);
     if (event.kind !== 'vote-cast' && event.kind !== 'vote-received') return;
-    const voter = event.kind === 'vote-cast' ? member : members.get(event.voter);
+    const voter = event.kind === 'vote-cast' ? member : members.get(voterOf(scene, member, event));
     if (voter === undefined) return;
     const durable = durableVoteEpoch(voter, scene.plan.kind === 'cluster', event.master.name);
     if (durable >= event.votedEpoch) return;

@@ -3,11 +3,12 @@
  * OK for before, and the masters at the end have all of them.
  *
  * If more nodes have lost their data at once than the servers promise to survive, only those writes count that another
- * server still has. Nothing counts for a master for which the operator has accepted the loss of writes.
+ * server of the group still has. Nothing counts for a master for which the operator has accepted the loss of writes.
  */
 import type { DataService } from '../../launch/data-server.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { Slot } from '../../cluster/view/slots.js';
+import { groupOf } from '../plan/server-names.js';
 import { processName } from '../run/histories.js';
 import { isLeading, isMaster } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
@@ -24,7 +25,9 @@ export function checkDurableWrites(scene: Scene): void {
     if (scene.mode.isPromiseSuspended) return;
     const missing = missingAt(scene, service).filter((write) => !scene.mode.unpromised.has(write));
     if (missing.length === 0) return;
-    const kept = losses.isPromiseExceeded ? missing.filter((write) => isAnywhere(scene, write)) : missing;
+    const kept = losses.isPromiseExceeded
+      ? missing.filter((write) => isInGroupOf(member, scene, write))
+      : missing;
     if (kept.length === 0) return;
     const [{ key, server, acknowledgedMs }] = kept;
     const first = `first ${key}, acknowledged by ${server} at ${(acknowledgedMs! / 1000).toFixed(3)} s`;
@@ -62,6 +65,10 @@ function missingAt(scene: Scene, { server, cluster }: DataService): Write[] {
   );
 }
 
-function isAnywhere(scene: Scene, { key }: Write): boolean {
-  return scene.dataServers.some(({ service }) => service.server.keyspace.databases[0].exists(key));
+/** Another shard may have the key in an old snapshot, from before its slot has moved. No election can bring that back. */
+function isInGroupOf({ name }: SimulatedMember, scene: Scene, { key }: Write): boolean {
+  return scene.dataServers.some(
+    ({ member, service }) =>
+      groupOf(member.name) === groupOf(name) && service.server.keyspace.databases[0].exists(key),
+  );
 }

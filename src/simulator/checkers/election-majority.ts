@@ -5,6 +5,7 @@
  * The count uses the events of voters and of candidates that received votes, never the winner's own count.
  */
 import type { Scene } from '../run/scene.js';
+import { voterOf } from './voters.js';
 
 export function checkElectionMajority(scene: Scene): void {
   const voters = new Map<string, Set<string>>();
@@ -19,7 +20,7 @@ export function checkElectionMajority(scene: Scene): void {
     if (event.kind === 'vote-cast')
       electionOf(event.master.name, event.candidate, event.votedEpoch).add(event.node);
     if (event.kind === 'vote-received')
-      electionOf(event.master.name, event.candidate, event.votedEpoch).add(event.voter);
+      electionOf(event.master.name, event.candidate, event.votedEpoch).add(voterOf(scene, member, event));
     if (event.kind !== 'elected' || plan.kind === 'replication' || !scene.isBuilt) return;
     if (event.forced && plan.kind === 'sentinel') return;
     const votes = electionOf(event.master.name, event.node, event.electedEpoch).size;

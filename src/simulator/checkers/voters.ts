@@ -1,0 +1,14 @@
+/** The sentinel that has really sent a vote. A candidate names the peer whose address it has asked, and addresses can change hands. */
+import type { NodeId } from '../../failover/identity.js';
+import type { Scene } from '../run/scene.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+
+export function voterOf(
+  { world }: Scene,
+  candidate: SimulatedMember,
+  { master, voter }: { readonly master: { readonly name: string }; readonly voter: NodeId },
+): NodeId {
+  const peer = candidate.sentinelService?.sentinel.masters.get(master.name)?.peers.get(voter);
+  const sentinels = world.members.flatMap(({ sentinelService }) => sentinelService?.sentinel ?? []);
+  return sentinels.find(({ processId }) => processId === peer?.process?.id)?.myId ?? voter;
+}
