@@ -280,7 +280,7 @@ describe('a TCP connection', () => {
     listeners.pop()?.close();
     const addresses = ['127.0.0.1', '127.0.0.2'].map((host) => ({ address: host, family: 4 }));
     const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((...args: unknown[]) => {
-      (args.at(-1) as (error: null, found: typeof addresses) => void)(null, addresses);
+      setImmediate(args.at(-1) as (error: null, found: typeof addresses) => void, null, addresses);
     }) as unknown as typeof dns.lookup);
     const client = connect({ host: 'localhost', port: (address as { port: number }).port });
     await until(() => client.closed);
