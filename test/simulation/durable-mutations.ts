@@ -343,13 +343,13 @@ export const durableMutations: readonly Mutation[] = [
         MemberState,
         'propose',
         (original) =>
-          function (this: MemberState, record, offset) {
+          function (this: MemberState, record, position) {
             // The master proposes the removal again and again. A revision that is never saved ends that.
             const removesOnly =
               record.former !== null && record.members.length < record.former.members.length;
             return removesOnly
               ? Infinity
-              : original.call(this, { ...record, members: allMembers(record) }, offset);
+              : original.call(this, { ...record, members: allMembers(record) }, position);
           },
       ),
     plan: masterDiesAfterReplacement,

@@ -165,7 +165,7 @@ export class Leader {
     const informed = this.#replicas.informed(step.facts.replicas, this.#recordOffset);
     this.#isCommitted ||= isCommitted(this.#record, this.#confirmations(informed));
     const next = this.#nextRecord(step, present);
-    if (next !== null) this.#revision = member.propose(next, step.facts.offset);
+    if (next !== null) this.#revision = member.propose(next, step.facts);
   }
 
   /** A change that the present replicas cannot commit would block all later changes. */

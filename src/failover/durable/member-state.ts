@@ -193,8 +193,10 @@ export class MemberState {
   }
 
   /** Saves the master's next record before it is sent. Returns the revision that has it. */
-  propose(record: GroupRecord, offset: number): number {
+  propose(record: GroupRecord, { replicationId, offset }: DatasetPosition): number {
     this.proposal = record;
+    // A master without a backlog gets another replication id when its first replica comes.
+    this.#termStarts = withStart(this.#termStarts, { term: record.term, replicationId, offset });
     this.#recordOffset = offset;
     return this.saves.noteChange();
   }
