@@ -1,15 +1,20 @@
 /** A client that asks sentinels for the master, as the guidelines for Sentinel clients require. */
 import type { ClientConnection } from '../../client/connection.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
+import { ReplyError } from '../../client/reply.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
 import { MASTER_NAME, SENTINEL_PORT } from '../world/simulated-sentinels.js';
 import { WorkloadClient } from './client.js';
 import type { Destination } from './writer.js';
 
+/** A stale name can lead the connection for writes to a replica. The client leaves one that refuses so many writes in a row. */
+const MOST_REFUSALS = 200;
+
 export class DiscoveringClient extends WorkloadClient {
   private readonly discovery: MasterDiscovery;
   private connection: ClientConnection | null = null;
+  private refusals = 0;
 
   constructor(scene: Scene, process: VirtualProcess, sentinels: readonly string[]) {
     super(scene, process, {
@@ -38,14 +43,21 @@ export class DiscoveringClient extends WorkloadClient {
     const { master } = this.discovery;
     if (master === null) return null;
     const { address } = master;
+    if (this.refusals >= MOST_REFUSALS) this.connection?.close();
     if (this.connection === null || this.connection.isClosed || hostOf(this.connection) !== address.host) {
       this.connection?.close();
       this.connection = this.connectToMaster(address);
+      this.refusals = 0;
     }
     const { connection } = this;
     return {
       server: this.scene.world.nameOf(address.host),
-      ask: (args, callback) => connection.ask(args, callback),
+      ask: (args, callback) =>
+        connection.ask(args, (error, reply) => {
+          if (args[0] === 'SET')
+            this.refusals = reply instanceof ReplyError && reply.code === 'READONLY' ? this.refusals + 1 : 0;
+          callback(error, reply);
+        }),
     };
   }
 }
