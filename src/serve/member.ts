@@ -209,7 +209,9 @@ export class Member {
   }
 
   private look(): void {
-    if (this.phase === 'stopping' || this.isResting()) return;
+    if (this.phase === 'stopping') return;
+    // A rollout must not take the next member while this one lacks a part.
+    if (this.isResting()) return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
@@ -328,7 +330,10 @@ export class Member {
 
   private judgeReadiness({ works, isAcknowledged }: Condition, hasAllParts: boolean): void {
     const isLate = this.lasting.hasHeld('unready', !works, this.settings.downAfterMs + READY_GRACE_MS);
-    const isReady = this.isReady ? hasAllParts && !isLate : works && isAcknowledged;
+    this.setReady(this.isReady ? hasAllParts && !isLate : works && isAcknowledged);
+  }
+
+  private setReady(isReady: boolean): void {
     if (isReady !== this.isReady)
       this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;

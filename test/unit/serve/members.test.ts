@@ -285,6 +285,7 @@ describe('a formed group', () => {
     onTestFinished(() => look.mockRestore());
     expect(world.until(() => world.masters.some((host) => host !== master), 900)).toBe(true);
     expect(look).not.toHaveBeenCalled();
+    expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([master]);
     untilReady(world, THREE.members);
     expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);
   });
