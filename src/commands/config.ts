@@ -2,6 +2,7 @@
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
+import { LateReply } from '../server/clients/late-reply.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
@@ -78,9 +79,16 @@ function rewriteFile(client: Client, force: boolean): void {
   const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
   const mayWait = client.connection !== null && blocking.mayBlock(client);
   if (!configWriter.isWriting && !(isDurable && mayWait)) {
-    answerRewrite(client, logRewrite(server, configWriter.rewriteSync(force)));
+    const problem = configWriter.rewriteSync(force);
+    logRewrite(server, problem);
+    answerRewrite(client, problem);
   } else if (mayWait) {
-    rewriteWhileBlocked(client, force);
+    const late = new LateReply(client);
+    configWriter.rewrite((problem) => {
+      logRewrite(server, problem);
+      late.give(() => answerRewrite(client, problem));
+    }, force);
+    late.wait();
   } else {
     // A transaction cannot wait for the write that is under way, but its reply can.
     const release = client.holdReplies();
@@ -92,26 +100,9 @@ function rewriteFile(client: Client, force: boolean): void {
   }
 }
 
-function rewriteWhileBlocked(client: Client, force: boolean): void {
-  const { server } = client;
-  let isAnswered = false;
-  server.configWriter.rewrite((problem) => {
-    logRewrite(server, problem);
-    if (isAnswered) return;
-    isAnswered = true;
-    answerRewrite(client, problem);
-    if (client.blocked !== null) server.blocking.release(client);
-  }, force);
-  if (isAnswered) return;
-  server.blocking.block(client, 0, null, () => {
-    isAnswered = true;
-  });
-}
-
-function logRewrite({ log }: Server, problem: string | null): string | null {
+function logRewrite({ log }: Server, problem: string | null): void {
   if (problem === null) log.notice('CONFIG REWRITE executed with success.');
   else log.warning(`CONFIG REWRITE failed: ${problem}`);
-  return problem;
 }
 
 function answerRewrite({ reply }: Client, problem: string | null): void {

@@ -3,6 +3,7 @@ import { integerInRange } from '../../commands/arguments.js';
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
+import { LateReply } from '../../server/clients/late-reply.js';
 import type { CommandSpec } from '../../server/dispatch/command.js';
 import type { Replication } from '../replication.js';
 
@@ -102,7 +103,7 @@ function becomeMaster(replication: Replication, client: Client): void {
     );
     return;
   }
-  let isAnswered = false;
+  const late = new LateReply(client);
   replication.group.campaign('ordered', (refusal) => {
     const user = server.clients.describe(client);
     if (refusal === null) {
@@ -111,21 +112,13 @@ function becomeMaster(replication: Replication, client: Client): void {
     } else {
       server.log.warning(`This server does not become master (user request from '${user}'): ${refusal}.`);
     }
-    if (isAnswered) return;
-    isAnswered = true;
-    if (refusal === null) reply.ok();
-    else reply.error(`NOTSAFE Acknowledged writes could be lost: ${refusal}.`);
-    if (client.blocked !== null) server.blocking.release(client);
-  });
-  if (isAnswered) return;
-  if (server.dispatcher.deniesBlocking || client.connection === null) {
-    isAnswered = true;
-    reply.ok();
-  } else {
-    server.blocking.block(client, 0, null, () => {
-      isAnswered = true;
+    late.give(() => {
+      if (refusal === null) reply.ok();
+      else reply.error(`NOTSAFE Acknowledged writes could be lost: ${refusal}.`);
     });
-  }
+  });
+  if (server.dispatcher.deniesBlocking || client.connection === null) late.give(() => reply.ok());
+  else late.wait();
 }
 
 function doRole(replication: Replication, client: Client): void {

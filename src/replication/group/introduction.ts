@@ -6,6 +6,7 @@ import { parseRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { Client } from '../../server/clients/client.js';
+import { LateReply } from '../../server/clients/late-reply.js';
 import type { Server } from '../../server/server.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { GroupIntroduction } from '../replica/handshake.js';
@@ -74,18 +75,17 @@ export function applyRecord(group: DurableGroup, text: string): void {
 
 /** REPLCONF PREPARE: the reply comes when the promise is on disk. */
 export function answerCandidate(group: DurableGroup, client: Client, text: string): void {
-  const { reply, server } = client;
+  const { reply } = client;
   const term = parseTerm(text);
   if (term === null) return reply.error('ERR Invalid term');
   if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
   if (!group.hasStarted) return reply.error(LOADING);
-  let isAnswered = false;
-  group.requestVote(term, (answer) => {
-    isAnswered = true;
-    if (client.closed) return;
-    if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
-    else reply.bulk(formatAnswer(answer));
-    if (client.blocked !== null) server.blocking.release(client);
-  });
-  if (!isAnswered) server.blocking.block(client, 0, null, () => undefined);
+  const late = new LateReply(client);
+  group.requestVote(term, (answer) =>
+    late.give(() => {
+      if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
+      else reply.bulk(formatAnswer(answer));
+    }),
+  );
+  late.wait();
 }
