@@ -1,7 +1,7 @@
 /**
- * Kernels are the inner loops of the RDB format, of bitmaps and of HyperLogLogs. code/ has them in the part of TypeScript that AssemblyScript compiles too. They run
- * as WebAssembly, which needs no warm-up and has vectors. Where that is not possible, the same source runs as JavaScript, with the
- * same results.
+ * Kernels are the inner loops of the RDB format, of bitmaps and of HyperLogLogs. code/ has them in the part of TypeScript that
+ * AssemblyScript compiles too. They run as WebAssembly, which needs no warm-up and has vectors. Where that is not possible, the
+ * same source runs as JavaScript, with the same results.
  *
  * Kernels take positions in the {@link workspace}. All servers of a thread share it, so nothing stays there between turns.
  */

@@ -11,8 +11,6 @@ export const LONGEST_STRING = 66 * KIB;
 export const STAGE_BYTES = 160 * KIB;
 export const WINDOW_BYTES = 384 * KIB;
 
-/** Words for further arguments and results. */
-export const WORDS = 64;
 export const CHECKSUM_TABLES = KIB;
 export const MATCH_TABLE = CHECKSUM_TABLES + 32 * KIB;
 export const NAME_TABLE = MATCH_TABLE + 64 * KIB;
@@ -44,7 +42,7 @@ export const FOLDED = PAYLOAD + LONGEST_STRING + SLACK_BYTES + 4 * KIB;
 
 export const WORKSPACE_BYTES = FOLDED + STAGE_BYTES + 8 * KIB;
 
-/** The positions of the {@link WORDS}. */
+/** The positions of words for further arguments and results. They lie before {@link CHECKSUM_TABLES}. */
 export const enum Word {
   /** Two words, the low one first. */
   Checksum = 64,
