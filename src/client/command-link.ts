@@ -57,6 +57,11 @@ export class CommandLink {
     return this.state === 'connected';
   }
 
+  /** The peer has accepted the connection, but has not completed the TLS handshake. */
+  get isShakingHands(): boolean {
+    return this.state === 'connecting' && this.connection.isTls && this.connection.remoteAddress !== '';
+  }
+
   /** The number of commands without a reply. */
   get pendingCount(): number {
     return this.pending.length;

@@ -322,7 +322,10 @@ export class InstanceLink {
   #channelDueMs(channel: Channel, deadMs: number): number {
     if (this.#address.ip === '' && this.#lookUp === 'under way') return Infinity;
     if (channel.link === null) return channel.nextAttemptMs;
-    return channel.link.connected ? deadMs : channel.sinceMs + CONNECT_TIMEOUT_MS;
+    if (channel.link.connected) return deadMs;
+    // A busy instance is slow to shake hands, and each new attempt would give it more work.
+    const patienceMs = channel.link.isShakingHands ? this.#parts.periods.minLinkReconnectMs : 0;
+    return channel.sinceMs + Math.max(CONNECT_TIMEOUT_MS, patienceMs);
   }
 
   /** When a connection without replies is replaced: the network path may be dead while the instance is not. */

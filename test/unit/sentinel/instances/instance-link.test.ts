@@ -1,8 +1,8 @@
-/** When a sentinel connects again to a server that has closed its connection. */
+/** When a sentinel connects again to a server that has closed its connection, or does not accept one. */
 import { expect, it } from 'vitest';
 import type { Logger } from '../../../../src/log/logger.js';
 import { VirtualWorld } from '../../../../src/platform/virtual/index.js';
-import { InstanceLink } from '../../../../src/sentinel/instances/instance-link.js';
+import { InstanceLink, type LinkParts } from '../../../../src/sentinel/instances/instance-link.js';
 import { defaultPeriods } from '../../../../src/sentinel/periods.js';
 import { ScriptedInstance, serverScript } from '../../../support/scripted-instance.js';
 
@@ -26,6 +26,29 @@ const ownerWith = (downAfterMs: number) => ({
   helloReceived: ignore,
 });
 
+function partsOf(
+  { network, clock, timers }: Pick<LinkParts, 'network' | 'clock' | 'timers'>,
+  usesTls: boolean,
+  subscribes: boolean,
+): LinkParts {
+  return {
+    network,
+    clock,
+    timers,
+    periods: defaultPeriods(),
+    log: SILENT,
+    resolve: (address, callback) => callback(address),
+    sourceAddress: () => undefined,
+    credentials: () => null,
+    commandName: (name) => name,
+    whenOnDisk: (_discloses, send) => send(),
+    clientName: 'sentinel',
+    subscribes,
+    usesTls: () => usesTls,
+    masterCount: () => 1,
+  };
+}
+
 it.each([
   { usesTls: false, subscribes: true, waitMs: 0 },
   { usesTls: true, subscribes: true, waitMs: 100 },
@@ -40,26 +63,10 @@ it.each([
       6379,
       serverScript(() => ''),
     );
-    const { network, clock, timers } = world.createProcess('sentinel');
-    const link = new InstanceLink(
-      { host: server.host, ip: server.host, port: 6379 },
-      {
-        network,
-        clock,
-        timers,
-        periods: defaultPeriods(),
-        log: SILENT,
-        resolve: (address, callback) => callback(address),
-        sourceAddress: () => undefined,
-        credentials: () => null,
-        commandName: (name) => name,
-        whenOnDisk: (_discloses, send) => send(),
-        clientName: 'sentinel',
-        subscribes,
-        usesTls: () => usesTls,
-        masterCount: () => 1,
-      },
-    );
+    const machine = world.createProcess('sentinel');
+    const { clock } = machine;
+    const address = { host: server.host, ip: server.host, port: 6379 };
+    const link = new InstanceLink(address, partsOf(machine, usesTls, subscribes));
     link.owners.add(ownerWith(1000));
     link.runDue(clock.monotonicMs());
     world.advance(10);
@@ -69,5 +76,23 @@ it.each([
     world.advance(1);
     expect(link.isUp).toBe(false);
     expect(link.nextDueMs()! - lostMs).toBeCloseTo(waitMs);
+  },
+);
+
+it.each([
+  { remoteAddress: '', patienceMs: 2000 },
+  { remoteAddress: '10.0.0.1', patienceMs: 15_000 },
+])(
+  'a TLS connection that is not established gets $patienceMs ms if its peer is "$remoteAddress"',
+  ({ remoteAddress, patienceMs }) => {
+    const machine = new VirtualWorld().createProcess('sentinel');
+    const network = { connect: () => ({ isTls: true, remoteAddress }) } as unknown as LinkParts['network'];
+    const link = new InstanceLink(
+      { host: '10.0.0.1', ip: '10.0.0.1', port: 6379 },
+      { ...partsOf(machine, true, true), network },
+    );
+    link.owners.add(ownerWith(1000));
+    link.runDue(machine.clock.monotonicMs());
+    expect(link.nextDueMs()! - machine.clock.monotonicMs()).toBeCloseTo(patienceMs);
   },
 );
