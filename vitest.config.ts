@@ -63,8 +63,10 @@ class LongestFirst extends BaseSequencer {
 const common = {
   setupFiles: ['test/support/before-each-file.ts'],
   // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
-  testTimeout: 180_000,
-  hookTimeout: 180_000,
+  testTimeout: 300_000,
+  hookTimeout: 300_000,
+  // Beside the processes of other files, a test may get a twentieth of a core.
+  env: { VEDETTE_WAIT_LIMIT_MS: '150000' },
 };
 
 export default defineConfig(({ mode }) => ({

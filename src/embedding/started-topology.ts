@@ -6,7 +6,7 @@ import { isError } from '../platform/is-error.js';
 import { LabError } from '../topologies/errors.js';
 import type { Member } from '../topologies/member.js';
 import type { Topology } from '../topologies/topology.js';
-import { waitUntil } from '../topologies/wait.js';
+import { defaultLimitMs, waitUntil } from '../topologies/wait.js';
 import { CLIENTS } from '../platform/embedded/index.js';
 import type { TlsCertificates } from '../topologies/topology-tls.js';
 import type { ClientAccess } from './client-access.js';
@@ -16,8 +16,6 @@ import { TopologyMember } from './topology-member.js';
 
 /** A member, its name, or `clients` for all programs that are no members. */
 export type Side = TopologyMember | string;
-
-const LIMIT_MS = 30_000;
 
 export abstract class StartedTopology {
   /** All members: servers before sentinels, initial masters before initial replicas. */
@@ -105,8 +103,8 @@ export abstract class StartedTopology {
    * have the data of their masters.
    * @throws {LabError} NOT_READY after `limitMs`, with the missing condition
    */
-  async settled(limitMs = LIMIT_MS): Promise<void> {
-    await waitUntil(this.environment.platform, limitMs, () => this.unsettled());
+  async settled(limitMs?: number): Promise<void> {
+    await this.wait(limitMs, () => this.unsettled());
     await this.noteMasters();
   }
 
@@ -158,7 +156,8 @@ export abstract class StartedTopology {
   protected abstract readonly firstMasters: readonly Member[];
 
   protected wait(limitMs: number | undefined, condition: () => Promise<string | null>): Promise<void> {
-    return waitUntil(this.environment.platform, limitMs ?? LIMIT_MS, condition);
+    const { platform } = this.environment;
+    return waitUntil(platform, limitMs ?? defaultLimitMs(platform), condition);
   }
 
   /** The public object for a member. */

@@ -7,6 +7,7 @@ import { ReservedPorts } from './ports/reserved-ports.js';
 import { ProcessGuard } from './process-guard.js';
 import type { Engine } from './programs.js';
 import { HOST, temporaryDirectory } from './topology.js';
+import { defaultLimitMs } from './wait.js';
 
 export class MemberPool {
   /** Contains the directories of the members. It is removed at the end. */
@@ -18,7 +19,7 @@ export class MemberPool {
 
   constructor(
     protected readonly platform: Platform,
-    private readonly startLimitMs = 30_000,
+    private readonly startLimitMs = defaultLimitMs(platform),
   ) {
     this.directory = temporaryDirectory(platform);
     this.ports = new ReservedPorts(platform);

@@ -14,7 +14,7 @@ import { LabError } from './errors.js';
 import { valueOf } from './kept-configuration.js';
 import type { ProcessGuard } from './process-guard.js';
 import { nameOfEngine, programOf, type Engine, type MemberRole } from './programs.js';
-import { waitUntil } from './wait.js';
+import { defaultLimitMs, waitUntil } from './wait.js';
 
 export interface MemberOptions {
   /** Also the name of the directory: server-1, sentinel-2, node-3. */
@@ -173,7 +173,7 @@ export class Member extends EventEmitter<MemberEvents> {
   }
 
   /** Starts the process again with its present configuration file. A running process is killed first. */
-  async restart(limitMs = 10_000): Promise<void> {
+  async restart(limitMs = defaultLimitMs(this.platform)): Promise<void> {
     if (this.child !== null) await this.kill();
     await this.start(limitMs);
     this.emit('change', 'restarted');

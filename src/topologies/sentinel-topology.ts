@@ -37,7 +37,7 @@ import {
   type TopologySettings,
 } from './topology.js';
 import { startTopologyProxy, type TopologyProxy } from './topology-proxy.js';
-import { waitUntil } from './wait.js';
+import { defaultLimitMs, waitUntil } from './wait.js';
 
 export interface SentinelTopologySettings extends TopologySettings {
   /** The engine of each server, the master's first. Default: a master and two replicas of Vedette. */
@@ -185,7 +185,7 @@ export class SentinelTopology extends Topology {
   }
 
   /** Resolves when every sentinel sees all servers up and in their roles, and all other sentinels. */
-  async waitReady(limitMs = 30_000): Promise<void> {
+  async waitReady(limitMs = defaultLimitMs(this.platform)): Promise<void> {
     await waitUntil(this.platform, limitMs, async () => {
       const expected = {
         masterName: this.masterName,

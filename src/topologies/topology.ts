@@ -18,6 +18,7 @@ import { ProcessGuard } from './process-guard.js';
 import type { Engine } from './programs.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
 import { TopologyTls } from './topology-tls.js';
+import { defaultLimitMs } from './wait.js';
 
 export interface TopologySettings {
   /**
@@ -72,7 +73,6 @@ export const HOST = RELAY_HOST;
 export const KEEPING_DATA: Directives = ['appendonly yes'];
 /** Number of attempts with other ports, if another program takes a free port first. */
 const PORT_ATTEMPTS = 3;
-const START_TIMEOUT_MS = 30_000;
 const ENDING_LIMIT_MS = 3000;
 const ENDING_CHECK_MS = 50;
 
@@ -150,7 +150,7 @@ export abstract class Topology {
 
   private bringUpInTime(): Promise<void> {
     const { clock } = this.platform;
-    const endMs = clock.monotonicMs() + (this.common.startTimeoutMs ?? START_TIMEOUT_MS);
+    const endMs = clock.monotonicMs() + (this.common.startTimeoutMs ?? defaultLimitMs(this.platform));
     return this.bringUp(() => Math.max(0, endMs - clock.monotonicMs()));
   }
 

@@ -76,7 +76,7 @@ describe('docs/testing.md: the options of every client', () => {
 
   // The timeouts are long, so that a busy machine causes no failover.
   beforeAll(async () => {
-    const common = { password: 'secret', startTimeoutMs: 60_000 };
+    const common = { password: 'secret' };
     topology = await startSentinelTopology({ ...common, downAfterMs: 20_000 });
     cluster = await startCluster({ ...common, nodeTimeoutMs: 20_000 });
     server = await startServer(common);

@@ -23,7 +23,6 @@ beforeAll(async () => {
     replicas: [],
     hasTls: true,
     nodeTimeoutMs: 10_000,
-    startTimeoutMs: 120_000,
     serverDirectives: ['enable-debug-command yes'],
   });
 });

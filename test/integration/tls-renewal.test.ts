@@ -23,7 +23,7 @@ const LIMIT_MS = 30_000;
 const BUS_PORT_DISTANCE = 10_000;
 /** The servers look twice a second. A busy machine may add to that. */
 const LONGEST_RENEWAL_MS = 3000;
-const START = { tls: true, processes: true, startTimeoutMs: 120_000 };
+const START = { tls: true, processes: true };
 
 const closers: (() => unknown)[] = [];
 

@@ -22,7 +22,7 @@ const LIMIT_MS = 60_000;
 /** A handshake takes much more of the processor than a plain connection, and other tests run at the same time. */
 const TIMEOUTS = { sentinel: { downAfterMs: 2000 }, cluster: { nodeTimeoutMs: 5000 } };
 /** The first topology inside this process compiles the servers' code. */
-const START = { tls: true, startTimeoutMs: 120_000 };
+const START = { tls: true };
 const closers: (() => unknown)[] = [];
 
 afterEach(async () => {

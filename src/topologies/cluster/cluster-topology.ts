@@ -22,7 +22,7 @@ import {
   type FindPorts,
   type TopologySettings,
 } from '../topology.js';
-import { waitUntil } from '../wait.js';
+import { defaultLimitMs, waitUntil } from '../wait.js';
 
 export interface ClusterTopologySettings extends TopologySettings {
   /** The engine of each master. Default: three of Vedette. */
@@ -98,7 +98,7 @@ export class ClusterTopology extends Topology {
   }
 
   /** Resolves when all nodes are up and agree, every slot is served, and all replicas are in sync. */
-  async waitReady(limitMs = 30_000): Promise<void> {
+  async waitReady(limitMs = defaultLimitMs(this.platform)): Promise<void> {
     // In an earlier run an operator may have changed the number of masters.
     const masters = this.options.kept === undefined ? this.mastersAtStart.length : null;
     await waitUntil(this.platform, limitMs, () => clusterProblem(this.nodes, masters));
