@@ -58,7 +58,7 @@ export class WatchedServer {
   constructor(
     private readonly context: ProxyContext,
     readonly address: HostAndPort,
-    pollIntervalMs: number,
+    private readonly pollIntervalMs: number,
     private readonly watcher: ServerWatcher,
   ) {
     this.poll = context.platform.timers.every(pollIntervalMs, () => this.check());
@@ -140,6 +140,8 @@ export class WatchedServer {
       this.problem = error === null ? 'it has closed the connection' : reasonOf(error);
       this.watcher.onDisconnected(this);
       this.endCheck();
+      // A change of role closes this connection, and the server then names its successor.
+      if (platform.clock.monotonicMs() - this.connectedAtMs >= this.pollIntervalMs) this.check();
     });
     return connection;
   }
