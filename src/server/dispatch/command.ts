@@ -278,7 +278,7 @@ export class Command {
     this.deniedWhileAsyncLoading = has('no_async_loading');
     this.touchesArbitraryKeys = has('touches_arbitrary_keys');
     this.tellsOfData =
-      !GROUPS_WITHOUT_DATA.has(spec.group) ||
+      !(GROUPS_WITHOUT_DATA.has(spec.group) || COMMANDS_WITHOUT_DATA.has(this.fullName)) ||
       COMMANDS_WITH_DATA.has(this.fullName) ||
       this.hasKeys ||
       this.isWrite ||
@@ -363,6 +363,8 @@ const GROUPS_WITHOUT_DATA: ReadonlySet<string> = new Set([
   'server',
   'transactions',
 ]);
+/** Proxies load their scripts on the connection that asks for the role. */
+const COMMANDS_WITHOUT_DATA: ReadonlySet<string> = new Set(['script|load']);
 const COMMANDS_WITH_DATA: ReadonlySet<string> = new Set([
   'cluster|countkeysinslot',
   'cluster|getkeysinslot',
