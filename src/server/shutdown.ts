@@ -36,6 +36,8 @@ export interface ShutdownParticipant {
   isReady?(options: ShutdownOptions): boolean;
   /** Called when the wait begins, so that the part can finish sooner. */
   waitingStarted?(options: ShutdownOptions): void;
+  /** Whether the part only prepares so far. Writes go on until no part does. */
+  isPreparing?(): boolean;
   /** Called after the wait, to log its result before the final work. */
   report?(options: ShutdownOptions): void;
   /** Does the final work. It calls back with false if the server should not exit. */
@@ -69,7 +71,7 @@ interface Running {
   readonly timer: Timer | null;
   /** Called if the server continues to run. */
   readonly onFailed: ((aborted: boolean) => void)[];
-  finishing: boolean;
+  phase: 'preparing' | 'waiting' | 'finishing';
 }
 
 export class Shutdown {
@@ -122,7 +124,7 @@ export class Shutdown {
       this.running.onFailed.push(onFailed);
       return;
     }
-    const { log, timers, pause, nowMs } = this.context;
+    const { log, timers, nowMs } = this.context;
     log.notice('User requested shutdown...');
     const options: ShutdownOptions = this.context.mustNotSave() ? { ...asked, save: 'nosave' } : asked;
     const timeoutMs = this.context.timeoutMs();
@@ -132,20 +134,22 @@ export class Shutdown {
       deadlineMs: nowMs() + (waits ? timeoutMs : 0),
       timer: waits ? timers.after(timeoutMs, () => this.finish()) : null,
       onFailed: [onFailed],
-      finishing: false,
+      phase: 'preparing',
     };
     if (!waits) {
       this.finish();
       return;
     }
     for (const participant of this.participants) participant.waitingStarted?.(options);
-    pause.begin('shutdown', Infinity, true);
+    this.pauseWhenPrepared();
     log.notice('Waiting for replicas before shutting down.');
   }
 
   /** Called when a part may have become ready. */
   recheck(): void {
-    if (this.running !== null && !this.running.finishing && this.isReady(this.running.options)) this.finish();
+    if (this.running === null || this.running.phase === 'finishing') return;
+    this.pauseWhenPrepared();
+    if (this.isReady(this.running.options)) this.finish();
   }
 
   /** SHUTDOWN ABORT. False if there is no shutdown or if the final work has begun. */
@@ -155,10 +159,20 @@ export class Shutdown {
       this.context.log.notice('Shutdown manually aborted.');
       return true;
     }
-    if (this.running === null || this.running.finishing) return false;
+    if (this.running === null || this.running.phase === 'finishing') return false;
     this.context.log.notice('Shutdown manually aborted.');
     this.cancel(true);
     return true;
+  }
+
+  private pauseWhenPrepared(): void {
+    if (!this.participants.some((participant) => participant.isPreparing?.() === true)) this.pauseWrites();
+  }
+
+  private pauseWrites(): void {
+    if (this.running?.phase !== 'preparing') return;
+    this.running.phase = 'waiting';
+    this.context.pause.begin('shutdown', Infinity, true);
   }
 
   private isReady(options: ShutdownOptions): boolean {
@@ -168,7 +182,8 @@ export class Shutdown {
   private finish(): void {
     const { running } = this;
     if (running === null) return;
-    running.finishing = true;
+    if (running.timer !== null) this.pauseWrites();
+    running.phase = 'finishing';
     running.timer?.cancel();
     const { log, name } = this.context;
     for (const participant of this.participants) participant.report?.(running.options);

@@ -1,6 +1,6 @@
 /**
- * The hand-over of a master outside a cluster before its shutdown. Writes are paused throughout, so no acknowledged write is
- * lost.
+ * The hand-over of a master outside a cluster before its shutdown. Writes are paused from the choice of a successor on, so no
+ * acknowledged write is lost.
  *
  * The master exchanges roles with its best replica, as with FAILOVER, and tries the next one if that fails. Vedette's
  * sentinels see that at once and announce the successor. A stock sentinel is ordered to fail over instead.
@@ -20,6 +20,8 @@ import { ANSWER_MS, PREFERENCE_MS, Successors, type Successor } from './successo
 
 /** The hand-over ends a little before the wait of the shutdown, so that the final work finds a settled role. */
 const SHARE_OF_TIMEOUT = 0.9;
+/** Commands that arrive within this time after the pause get a refusal. Later ones may meet a closed connection. */
+const ARRIVAL_MS = 4;
 
 export interface GroupHandOverParts {
   readonly server: Server;
@@ -37,6 +39,10 @@ export interface GroupHandOverParts {
 }
 
 type Stage =
+  /** A durable master goes on with writes while it waits for the first answers. */
+  | { readonly name: 'asking' }
+  /** Then it pauses, and sends the replies to the last writes. */
+  | { readonly name: 'pausing'; readonly sinceMs: number }
   | { readonly name: 'choosing' }
   /** A stock sentinel is at work. */
   | { readonly name: 'ordered' }
@@ -49,7 +55,7 @@ interface Attempt {
   readonly beganMs: number;
   readonly successors: Successors;
   readonly sentinel: StockSentinel;
-  readonly timers: readonly Timer[];
+  readonly timers: Timer[];
   stage: Stage;
   hasOrdered: boolean;
   /** The replicas that lacked writes when the roles were exchanged, with the offset that they need. */
@@ -65,9 +71,12 @@ export class GroupHandOver implements HandOverWay {
     return this.attempt !== null || this.parts.failover.isActive;
   }
 
+  get isAsking(): boolean {
+    return this.attempt?.stage.name === 'asking';
+  }
+
   begin(done: (problem: string | null) => void): void {
     const { server, replicas, announcement, addressOf, isDurable, noteProgress } = this.parts;
-    const { timers } = server.platform;
     const beganMs = server.steadyClock.nowMs();
     const successors = new Successors(server, noteProgress);
     for (const session of replicas.list) {
@@ -75,24 +84,19 @@ export class GroupHandOver implements HandOverWay {
       const isOutsider = isDurable() && session.memberId === null;
       successors.ask(session, addressOf(session), isOutsider ? 'is no member of the durable group' : null);
     }
-    const after = (ms: number, action: () => void): Timer =>
-      timers.after(ms, () => {
-        server.beginTurn();
-        action();
-      });
     this.attempt = {
       done,
       beganMs,
       successors,
       sentinel: new StockSentinel(server, announcement.sentinels, noteProgress),
       timers: [
-        after(ANSWER_MS + 1, noteProgress),
-        after(PREFERENCE_MS + 1, noteProgress),
-        after((server.shutdown.remainingMs ?? 0) * SHARE_OF_TIMEOUT, () =>
+        this.after(ANSWER_MS + 1, noteProgress),
+        this.after(PREFERENCE_MS + 1, noteProgress),
+        this.after((server.shutdown.remainingMs ?? 0) * SHARE_OF_TIMEOUT, () =>
           this.end(`no replica has taken over in time (${successors.obstacles})`),
         ),
       ],
-      stage: { name: 'choosing' },
+      stage: { name: isDurable() ? 'asking' : 'choosing' },
       hasOrdered: false,
       lagging: new Map(),
     };
@@ -105,6 +109,10 @@ export class GroupHandOver implements HandOverWay {
     if (attempt === null) return;
     const { stage, successors } = attempt;
     switch (stage.name) {
+      case 'asking':
+        return this.awaitAnswers(attempt);
+      case 'pausing':
+        return this.awaitReplies(attempt, stage.sinceMs);
       case 'choosing':
         return this.choose(attempt);
       case 'ordered':
@@ -128,6 +136,32 @@ export class GroupHandOver implements HandOverWay {
     for (const timer of attempt?.timers ?? []) timer.cancel();
     attempt?.successors.close();
     attempt?.sentinel.close();
+  }
+
+  private after(ms: number, action: () => void): Timer {
+    const { server } = this.parts;
+    return server.platform.timers.after(ms, () => {
+      server.beginTurn();
+      action();
+    });
+  }
+
+  private awaitAnswers(attempt: Attempt): void {
+    const { server, isMaster, noteProgress } = this.parts;
+    const nowMs = server.steadyClock.nowMs();
+    const waitedMs = nowMs - attempt.beganMs;
+    const isAnswered = attempt.successors.haveAnswered(waitedMs) && attempt.sentinel.isSettled(waitedMs);
+    if (!isAnswered && isMaster() && server.shutdown.isInProgress) return;
+    attempt.stage = { name: 'pausing', sinceMs: nowMs };
+    attempt.timers.push(this.after(ARRIVAL_MS + 1, noteProgress), this.after(ANSWER_MS + 1, noteProgress));
+    server.shutdown.recheck();
+  }
+
+  private awaitReplies(attempt: Attempt, sinceMs: number): void {
+    const { steadyClock, heldReplies } = this.parts.server;
+    if (steadyClock.nowMs() - sinceMs < (heldReplies.isEmpty ? ARRIVAL_MS : ANSWER_MS)) return;
+    attempt.stage = { name: 'choosing' };
+    this.choose(attempt);
   }
 
   private choose(attempt: Attempt): void {

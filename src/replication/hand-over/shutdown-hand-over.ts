@@ -8,6 +8,8 @@ import type { ShutdownOptions, ShutdownParticipant } from '../../server/shutdown
 /** A way to hand over: a cluster has another one than a group with sentinels. */
 export interface HandOverWay {
   readonly isUnderWay: boolean;
+  /** It only asks other processes so far, so clients need not wait. */
+  readonly isAsking?: boolean;
   /** @param done gets null after a hand-over, or the reason why this server is still the master */
   begin(done: (problem: string | null) => void): void;
 }
@@ -43,6 +45,7 @@ export function shutdownHandOver(server: Server, facts: HandOverFacts): Shutdown
         facts.onEnd();
       });
     },
+    isPreparing: () => facts.way().isAsking === true,
     report({ failover = false }) {
       if (!failover || hasBegun || !facts.isMaster()) return;
       const reason = facts.isPossible() ? 'the shutdown may not wait' : 'no replica can take over';

@@ -58,6 +58,12 @@ export class Successors {
     return this.all.map(({ name, obstacle }) => `${name} ${obstacle ?? 'has not caught up'}`).join(', ');
   }
 
+  /** Whether further answers are not worth waiting for. */
+  haveAnswered(waitedMs: number): boolean {
+    const answers = this.remaining.map(({ priority }) => priority !== null);
+    return !answers.includes(false) || waitedMs >= (answers.includes(true) ? ANSWER_MS : PREFERENCE_MS);
+  }
+
   /** Whether a replica that has all writes may take over now, or a better one is worth waiting for. */
   accepts({ name }: ReplicaSession): boolean {
     const { remaining } = this;

@@ -152,6 +152,33 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
   });
 });
 
+describe('a durable master that shuts down', () => {
+  it('takes writes while it waits for the answer of a frozen replica', () => {
+    const group = startGroup(MODES.durable);
+    const replies = keepWriting(group, 'server-1');
+    group.pause('server-3');
+    group.processOf('server-1').signal('SIGTERM');
+    group.advance(50);
+    const count = replies.length;
+    group.advance(40);
+    expect(replies.length).toBeGreaterThan(count);
+    group.resume('server-3');
+    group.until(() => !group.member('server-1').isRunning);
+    group.advance(200);
+    const master = announcedBy(group, 'sentinel-1');
+    expect(group.call(master, 'INCR', 'counter')).toBe(Number(replies.findLast(Number.isInteger)) + 1);
+  });
+
+  it('tells its successor to a proxy that loads scripts, while its clients wait for the sentinels', () => {
+    const group = startGroup(MODES.durable);
+    for (const name of SENTINELS) group.pause(name);
+    group.processOf('server-1').signal('SIGTERM');
+    group.until(() => group.service('server-1').replication.role?.link.isUp === true);
+    expect(group.call('server-1', 'SCRIPT', 'LOAD', 'return 1')).toMatch(/^[0-9a-f]{40}$/);
+    expect(group.role('server-1')).toBe('slave');
+  });
+});
+
 describe('the successor of a durable master', () => {
   it.each([['FAILOVER'], ['SHUTDOWN', 'FAILOVER']])(
     'acknowledges writes before a sentinel has acted: %s',

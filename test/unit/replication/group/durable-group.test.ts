@@ -277,12 +277,15 @@ describe('A durable group', () => {
     expect(group.call(leading[0], 'GET', 'key')).toBe('value');
   });
 
-  it('hands over at a shutdown although an earlier one was aborted', () => {
+  it.each([
+    { afterMs: 10, aborted: ['SHUTDOWN'] },
+    { afterMs: 1100, aborted: ['SHUTDOWN', 'FAILOVER'] },
+  ])('hands over at a shutdown although one was aborted after $afterMs ms', ({ afterMs, aborted }) => {
     const group = new Group(['a', 'b', 'c']);
     for (const name of ['b', 'c']) group.pause(name);
     group.send('a', ['SHUTDOWN'], () => undefined);
-    group.advance(10);
-    for (const command of ['SHUTDOWN', 'FAILOVER']) expect(group.call('a', command, 'ABORT')).toBe('OK');
+    group.advance(afterMs);
+    for (const command of aborted) expect(group.call('a', command, 'ABORT')).toBe('OK');
     for (const name of ['b', 'c']) group.resume(name);
     group.advance(100);
     group.send('a', ['SHUTDOWN'], () => undefined);
