@@ -6,10 +6,12 @@ import type { KnownNode } from '../../src/cluster/view/node.js';
 import { StockSentinel } from '../../src/replication/hand-over/stock-sentinel.js';
 import { Successors } from '../../src/replication/hand-over/successors.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
+import { Reinstatement } from '../../src/sentinel/failover/reinstatement.js';
+import { Peer } from '../../src/sentinel/instances/peer.js';
 import { ACTIVE_MASTER } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { all, patch, type Mutation } from './mutation.js';
+import { all, patch, patchGetter, type Mutation } from './mutation.js';
 
 function renumbered(isSwapped: boolean): (seed: string) => Plan {
   const fault = at(1000, 300, { kind: 'renumbering', isSwapped, names: 'stale' });
@@ -34,6 +36,28 @@ function laggingHandOver(seed: string): Plan {
     at(1500, 3000, { kind: 'shutdown', target: 'server-1', how: 'SHUTDOWN FAILOVER' }),
   ]);
   return { ...plan, workload: { ...plan.workload, waitShare: 0 } };
+}
+
+/** The master hands over while no sentinel runs. It comes back with a replica that has stopped earlier, and without its successor. */
+function missedHandOver(seed: string): Plan {
+  const stop = (atMs: number, forMs: number, target: string, how = 'SIGTERM') =>
+    at(atMs, forMs, { kind: 'shutdown', target, how });
+  return sentinelScenario(seed, [
+    stop(1000, 3000, 'server-3'),
+    ...['sentinel-1', 'sentinel-2', 'sentinel-3'].map((name) => stop(1500, 3000, name)),
+    stop(2000, 2000, 'server-1', 'SHUTDOWN FAILOVER'),
+    stop(3500, 40_000, 'server-2'),
+  ]);
+}
+
+/** Two of five sentinels run when the master dies, and one of them has the address of a third. */
+function sentinelAtForeignAddress(seed: string): Plan {
+  const faults = [
+    ...['sentinel-4', 'sentinel-5'].map((target) => at(500, 12_000, { kind: 'kill', target })),
+    at(1000, 11_000, { kind: 'address-reuse', target: 'sentinel-2', former: 'sentinel-3' }),
+    at(6000, 5000, { kind: 'kill', target: 'server-1' }),
+  ];
+  return sentinelScenario(seed, faults, { sentinels: 5 });
 }
 
 const trustAddresses = (): (() => void) => patch(OwnRole, 'judgeMaster', () => () => 'master');
@@ -84,5 +108,22 @@ export const addressMutations: readonly Mutation[] = [
     plan: laggingHandOver,
     seeds: 3,
     rules: ['hand-over'],
+  },
+  {
+    name: 'sentinels that have missed a hand-over pass over the former master',
+    apply: () => patch(Reinstatement, 'isDue', () => () => false),
+    plan: missedHandOver,
+    seeds: 1,
+    rules: ['former-master'],
+  },
+  {
+    name: 'a sentinel that answers at two addresses has two votes',
+    apply: () =>
+      patchGetter(Peer, 'countedId', function (this: Peer) {
+        return this.runId;
+      }),
+    plan: sentinelAtForeignAddress,
+    seeds: 6,
+    rules: ['election-majority'],
   },
 ];

@@ -12,6 +12,7 @@ import { checkEarlySuspicion } from './early-suspicion.js';
 import { checkEachCommandOnce } from './each-command-once.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
+import { checkFormerMaster } from './former-master.js';
 import { checkHandOver } from './hand-over.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
@@ -59,6 +60,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkShardData(scene);
   checkOwnMaster(scene);
   checkHandOver(scene);
+  checkFormerMaster(scene);
   checkEmptyMaster(scene);
   checkWritableSuccessor(scene);
   checkStreamPrefix(scene);

@@ -61,6 +61,8 @@ export type FaultDetail =
       readonly isSwapped: boolean;
       readonly names: 'current' | 'stale' | 'late';
     }
+  /** Two machines lose power. The target restarts at once, at the address of the other one, which returns at a new address. */
+  | { readonly kind: 'address-reuse'; readonly target: string; readonly former: string }
   /** A cluster node loses its disk, and is back at its address after `returnMs`, with a new id. */
   | { readonly kind: 'new-identity'; readonly target: string; readonly returnMs: number }
   /** The data servers see each other at one address. Their connections break at the begin and at the end. */

@@ -190,6 +190,8 @@ export class Injection {
         return this.onMember(fault.target, (member) => this.relocations.begin(member, fault.keepsDisk));
       case 'renumbering':
         return this.renumbering.begin(fault);
+      case 'address-reuse':
+        return this.renumbering.reuse(world.member(fault.target), world.member(fault.former));
       case 'new-identity':
         return this.onMember(fault.target, (member) => this.newIdentities.begin(member, fault.returnMs));
       case 'shared-address':

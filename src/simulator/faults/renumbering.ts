@@ -1,4 +1,4 @@
-/** All machines lose power and come back at other addresses, with their disks and their names, as the pods of a cluster do. */
+/** Machines lose power and come back at other addresses, with their disks and their names, as the pods of a cluster do. */
 import type { SeededRandom } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -19,15 +19,7 @@ export class Renumbering {
     const { scene, random } = this;
     const { virtualWorld, members } = scene.world;
     scene.losses?.noteOutage(members);
-    for (const member of members) {
-      if (!member.isRunning) {
-        // The checkers have settled what its disk must keep when the process ended.
-        virtualWorld.host(member.name).switchOff();
-        continue;
-      }
-      scene.emit('ending', member, 'power-loss');
-      member.losePower(false);
-    }
+    for (const member of members) this.switchOff(member);
     const former = members.map(({ address }) => address);
     const shift = 1 + random.integer(members.length - 1);
     const steps = members.flatMap((member, index) => {
@@ -49,5 +41,23 @@ export class Renumbering {
       steps.forEach(take);
       scene.losses?.endOutage();
     };
+  }
+
+  /** One member gets the address of another one, which stays away until the end. */
+  reuse(member: SimulatedMember, former: SimulatedMember): Undo {
+    const { virtualWorld } = this.scene.world;
+    const { address } = former;
+    for (const each of [member, former]) this.switchOff(each);
+    virtualWorld.changeAddress(former.name);
+    virtualWorld.changeAddress(member.name, address);
+    this.start(member);
+    return () => this.start(former);
+  }
+
+  private switchOff(member: SimulatedMember): void {
+    // The checkers have settled what its disk must keep when the process ended.
+    if (!member.isRunning) return this.scene.world.virtualWorld.host(member.name).switchOff();
+    this.scene.emit('ending', member, 'power-loss');
+    member.losePower(false);
   }
 }
