@@ -23,9 +23,12 @@ import { WatchedServer, type ServerWatcher } from './watched-server.js';
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
 const LONGEST_HOLD_MS = 3000;
-/** The successor of a hand-over is a replica for a moment longer. It is asked this often, for at most this time. */
+/** The successor of a hand-over is a replica for a moment longer. It is asked again after this time, and later less often. */
 const PROMOTION_POLL_MS = 4;
+const PROMOTION_POLL_SHARE = 0.1;
+/** The wait for the promotion of a server that sentinels have named, and of one that the former master has named. */
 const PROMOTION_MS = 200;
+const SUCCESSION_MS = 1000;
 /** A former master is watched this long, so that blocked commands can be interrupted there. So is a reported successor. */
 const ASIDE_MS = 2000;
 /** Members that get a new address at each start must not fill the memory. */
@@ -155,10 +158,9 @@ export class MasterRoute implements Route, ServerWatcher {
       for (const replica of report.replicas) this.noteMember(this.toReachable(replica));
       this.owner.onMasterReport(server, report, askedAtMs);
     } else if (this.mayBePromotedSoon(server)) {
+      const delayMs = Math.max(PROMOTION_POLL_MS, PROMOTION_POLL_SHARE * this.replicaForMs());
       this.promotionPoll?.cancel();
-      this.promotionPoll = this.context.platform.timers.after(PROMOTION_POLL_MS, () =>
-        server.recheck(() => undefined),
-      );
+      this.promotionPoll = this.context.platform.timers.after(delayMs, () => server.recheck(() => undefined));
     } else if (!this.isHolding && this.members.has(formatAddress(this.toReachable(report.master)))) {
       this.use(this.toReachable(report.master), true);
     }
@@ -171,9 +173,14 @@ export class MasterRoute implements Route, ServerWatcher {
 
   /** Two servers name each other during a hand-over. So a server that was not seen as master is not left at once. */
   private mayBePromotedSoon(server: WatchedServer): boolean {
+    return (
+      server !== this.lastUsed && this.replicaForMs() < (this.isFollowing ? SUCCESSION_MS : PROMOTION_MS)
+    );
+  }
+
+  private replicaForMs(): number {
     const nowMs = this.context.platform.clock.monotonicMs();
-    this.replicaSinceMs ??= nowMs;
-    return server !== this.lastUsed && nowMs < this.replicaSinceMs + PROMOTION_MS;
+    return nowMs - (this.replicaSinceMs ??= nowMs);
   }
 
   private noteMember(address: HostAndPort): void {

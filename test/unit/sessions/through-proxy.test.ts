@@ -359,3 +359,15 @@ it('a long block and a pause are no dead link', () => {
   expect(group.call()).toEqual([2, null]);
   expect(group.logLines.filter((line) => line.includes('dead'))).toEqual([]);
 });
+
+it('the proxy stays with the successor of a hand-over whose election is slow', () => {
+  const group = new Group('min-replicas-to-acknowledge 1');
+  const { world, proxy } = group;
+  world.advance(2000);
+  world.pause('sentinel-1');
+  world.virtualWorld.host(REPLICA).disk.syncLatency = 150;
+  world.send(MASTER, ['FAILOVER'], () => undefined);
+  expect(world.until(() => world.service(REPLICA).replication.role === null)).toBeGreaterThan(200);
+  world.pause(MASTER);
+  expect(world.until(() => proxy.master?.host === world.address(REPLICA))).toBeLessThan(50);
+});
