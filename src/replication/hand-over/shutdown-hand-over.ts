@@ -27,8 +27,10 @@ export interface HandOverFacts {
 export function shutdownHandOver(server: Server, facts: HandOverFacts): ShutdownParticipant {
   const { config, log } = server;
   let hasBegun = false;
+  // In the middle of a FAILOVER this server is a replica already, and its successor is no master yet.
   const isDue = ({ failover = false }: ShutdownOptions): boolean =>
-    (failover || (facts.isDurable() && config.values['shutdown-hand-over'])) && facts.isPossible();
+    (failover || (facts.isDurable() && config.values['shutdown-hand-over'])) &&
+    (facts.isPossible() || facts.way().isUnderWay);
   return {
     isReady(options) {
       // An earlier shutdown may have been aborted, or may have failed.

@@ -96,6 +96,14 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
     expect([group.role('server-2'), group.role('server-3')]).toEqual(['slave', 'slave']);
   });
 
+  it('completes a FAILOVER in which it has become a replica already', () => {
+    const group = startGroup(lines, {}, []);
+    group.send('server-1', ['FAILOVER', 'TO', group.address('server-2'), `${SERVER_PORT}`], () => undefined);
+    group.until(() => group.service('server-1').replication.failover.isHandingOver);
+    expect(terminate(group, 'server-1')).toBeLessThan(100);
+    expect(group.role('server-2')).toBe('master');
+  });
+
   it('passes over a frozen replica', () => {
     const group = startGroup(lines, { 'server-2': ['replica-priority 1'] });
     group.pause('server-2');
