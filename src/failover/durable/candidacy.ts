@@ -127,7 +127,11 @@ export class Candidacy {
     if (others.length === 0 && poll.failures === 0 && !poll.isComplete) return null;
     const peers = others.filter((other) => !isOtherGroup(own, other));
     const master = peers.find((peer) => this.#yieldsTo(own, peer));
-    if (master !== undefined) return defeat({ kind: 'outbid', by: master.promised, isMaster: true }, poll);
+    if (master !== undefined) {
+      // A former master, or that of another group, may have answered first.
+      const address = poll.answers.find(({ answer }) => answer === master)?.address ?? null;
+      return { kind: 'lost', why: { kind: 'outbid', by: master.promised, isMaster: true }, master: address };
+    }
     const term = termAfter(
       own.id,
       answers.map(({ promised }) => promised),

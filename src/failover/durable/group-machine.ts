@@ -28,7 +28,7 @@ import type {
 import { describeSuccessionRefusal } from './succession.js';
 import { compareTerms, termAfter, type Term } from './term.js';
 import { Voter } from './voter.js';
-import { isAdrift } from './leaderless.js';
+import { hasMissedNewMaster, isAdrift } from './leaderless.js';
 import { isSameAddress } from './addresses.js';
 
 /** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
@@ -258,12 +258,19 @@ export class GroupMachine {
     }
   }
 
-  /** This replica has found that the group does not need it as master. Replicas in a circle find the master only so. */
+  /**
+   * This replica has found that the group does not need it as master. Replicas in a circle find the master only so, and
+   * without sentinels also those that were away during a hand-over.
+   */
   #stayReplica(step: Step, { why, master }: Defeat): void {
     this.#endCandidacy(step);
-    const hasNoSource = this.follower.refusal === 'not-leading';
-    if (why.kind !== 'outbid' || !why.isMaster || master === null || !hasNoSource) return;
-    if (step.facts.master === null || isSameAddress(master, step.facts.master)) return;
+    const { facts } = step;
+    if (why.kind !== 'outbid' || !why.isMaster || master === null) return;
+    if (facts.master === null || isSameAddress(master, facts.master)) return;
+    const { refusal, masterId } = this.follower;
+    // The link is also down during a full synchronisation with the right master.
+    const isLost = masterId !== why.by.owner && hasMissedNewMaster(this.answer(facts), facts.master, master);
+    if (refusal !== 'not-leading' && !isLost) return;
     const reason = `The master of this durable group is ${formatAddress(master)}. Following it.`;
     step.actions.push({ do: 'follow', master, reason });
   }

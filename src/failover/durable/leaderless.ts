@@ -5,13 +5,37 @@
  * history can be on a replica that has a new id, and then neither of them finds a master. So a replica without a link asks the
  * members from time to time. The rule of the election is the usual one (succession.ts).
  */
-import type { GroupAnswer } from './answer.js';
+import { addressesOf, isSameAddress } from './addresses.js';
+import { answersFor, type GroupAnswer } from './answer.js';
+import { allMembers, type MemberAddress } from './group-record.js';
 import type { ServerFacts } from './steps.js';
 import { compareHistories, type SuccessionManner } from './succession.js';
+import type { MemberId } from './term.js';
 
 /** Cluster nodes need the votes of other masters, and campaign by the rules of the cluster. */
 export function isAdrift({ master, isLinkUp, isClusterNode }: ServerFacts): boolean {
   return master !== null && !isLinkUp && !isClusterNode;
+}
+
+/**
+ * Whether another member leads than the one that this member takes for its master. A former master that is gone cannot
+ * tell it so. The configured address may be an alias, and then stands for the master of the record.
+ */
+export function hasMissedNewMaster(
+  own: GroupAnswer,
+  configured: MemberAddress,
+  leading: MemberAddress,
+): boolean {
+  const { record } = own;
+  if (record === null) return false;
+  const members = allMembers(record);
+  if (!members.some(({ id }) => answersFor(own, id))) return false;
+  const idAt = (address: MemberAddress): MemberId | undefined =>
+    members.find((member) =>
+      addressesOf(record, [member], configured.host).some((each) => isSameAddress(each, address)),
+    )?.id;
+  const leader = idAt(leading);
+  return leader !== undefined && leader !== (idAt(configured) ?? record.master);
 }
 
 /**

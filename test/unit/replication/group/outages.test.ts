@@ -331,3 +331,26 @@ describe('a disk that hangs', () => {
     expect(String(group.call('a', 'PING'))).toContain('MISCONF');
   });
 });
+
+describe('a member that was away during a hand-over', () => {
+  it.each([
+    ['frozen', 'pause', 'resume'],
+    ['stopped', 'kill', 'restart'],
+  ] as const)('finds the new master without the former one, after it was %s', (_how, leave, comeBack) => {
+    const group = safeGroup(ALWAYS);
+    group[leave]('c');
+    group.processOf('a').signal('SIGTERM');
+    group.untilHolds(() => !group.member('a').isRunning, 5000);
+    group[comeBack]('c');
+    group.untilHolds(() => group.service('b').replication.group.connectedMembers === 1, 5000);
+    group.untilWrites('b');
+    expect(group.call('c', 'GET', 'key')).toBe('acknowledged');
+  });
+
+  it('stays with an address that the operator has given it while the master is the same', () => {
+    const group = safeGroup(ALWAYS);
+    expect(group.call('c', 'REPLICAOF', group.address('a'), '1')).toBe('OK');
+    group.advance(10_000);
+    expect(group.call('c', 'INFO', 'replication')).toContain('master_port:1\r');
+  });
+});
