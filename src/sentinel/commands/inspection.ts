@@ -4,7 +4,7 @@ import { writeHistory } from '../../commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal } from '../../failover/replica-ranking.js';
 import type { Client } from '../../server/clients/client.js';
-import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
+import { describeOutlook } from '../failover/durable-outlook.js';
 import { trialsFor } from '../failover/rehearsal.js';
 import { announcedHost } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
@@ -59,7 +59,7 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
         answerWhenReady<string | null>(
           client,
           (ready) => sentinel.store.check(ready),
-          (problem) => writeQuorumCheck(client, master, problem, sentinel.failovers.outlook(master)),
+          (problem) => writeQuorumCheck(client, sentinel, master, problem),
         ),
       ),
     ),
@@ -104,18 +104,18 @@ function writeMasterAddress({ reply }: Client, sentinel: Sentinel, name: string)
   reply.bulkInteger(address.port);
 }
 
-/**
- * @param saveProblem why this sentinel cannot save its state, and so cannot vote; null if it can
- * @param outlook null for a plain group
- */
+/** @param saveProblem why this sentinel cannot save its state, and so cannot vote; null if it can */
 function writeQuorumCheck(
   { reply }: Client,
+  sentinel: Sentinel,
   master: MonitoredMaster,
   saveProblem: string | null,
-  outlook: DurableOutlook | null,
 ): void {
+  const outlook = sentinel.failovers.outlook(master);
   const peers = [...master.peers.values()];
-  const usable = (saveProblem === null ? 1 : 0) + peers.filter(({ suspected }) => !suspected).length;
+  // One sentinel can answer for two peers, and this one can have the address of a peer.
+  const voters = peers.filter(({ suspected, process }) => !suspected && process?.id !== sentinel.processId);
+  const usable = (saveProblem === null ? 1 : 0) + new Set(voters.map(({ countedId }) => countedId)).size;
   const majority = Math.floor((peers.length + 1) / 2) + 1;
   const problems: string[] = [];
   if (saveProblem !== null) {

@@ -1,6 +1,6 @@
 /** A sentinel that has got the address of another one answers for two peers, and counts once. */
 import { expect, it } from 'vitest';
-import { SentinelWorld } from '../../support/sentinel-world.js';
+import { MASTER_NAME, SentinelWorld } from '../../support/sentinel-world.js';
 
 /** Only the first two sentinels run, the second one at the address of the third. Then the master dies. */
 function failMaster(sentinels: number, quorum: number): SentinelWorld {
@@ -31,4 +31,11 @@ it('its vote counts once for the majority', () => {
 it('two of three sentinels still fail over', () => {
   const group = failMaster(3, 2);
   for (const name of ['sentinel-1', 'sentinel-2']) expect(group.masterAt(name)).toBe('server-2');
+});
+
+it('CKQUORUM counts it once', () => {
+  const group = failMaster(5, 2);
+  group.advance(30_000);
+  for (const name of ['sentinel-1', 'sentinel-2'])
+    expect(String(group.call(name, 'SENTINEL', 'CKQUORUM', MASTER_NAME))).toContain('NOQUORUM 2 usable');
 });
