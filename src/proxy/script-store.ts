@@ -11,6 +11,8 @@ const MAX_FOUND_SCRIPTS = 100;
 export class ScriptStore {
   /** Counts the sources that were new. */
   additions = 0;
+  /** Counts the sources that were new to SCRIPT LOAD. */
+  loads = 0;
   /** Sources, oldest first. Those of EVAL are apart, so that they cannot push out those of SCRIPT LOAD. */
   private readonly loaded = new BytesSet();
   private readonly evaluated = new BytesSet();
@@ -20,6 +22,11 @@ export class ScriptStore {
 
   get sources(): readonly string[] {
     return [...this.loaded, ...this.evaluated];
+  }
+
+  /** The sources of SCRIPT LOAD that came after {@link loads} had this value. */
+  loadedSince(loads: number): readonly string[] {
+    return loads === this.loads ? [] : [...this.loaded].slice(loads - this.loads);
   }
 
   /** The source of a script by its digest; null if it is not known. */
@@ -39,6 +46,7 @@ export class ScriptStore {
       this.totalBytes += source.length;
       this.additions++;
     }
+    if (origin === 'SCRIPT LOAD') this.loads++;
     (origin === 'EVAL' ? evaluated : loaded).add(source);
     this.shrink(evaluated, MAX_EVALUATED_SCRIPTS);
     this.shrink(loaded, MAX_LOADED_SCRIPTS);

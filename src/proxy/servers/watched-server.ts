@@ -47,6 +47,7 @@ export class WatchedServer {
   private isClosed = false;
   private isPrepared = false;
   private loadedAdditions = 0;
+  private sentLoads = 0;
   private runId: string | null = null;
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
@@ -114,6 +115,7 @@ export class WatchedServer {
     this.waitingForNextCheck = [];
     const connection = (this.connection ??= this.connect());
     if (!this.isPrepared) this.prepare(connection);
+    else if (this.report?.role === 'replica') this.loadNewScripts(connection);
     connection.ask(['ROLE'], (error, reply) => {
       if (error !== null) return;
       const report = readRole(reply);
@@ -150,27 +152,48 @@ export class WatchedServer {
   private prepare(connection: ClientConnection): void {
     this.isPrepared = true;
     this.loadedAdditions = this.context.scripts.additions;
-    const ask = (args: readonly string[], then: (reply: Reply) => void): void =>
-      connection.ask(args, (error, reply) => {
-        if (error !== null) return;
-        if (reply instanceof ReplyError && TEMPORARY.has(reply.code)) {
-          this.isPrepared = false;
-          this.problem = reply.message;
-        } else {
-          then(reply);
-        }
-      });
-    ask(['INFO', 'server'], (reply) => {
+    this.sentLoads = this.context.scripts.loads;
+    this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
       const runId = infoFields(reply).get('run_id') ?? this.name;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
-    for (const source of this.context.scripts.sources) {
-      ask(['SCRIPT', 'LOAD', source], (reply) =>
+    this.loadScripts(connection, this.context.scripts.sources);
+  }
+
+  /**
+   * A client of the replica port can move here at any time. The scripts of EVAL are left out, because a program may make
+   * one for each call, and a server keeps loaded scripts for ever.
+   */
+  private loadNewScripts(connection: ClientConnection): void {
+    const { scripts } = this.context;
+    this.loadScripts(connection, scripts.loadedSince(this.sentLoads));
+    this.sentLoads = scripts.loads;
+  }
+
+  private loadScripts(connection: ClientConnection, sources: readonly string[]): void {
+    for (const source of sources) {
+      this.askToPrepare(connection, ['SCRIPT', 'LOAD', source], (reply) =>
         this.noteDenial('SCRIPT LOAD', reply, 'Clients may get NOSCRIPT after a failover.'),
       );
     }
+  }
+
+  private askToPrepare(
+    connection: ClientConnection,
+    args: readonly string[],
+    then: (reply: Reply) => void,
+  ): void {
+    connection.ask(args, (error, reply) => {
+      if (error !== null) return;
+      if (reply instanceof ReplyError && TEMPORARY.has(reply.code)) {
+        this.isPrepared = false;
+        this.problem = reply.message;
+      } else {
+        then(reply);
+      }
+    });
   }
 
   private accept(report: RoleReport, askedAtMs: number): void {

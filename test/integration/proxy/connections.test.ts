@@ -138,6 +138,14 @@ describe('after the death of the master', () => {
     await expect.poll(role, PATIENTLY).toBe('slave');
   });
 
+  test('a replica gets the scripts that are loaded while it serves the replica port', async () => {
+    const proxy = await proxyFor(await ownGroup(), { replicaPort: 0 });
+    const reader = new RawClient(proxy.replicaPort!);
+    await expect.poll(async () => ((await reader.call('ROLE')) as TestReply[])[0], PATIENTLY).toBe('slave');
+    const sha = (await new RawClient(proxy.port).call(['SCRIPT', 'LOAD', 'return 7'])) as string;
+    await expect.poll(() => reader.call(`EVALSHA ${sha} 0`), PATIENTLY).toBe(7);
+  });
+
   test('commands wait up to the limits, and then get an error', async () => {
     const group = await ownGroup({ replicas: 0 });
     const [brief, small] = [
