@@ -3,6 +3,7 @@
  * its processes, from the events of voters and of candidates.
  */
 import type { Scene } from '../run/scene.js';
+import { voterOf } from './voters.js';
 
 export function checkOneVotePerEpoch(scene: Scene): void {
   // If several sentinels share an id, each may vote.
@@ -17,10 +18,10 @@ export function checkOneVotePerEpoch(scene: Scene): void {
     const text = `${voter} voted for ${former} and for ${candidate} in epoch ${epoch}`;
     scene.violate('one-vote-per-epoch', text);
   };
-  scene.on('failover-event', (_member, event) => {
+  scene.on('failover-event', (member, event) => {
     if (event.kind === 'vote-cast') count(event.node, event.master.name, event.votedEpoch, event.candidate);
     if (event.kind === 'vote-received') {
-      count(event.voter, event.master.name, event.votedEpoch, event.candidate);
+      count(voterOf(scene, member, event), event.master.name, event.votedEpoch, event.candidate);
     }
   });
 }
