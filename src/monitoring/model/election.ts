@@ -21,7 +21,7 @@ export interface Election {
   /** The replicas that may take over, the likeliest first, if there are enough votes. */
   readonly winners: readonly Candidate[];
   readonly refused: Verdict['refused'];
-  /** The replicas that would be told to follow the winner. */
+  /** The replicas that would be told to follow the winner, or would find it. */
   readonly directed: readonly Candidate[];
   /** Attempts that may come first and fail, each of which delays the failover. */
   readonly delays: readonly { readonly text: string; readonly member: Peer }[];

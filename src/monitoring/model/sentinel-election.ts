@@ -57,7 +57,9 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
     votes: standing[0].votes,
     winners,
     refused: refusedIn((able[0] ?? electable[0] ?? standing[0]).ranking),
-    directed: replicas.filter((replica) => replica.isAlive && !lost.has(replica) && mayOrder(replica)),
+    directed: replicas.filter(
+      (replica) => replica.isAlive && !lost.has(replica) && (mayOrder(replica) || findsMaster(replica)),
+    ),
     delays: spoilers.map(({ sentinel: member }) => ({
       member,
       text: `the sentinel ${member.address} may be elected and can promote no replica, which costs twice the failover-timeout`,
@@ -107,7 +109,7 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     (replica) =>
       replica.isAlive &&
       !lost.has(replica) &&
-      (presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok',
+      ((presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok' || findsMaster(replica)),
   );
   const ranked = ranking.ranked.map((chosen) => replicas.find(({ address }) => address === chosen.name)!);
   const [winner] = ranked;
@@ -132,6 +134,11 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     winner,
     substitutes: ranked.slice(1, followed < 0 ? undefined : followed + 1),
   };
+}
+
+/** A member of a durable group follows a new master without an order, except in release 0.1.0. */
+function findsMaster({ facts, info }: Candidate): boolean {
+  return facts.durable?.isMember === true && info.get('vedette_version') !== '0.1.0';
 }
 
 /** As {@link orderCheck}, for the sentinel's present connection, which may have logged in before the password changed. */
