@@ -170,10 +170,10 @@ test(
 
     for (const node of cluster.nodes) await send(node, 'CONFIG SET cluster-node-timeout 1500');
     const directory = mkdtempSync(join(tmpdir(), 'vedette-guards-'));
-    expect(await second.call('CONFIG', 'SET', 'appendonly', 'no', 'dir', directory, 'save', '1 1')).toBe(
-      'OK',
-    );
+    // The folder goes before the first save is due, which would otherwise write into it meanwhile.
+    expect(await second.call('CONFIG', 'SET', 'appendonly', 'no', 'save', '', 'dir', directory)).toBe('OK');
     rmSync(directory, { recursive: true });
+    expect(await second.call('CONFIG', 'SET', 'save', '1 1')).toBe('OK');
     await waitFor(() => hasRole(first, 'master'));
     expect(await writer.lostWrites()).toEqual([]);
 
