@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { effectOf, Kind } from '../../../src/proxy/commands/kinds.js';
 import { kindOfName } from '../../../src/proxy/commands/names.js';
 import { RefusalJudge } from '../../../src/proxy/commands/refusals.js';
+import { BLOCKED_BY_DISK } from '../../../src/replication/group/acknowledgement-gate.js';
 import { ElementStarts } from '../../../src/proxy/framing/element-starts.js';
 import { decideFates, type CommandInFlight, type Fact } from '../../../src/proxy/in-flight/fates.js';
 import {
@@ -75,6 +76,7 @@ describe('an error proves that its command has had no effect', () => {
 
   it.each([
     ['set k 1', `-${TEXT}`, false, 'not yet'],
+    ['set k 1', `-${BLOCKED_BY_DISK}`, false, 'not yet'],
     [`eval ${WRITE} 1 k`, `-${TEXT}`, false, 'not yet'],
     ['evalsha known 1 k', `-${TEXT}`, false, 'not yet'],
     ['evalsha other 1 k', `-${TEXT}`, false, null],
