@@ -246,6 +246,9 @@ export class FailureDetector {
     const hasSlots = node.isMaster && node.slots.size > 0;
     const failureMs = Math.min(2 * this.timeoutMs, this.recordOf(node).isEarly ? EARLY_FAILURE_MS : Infinity);
     if (hasSlots && nowMs - node.failedAtMs <= failureMs) return;
+    // The voters may still be cut off from this replica's master. They tell of a failure only once.
+    const { myself, size } = context.view;
+    if (hasSlots && node === myself.master && this.reportsAbout(node) >= majorityOf(size)) return;
     const how = hasSlots
       ? ' is reachable again and nobody is serving its slots after some time.'
       : `${node.isMaster ? 'master without slots' : 'replica'} is reachable again.`;
