@@ -172,9 +172,15 @@ export class Leader {
   #nextRecord(step: Step, present: readonly ReplicaLink[]): GroupRecord | null {
     const record = this.#record;
     const facts = this.#membershipFacts(step, present);
-    const couldCommit = hasQuorum(record, record, this.#confirmations(idsOf(present)));
-    if (this.#isCommitted) return couldCommit || record.former !== null ? nextRecord(record, facts) : null;
-    return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
+    const confirmations = this.#confirmations(idsOf(present));
+    const couldCommit = hasQuorum(record, record, confirmations);
+    if (!this.#isCommitted)
+      return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
+    if (record.former !== null) return nextRecord(record, facts);
+    const next = couldCommit ? nextRecord(record, facts) : null;
+    // A new setting takes effect in any case, because the operator wants no write with fewer copies.
+    if (next?.acknowledgements !== record.acknowledgements) return next;
+    return hasQuorum(next, next, confirmations) ? next : null;
   }
 
   #append({ actions }: Step): void {
