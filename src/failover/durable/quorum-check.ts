@@ -59,7 +59,10 @@ export class QuorumCheck {
     const { nowMs } = step;
     const isConnected = ({ id }: GroupMember): boolean =>
       responsive.some(({ introduction }) => answersFor(introduction, id));
-    if (!this.#lacksQuorum(record, isConnected)) {
+    const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
+    // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
+    const cannotGrow = missing.length > 0 && !membershipsOf(record).some(isFormed);
+    if (!cannotGrow && !this.#lacksQuorum(record, isConnected)) {
       if (this.#shortage !== null) this.poller.end(step);
       this.#shortage = null;
       this.isIsolated = false;
@@ -68,7 +71,6 @@ export class QuorumCheck {
     this.#shortage ??= { sinceMs: nowMs, nextPollMs: nowMs + PATIENCE_MS, poll: null, lastPoll: null };
     const shortage = this.#shortage;
     if (shortage.poll === null && nowMs >= shortage.nextPollMs) {
-      const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
       const addresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
       shortage.poll = this.poller.begin(step, addresses, NO_TERM);
       shortage.nextPollMs = nowMs + INTERVAL_MS;
