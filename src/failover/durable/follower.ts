@@ -102,7 +102,7 @@ export class Follower {
 
   noteSynchronised(step: Step): void {
     const { member, master } = this;
-    member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null);
+    member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null, step.facts);
     // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
     const isIgnored =
       master !== null &&

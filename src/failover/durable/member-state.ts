@@ -238,7 +238,11 @@ export class MemberState {
    * @param introducedId the id that the master was told
    * @param masterRecord the master's record during the handshake. A snapshot includes it.
    */
-  noteSynchronised(introducedId: MemberId | null, masterRecord: GroupRecord | null): void {
+  noteSynchronised(
+    introducedId: MemberId | null,
+    masterRecord: GroupRecord | null,
+    { replicationId, offset }: DatasetPosition,
+  ): void {
     this.thawOffset();
     if (this.#temporaryId === null) return;
     // After a failed attempt the master was told the temporary id, and treats the id before it as retired.
@@ -246,6 +250,8 @@ export class MemberState {
     this.#temporaryId = null;
     if (masterRecord === null) return;
     if (this.record === null || compareRecords(masterRecord, this.record) > 0) this.record = masterRecord;
+    // The next record comes later in the stream, and the snapshot may be all that this server has after a restart.
+    this.#termStarts = withStart(this.#termStarts, { term: masterRecord.term, replicationId, offset });
   }
 
   /** This server has become a master, and does not lead yet. */
