@@ -80,6 +80,8 @@ export class Candidacy {
     readonly cause: CampaignCause,
     /** The latest record that the candidate knows of. It names the members to ask. */
     private record: GroupRecord,
+    /** The promise of a replica that the record does not name, and that is therefore not asked. */
+    private readonly visitorsPromise: Term = NO_TERM,
   ) {}
 
   get wakeAtMs(): number {
@@ -132,10 +134,7 @@ export class Candidacy {
       const address = poll.answers.find(({ answer }) => answer === master)?.address ?? null;
       return { kind: 'lost', why: { kind: 'outbid', by: master.promised, isMaster: true }, master: address };
     }
-    const term = termAfter(
-      own.id,
-      answers.map(({ promised }) => promised),
-    );
+    const term = termAfter(own.id, [this.visitorsPromise, ...answers.map(({ promised }) => promised)]);
     this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
     const decision = decideSuccession(own.id, term, answers, poll.isComplete, this.#wiped);
     if (decision.kind === 'refuse') {
@@ -154,7 +153,7 @@ export class Candidacy {
     }
     if (this.cause === 'leaderless') {
       if (!poll.isComplete) return null;
-      const isNeeded = step.facts.isPromotable && isNeededAsMaster(own, peers, decision.manner);
+      const isNeeded = step.facts.isPromotable && isNeededAsMaster(own, peers, decision);
       if (!isNeeded) return defeat({ kind: 'master-in-contact' }, poll);
     }
 

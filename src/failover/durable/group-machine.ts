@@ -26,7 +26,7 @@ import type {
   Step,
 } from './steps.js';
 import { describeSuccessionRefusal } from './succession.js';
-import { compareTerms, termAfter, type Term } from './term.js';
+import { compareTerms, NO_TERM, termAfter, type Term } from './term.js';
 import { Voter } from './voter.js';
 import { hasMissedNewMaster, isAdrift } from './leaderless.js';
 import { isSameAddress } from './addresses.js';
@@ -103,6 +103,8 @@ export class GroupMachine {
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
   #awaitsLogRecord = false;
+  /** The promise for which a replica has last ignored this master. */
+  #visitorsPromise = NO_TERM;
 
   constructor(private readonly random: GroupRandom) {
     this.member = new MemberState(random);
@@ -371,11 +373,20 @@ export class GroupMachine {
   }
 
   #campaignAsMaster(step: Step): void {
-    const { member } = this;
+    const { member, random } = this;
+    const { record } = member;
     this.#campaignAtMs = Infinity;
     this.#arrivals.noteCampaign();
-    if (member.record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false);
-    else this.#candidacy = new Candidacy(member, this.#poller, this.random, 'incumbent', member.record);
+    if (record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false);
+    else
+      this.#candidacy = new Candidacy(
+        member,
+        this.#poller,
+        random,
+        'incumbent',
+        record,
+        this.#visitorsPromise,
+      );
   }
 
   /** This master has lost its election. */
@@ -436,6 +447,7 @@ export class GroupMachine {
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
       if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs();
+      this.#visitorsPromise = replica.promised;
     } else if (leader === null && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
       // A later promise means that another candidate is at work.
       this.#arrivals.noteVisit(replica.id);

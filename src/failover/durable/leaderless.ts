@@ -7,7 +7,7 @@
  */
 import { addressesOf, isSameAddress } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
-import { allMembers, type MemberAddress } from './group-record.js';
+import { allMembers, type GroupRecord, type MemberAddress } from './group-record.js';
 import type { ServerFacts } from './steps.js';
 import { compareHistories, type SuccessionManner } from './succession.js';
 import type { MemberId } from './term.js';
@@ -45,7 +45,7 @@ export function hasMissedNewMaster(
 export function isNeededAsMaster(
   own: GroupAnswer,
   peers: readonly GroupAnswer[],
-  manner: SuccessionManner,
+  { manner, record }: { readonly manner: SuccessionManner; readonly record: GroupRecord },
 ): boolean {
   if (peers.some(({ isMaster }) => isMaster)) return false;
   const incumbents = peers.filter(({ isIncumbent }) => isIncumbent === true);
@@ -53,5 +53,15 @@ export function isNeededAsMaster(
   if (incumbents.some((peer) => peer.cannotSave !== true && compareHistories(peer, own) >= 0)) return false;
   if (manner === 'alone' || (manner === 'newcomer' && incumbents.length > 0)) return true;
   // Sentinels never choose the server that they take for the master, even if it has become a replica.
-  return peers.some((peer) => peer.wasBehind === true && compareHistories(peer, own) < 0);
+  if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer, own) < 0)) return true;
+  return haveOthersRestarted(own, peers, record);
+}
+
+/** All other members have answered under new ids. Sentinels choose none of them, so none can find out that it is behind. */
+function haveOthersRestarted(own: GroupAnswer, peers: readonly GroupAnswer[], record: GroupRecord): boolean {
+  const others = allMembers(record).filter(({ id }) => !answersFor(own, id));
+  return (
+    others.length > 0 &&
+    others.every(({ id }) => peers.some((peer) => peer.id !== id && answersFor(peer, id)))
+  );
 }
