@@ -326,8 +326,7 @@ export class Failovers {
     const { leadership } = master;
     const refused = (text: string): void => {
       const isOnlyBehind = isUnsafe(text);
-      // What a member lacks can change at any moment, so it may be asked again.
-      if (!isOnlyBehind) replica.promotionRefused = { atMs: this.sentinel.nowMs(), text };
+      replica.promotionRefused = { atMs: this.sentinel.nowMs(), text, isOnlyBehind };
       if (master.leadership !== leadership) return;
       this.#stepLeadership(master, { kind: 'promotion-refused', text, isUnsafe: isOnlyBehind });
     };

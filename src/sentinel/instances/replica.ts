@@ -37,7 +37,8 @@ export class Replica extends ServerInstance {
   private wasSynchronised = false;
   private replicationIds: readonly string[] = [];
   /** Its last refusal to be promoted. */
-  promotionRefused: { readonly atMs: number; readonly text: string } | null = null;
+  promotionRefused: { readonly atMs: number; readonly text: string; readonly isOnlyBehind: boolean } | null =
+    null;
   /** When this sentinel last ordered it to follow the master; null for never. */
   lastCorrectedMs: number | null = null;
 
@@ -123,7 +124,10 @@ export class Replica extends ServerInstance {
 
   /** The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`. */
   facts(nowMs: number, memoryMs: number): ReplicaFacts {
-    const refused = this.promotionRefused;
+    // What a member lacks can change at any moment, so it is asked again. Only a formed group pauses between such attempts.
+    const isAskedAgain =
+      this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
+    const refused = isAskedAgain ? null : this.promotionRefused;
     const { lineage, settings } = this.master;
     return {
       name: this.name,
