@@ -21,6 +21,8 @@ export class Relocations {
     if (keepsDisk) member.losePower(false);
     else member.replaceMachine();
     this.scene.world.virtualWorld.changeAddress(member.name);
+    // The end of another fault can start the server earlier.
+    member.appendConfiguration([this.joiningLine(member)]);
     return () => {
       member.appendConfiguration([this.joiningLine(member)]);
       this.start(member);

@@ -1,4 +1,5 @@
 /** Which data servers lead their group, and which ones count in it. */
+import type { GroupMember } from '../../failover/durable/group-record.js';
 import { compareTerms } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import { groupOf } from '../plan/server-names.js';
@@ -39,7 +40,9 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
     const isChanging = ({ dataService }: SimulatedMember): boolean =>
       dataService?.replication.group.isChangingMembers === true;
     if (serversIn(scene, groupOf(name)).some(isChanging)) return false;
-    return record?.former === null && !record.members.some(({ host }) => hosts.includes(host));
+    const isNamed = ({ host, local }: GroupMember): boolean =>
+      hosts.includes(host) || hosts.includes(local?.host ?? '');
+    return record?.former === null && !record.members.some(isNamed);
   }
   const service = member.dataService;
   if (service === null || service.server.persistenceStatus.loading !== null) return false;

@@ -167,15 +167,22 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   /** Sentinels repair the topology themselves, unless too many data are lost. */
   repair(scene: Scene): void {
     const master = this.master();
-    if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene))
-      this.world.send(master, ['REPLICAOF', 'NO', 'ONE'], () => undefined);
+    if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene)) {
+      if (this.world.members.some(({ name }) => name === master))
+        this.world.send(master, ['REPLICAOF', 'NO', 'ONE'], () => undefined);
+      else this.forceFailover();
+    }
     const chosen = this.lossAcceptance.choose(
       scene,
       this.world.members.filter(({ kind }) => kind === 'server'),
     );
     if (chosen === null) return;
     if (chosen === master) this.world.send(chosen, ['FAILOVER', 'ACCEPT-LOSS'], () => undefined);
-    else this.world.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'], () => undefined);
+    else this.forceFailover();
+  }
+
+  private forceFailover(): void {
+    this.world.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'], () => undefined);
   }
 
   findProblem(): string | null {
