@@ -66,6 +66,8 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],
 ];
 
+const WITH_PROXY = 'random,proxy,hand-overs';
+
 describe('no rule is broken by the seed that found a fault:', () => {
   it.each(SEEDS_OF_FAULTS)('%s %s: %s', (kind, seed) =>
     expectNothingBroken(
@@ -99,6 +101,54 @@ describe('no rule is broken by the seed that found a fault:', () => {
       '9200710',
       'snapshot-races,failed-loads,durable-disks',
       'the operator removed a guest that the group needed',
+    ],
+    [
+      'sentinel',
+      '47006541',
+      'random',
+      'a snapshot of the last term lost against an older one, because its term was unknown',
+    ],
+    [
+      'replication',
+      '47000807',
+      'random',
+      'a master needed one election for each term that a visitor was ahead',
+    ],
+    [
+      'cluster',
+      '47000844',
+      'random',
+      'replicas forgot the failure of a master that the voters still did not reach',
+    ],
+    [
+      'sentinel',
+      '47003471',
+      WITH_PROXY,
+      'two servers followed each other, and only one of them was a member',
+    ],
+    [
+      'sentinel',
+      '47003811',
+      WITH_PROXY,
+      'the only member was a replica that the sentinels took for the master',
+    ],
+    [
+      'sentinel',
+      '47005979',
+      WITH_PROXY,
+      'a master began a change of members that needed a server which was gone',
+    ],
+    [
+      'sentinel',
+      '47002024',
+      WITH_PROXY,
+      'a group that was too small never asked whether its member was replaced',
+    ],
+    [
+      'sentinel',
+      '47004194',
+      WITH_PROXY,
+      'the proxy gave up its commands at a master whose disk did not work',
     ],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
