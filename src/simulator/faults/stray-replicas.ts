@@ -33,12 +33,14 @@ function isForgotten(world: Scene['world'], name: string): boolean {
 }
 
 /**
- * A server that was away while durable mode was off still belongs to the former group, and refuses the new one. The operator
- * switches the mode off and on there, as its log says.
+ * A server that was away while durable mode was off still belongs to the former group, and refuses the new one. So does an
+ * empty one whose group was given up with ACCEPT-LOSS. The operator switches the mode off and on there, as its log says.
  */
 export function releaseFormerMembers(scene: Scene): void {
-  if (scene.mode.hasAlwaysPromised) return;
   for (const { member, service } of scene.dataServers) {
+    const isGivenUp =
+      scene.losses?.isPromiseExceeded === true && service.replication.group.answer.isEmpty === true;
+    if (scene.mode.hasAlwaysPromised && !isGivenUp) continue;
     const master = serversIn(scene, groupOf(member.name)).find(
       (server) => replicationField(server, 'durable_state') === 'leading',
     );
