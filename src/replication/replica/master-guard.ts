@@ -24,8 +24,11 @@ export class MasterGuard {
   private isFromMaster = false;
   private introduced: DatasetOrigin | null = null;
   private synchronisedProcess: string | null = null;
-  /** The process of the empty master that this server has replaced. In a cluster it can win its slots back with a new epoch. */
-  private replacedProcess: string | null = null;
+  /**
+   * The empty dataset that this server has refused since it was last synchronised. A later order may name its master again: a
+   * sentinel that has missed the refusal can promote it, and in a cluster it can win its slots back with a new epoch.
+   */
+  private refusedDataset: string | null = null;
 
   constructor(
     private readonly server: Server,
@@ -74,7 +77,6 @@ export class MasterGuard {
 
   /** This server is a master. */
   end(): void {
-    if (this.isRefusingMaster) this.replacedProcess = this.introduced?.process ?? null;
     this.begin(false);
     this.record.setOfOtherShard(false);
   }
@@ -83,7 +85,7 @@ export class MasterGuard {
   noteSynchronised(): void {
     this.isFromMaster = true;
     this.isRefusingMaster = false;
-    this.replacedProcess = null;
+    this.refusedDataset = null;
     this.synchronisedProcess = this.introduced?.process ?? null;
     this.record.noteCopied(this.introduced?.dataset ?? null);
   }
@@ -107,7 +109,7 @@ export class MasterGuard {
   private judge(reply: string | null): string | null {
     const master = reply === null ? null : parseOrigin(reply);
     this.introduced = master;
-    if (master !== null && master.process === this.replacedProcess) this.isFromMaster = true;
+    if (master !== null && datasetOf(master) === this.refusedDataset) this.isFromMaster = true;
     const { id, refusedMaster } = this.record.facts;
     const held = {
       process: this.synchronisedProcess,
@@ -120,6 +122,7 @@ export class MasterGuard {
       return null;
     }
     this.record.setRefusedMaster(this.configuredMaster);
+    this.refusedDataset = datasetOf(master);
     if (!this.isRefusingMaster) {
       this.isRefusingMaster = true;
       announceChange(this.server.pubsub);
@@ -127,4 +130,9 @@ export class MasterGuard {
     }
     return LOST_DATA;
   }
+}
+
+/** A release that tells no id of its dataset is recognised by its process. */
+function datasetOf({ dataset, process }: DatasetOrigin): string {
+  return dataset ?? process;
 }

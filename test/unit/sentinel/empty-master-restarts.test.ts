@@ -153,3 +153,16 @@ it('a server starts with a damaged record, and says so', () => {
   untilLinked(group);
   expect(group.linesOf('server-1').join('')).toContain('dump.rdb.origin cannot be used');
 });
+
+it.each([
+  ['another master that it has not reached', ['10.9.9.9', 6379]],
+  ['a promotion', ['NO', 'ONE']],
+])('a replica refuses the same empty dataset again after %s', (_order, args) => {
+  const group = pairWith([GUARD, ...LOG]);
+  loseDisk(group);
+  group.call('server-2', 'REPLICAOF', ...args);
+  restart(group, 'server-1');
+  group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379);
+  group.advance(2500);
+  expectRefusal(group);
+});
