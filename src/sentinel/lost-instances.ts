@@ -4,16 +4,34 @@
  * Nobody is forgotten while the master is suspected or replaced, because then every replica and every vote may be needed.
  */
 import { countLeftOver } from '../failover/lost-sentinels.js';
-import { sameAddress } from './instances/address.js';
+import { isNumericAddress } from '../platform/numeric-address.js';
+import { sameAddress, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import type { Replica } from './instances/replica.js';
 import type { Sentinel } from './sentinel.js';
 
-export type LostInstancesContext = Pick<Sentinel, 'events' | 'forget' | 'removePeer' | 'resolver' | 'store'>;
+/** For this time a name server may give the former address of a machine. */
+const STALE_NAME_MS = 300_000;
+
+export type LostInstancesContext = Pick<
+  Sentinel,
+  'addReplica' | 'events' | 'forget' | 'isWatched' | 'nowMs' | 'removePeer' | 'resolver' | 'store'
+>;
+
+/** A forgotten replica whose name had the IP address of another server of the group. */
+interface Alias {
+  readonly address: InstanceAddress;
+  /** The host of the other server. */
+  readonly sharedWith: string;
+  readonly forgottenMs: number;
+}
 
 export class LostInstances {
+  /** By the name of the replica. */
+  private readonly aliases = new WeakMap<MonitoredMaster, Map<string, Alias>>();
+
   constructor(private readonly sentinel: LostInstancesContext) {}
 
   /**
@@ -37,15 +55,47 @@ export class LostInstances {
    */
   forgetAliases(master: MonitoredMaster): void {
     if (master.failoverInProgress) return;
+    this.checkAliases(master);
     for (const replica of master.replicas.values()) {
       if (master.listsByName(replica.address) || this.sentinel.resolver.isFailing(replica.address.host))
         continue;
       const others = [...master.replicas.values()].filter(({ address }) => master.listsByName(address));
-      const isAlias = [master, ...others].some(
+      const same = [master, ...others].find(
         ({ address }) =>
           sameAddress(address, replica.address) && !this.sentinel.resolver.isFailing(address.host),
       );
-      if (isAlias) this.forget(replica);
+      if (same === undefined) continue;
+      this.noteAlias(replica, same.address.host);
+      this.forget(replica);
+    }
+  }
+
+  private noteAlias({ master, name, address }: Replica, sharedWith: string): void {
+    if (isNumericAddress(address.host) || address.host === sharedWith) return;
+    const aliases = this.aliases.get(master) ?? new Map<string, Alias>();
+    this.aliases.set(master, aliases.set(name, { address, sharedWith, forgottenMs: this.sentinel.nowMs() }));
+  }
+
+  /**
+   * Looks both names of each recent alias up again, and takes the replica back if they differ now. When machines exchange their
+   * addresses, a stale name makes two servers look like one.
+   */
+  private checkAliases(master: MonitoredMaster): void {
+    const { sentinel } = this;
+    const aliases = this.aliases.get(master);
+    if (aliases === undefined) return;
+    for (const [name, { address, sharedWith, forgottenMs }] of aliases) {
+      if (master.replicas.has(name) || sentinel.nowMs() > forgottenMs + STALE_NAME_MS) {
+        aliases.delete(name);
+        continue;
+      }
+      for (const server of [master, ...master.replicas.values()])
+        if (server.address.host === sharedWith) server.link.lookUpName();
+      sentinel.resolver.resolve(address, (found) => {
+        if (found === null || sentinel.resolver.isFailing(address.host) || !sentinel.isWatched(master))
+          return;
+        if (!sameAddress(master.address, found)) sentinel.addReplica(master, found, true);
+      });
     }
   }
 

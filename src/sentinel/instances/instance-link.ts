@@ -362,11 +362,15 @@ export class InstanceLink {
   /** Begins a look-up of the name for a connection attempt. Returns whether there is an IP address to connect to. */
   #findAddress(): boolean {
     if (this.#lookUp === 'fresh') this.#lookUp = 'none';
-    else if (this.#lookUp === 'none' && !isNumericAddress(this.#address.host)) {
-      this.#lookUp = 'under way';
-      this.#parts.resolve(this.#address, (resolved) => this.takeAddress(resolved));
-    }
+    else this.lookUpName();
     return this.#address.ip !== '';
+  }
+
+  /** Begins a look-up of the name. The link connects again if the name has moved. */
+  lookUpName(): void {
+    if (this.#lookUp !== 'none' || isNumericAddress(this.#address.host)) return;
+    this.#lookUp = 'under way';
+    this.#parts.resolve(this.#address, (resolved) => this.takeAddress(resolved));
   }
 
   private takeAddress(resolved: InstanceAddress | null): void {

@@ -58,3 +58,21 @@ it('a replica that is known by its address and listed by its name counts once', 
   group.advance(12_000);
   expect(group.role('server-2')).toBe('master');
 });
+
+it.each(['server-1', 'server-2'])(
+  'a sentinel finds both servers again after a stale name has given %s the address of the other one',
+  (stale) => {
+    const group = namedGroup(2, 1);
+    const { names } = group.virtualWorld.network;
+    // The master does not list this server any more, as after a failover.
+    group.call('server-2', 'REPLICAOF', 'NO', 'ONE');
+    group.kill('sentinel-1');
+    names.set(stale, group.member(stale === 'server-1' ? 'server-2' : 'server-1').address);
+    group.restart('sentinel-1');
+    group.advance(1000);
+    expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toHaveLength(0);
+    names.set(stale, group.member(stale).address);
+    group.advance(35_000);
+    expect([group.role('server-1'), group.role('server-2')]).toEqual(['master', 'slave']);
+  },
+);
