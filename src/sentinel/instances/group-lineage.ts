@@ -28,6 +28,10 @@ export class GroupLineage {
     }
   }
 
+  has(id: string): boolean {
+    return this.generations.has(id);
+  }
+
   /** These ids belong to a master that had lost the group's data. */
   remove(ids: readonly string[]): void {
     for (const id of ids) this.generations.delete(id);

@@ -14,6 +14,7 @@ import {
 } from '../failover/corrections.js';
 import { describeOutlook } from '../failover/durable-outlook.js';
 import { NOTHING } from '../configuration/persistent-state.js';
+import { replicationIdsOf } from './group-lineage.js';
 import { parseInfo, type InfoReport } from './info-report.js';
 import type { MonitoredMaster } from './master.js';
 import { followMaster } from '../failover/orders.js';
@@ -175,6 +176,7 @@ export class ReportHandler {
       for (const { host, port } of report.replicas)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
+    if (report.role === 'replica') this.#findSuccessor(master, report, roleBefore);
     if (master.durable?.state === 'not-leading') this.#findMembers(master, master);
     this.sentinel.lostInstances.forgetAliases(master);
     if (this.sentinel.tilt.isActive) return;
@@ -205,6 +207,25 @@ export class ReportHandler {
       });
     }
     this.sentinel.checkNow(master);
+  }
+
+  /**
+   * Finds the server to which a plain master has handed over, if that replica had joined after the master's last INFO. Only a
+   * server that continues the group's history counts, because an operator may also point the master at another group. A full
+   * synchronisation leaves no former replication id.
+   */
+  #findSuccessor(
+    master: MonitoredMaster,
+    report: InfoReport,
+    roleBefore: ServerInstance['reportedRole'],
+  ): void {
+    const { masterHost: host, masterPort: port } = report;
+    const formerId = replicationIdsOf(report).at(1);
+    if (host === null || port === null || formerId === undefined || report.masterLinkUp !== true) return;
+    if (master.isDurable || isAddress(master.address, host, port)) return;
+    // A master takes a new id when its first replica comes, so the former id may be unknown.
+    if (roleBefore === 'master' || master.lineage.has(formerId))
+      this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
   }
 
   /**

@@ -1,0 +1,27 @@
+/** The monitored master begins to follow a server that the sentinel does not know. */
+import { expect, it } from 'vitest';
+import { MASTER_NAME, SERVER_PORT, SentinelWorld } from '../../../support/sentinel-world.js';
+
+it('a sentinel follows a hand-over to a replica that has joined a moment ago', () => {
+  const group = SentinelWorld.of(1, 1, { quorum: 1 });
+  group.advance(1000);
+  group.startServer('server-2', 'server-1');
+  group.advance(2000);
+  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toEqual([]);
+  group.send('server-1', ['SHUTDOWN', 'FAILOVER'], () => undefined);
+  group.advance(500);
+  expect(group.masterAt('sentinel-1')).toBe('server-2');
+});
+
+it('a sentinel leaves the master of another group alone', () => {
+  const group = SentinelWorld.of(2, 1, { quorum: 1 });
+  // A promoted server has a former replication id.
+  group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME);
+  group.advance(15_000);
+  group.startServer('server-3', null);
+  group.call('server-2', 'REPLICAOF', group.address('server-3'), SERVER_PORT);
+  group.advance(60_000);
+  expect(group.masterAt('sentinel-1')).toBe('server-1');
+  expect(group.role('server-3')).toBe('master');
+  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toHaveLength(1);
+});
