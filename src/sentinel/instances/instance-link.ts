@@ -121,6 +121,8 @@ export class InstanceLink {
   #lastPingMs: number;
   #lastReplyMs: number;
   #lastMessageMs: number;
+  /** When a working command connection was last lost. */
+  #brokenMs = -Infinity;
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
@@ -252,6 +254,17 @@ export class InstanceLink {
     this.refusals.restart();
     this.#loggedFailure = '';
     this.reconnect(delayMs);
+  }
+
+  /**
+   * The server has a new process, so a subscription to the former one is replaced. After a power failure it gets no reset,
+   * because it sends nothing.
+   */
+  noteReboot(): void {
+    const subscription = this.#subscription;
+    if (subscription.link === null || subscription.sinceMs >= this.#brokenMs) return;
+    subscription.link.close();
+    this.#lost(subscription, null);
   }
 
   /** For a new link to a server that is known to be down. With many masters its attempts would delay the other failovers. */
@@ -486,6 +499,7 @@ export class InstanceLink {
     channel.link = null;
     if (channel === this.#subscription) this.#subscribed = false;
     if (channel === this.#command) {
+      if (worked) this.#brokenMs = nowMs;
       this.#pingsPending = 0;
       this.suspicion.broken(nowMs);
       this.refusals.lost(nowMs, isConnectionRefused(error));

@@ -163,6 +163,7 @@ export class ReportHandler {
       master: this.#masterOf(server).reference,
       peer: server.reference,
     });
+    server.link.noteReboot();
     if (server instanceof Replica) server.noteReboot();
     else if (server.settings.rebootDownAfterMs !== 0) server.rebootedSinceMs = nowMs;
   }

@@ -25,3 +25,16 @@ it('a sentinel leaves the master of another group alone', () => {
   expect(group.role('server-3')).toBe('master');
   expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toHaveLength(1);
 });
+
+it('a sentinel hears of a hand-over just after a power failure of the master', () => {
+  const group = SentinelWorld.of(1, 1, { quorum: 1, downAfterMs: 3000 });
+  group.member('server-1').losePower(false);
+  group.advance(100);
+  group.restart('server-1');
+  group.untilPublished('+reboot');
+  group.startServer('server-2', 'server-1');
+  group.advance(2000);
+  group.send('server-1', ['SHUTDOWN', 'FAILOVER'], () => undefined);
+  group.advance(500);
+  expect(group.masterAt('sentinel-1')).toBe('server-2');
+});
