@@ -20,6 +20,9 @@ export function checkBestReplica(scene: Scene): void {
     const sentinel = member.sentinelService?.sentinel;
     const master = sentinel?.masters.get(MASTER_NAME);
     if (sentinel === undefined || master === undefined) return;
+    // After a hand-over the leader has no choice: the successor is the master already, and has all writes of the monitored one.
+    // A greater offset elsewhere belongs to a history that the group had left before. The rule `hand-over` covers this case.
+    if (event.reasons === undefined && master.successor?.name === event.peer.name) return;
     const nowMs = sentinel.nowMs();
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
