@@ -90,12 +90,14 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['replication', '3200324', 'the simulator took a group for settled while its master shut down'],
     ['cluster', '3400025', 'the checker missed deletions that reached a replica after the end of its master'],
     ['sentinel', '3400068', 'no replica was eligible after the master had died in TILT mode'],
+    ['cluster', '47001017', 'a trial expected full coverage although a master without replicas hung'],
   ])('%s %s, with an operator: %s', (kind, seed) =>
     expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
   );
 
   it.each([
     ['389', 'settings,relocations', "the checker did not know the data at a replica's former address"],
+    ['47000396', 'random,hand-overs,outages', 'the checker took the successor of a hand-over for a choice'],
     [
       '9100008',
       'shutdowns,snapshot-races,settings,shared-addresses',

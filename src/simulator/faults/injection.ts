@@ -103,6 +103,11 @@ export class Injection {
     return this.settings.findProblem() ?? this.shutdowns.findProblem();
   }
 
+  /** The name of the member that a fault with this target would hit now. */
+  nameOf(target: string): string {
+    return this.targets.nameOf(target);
+  }
+
   /** Begins a fault that lasts until {@link healAll}. */
   hold(fault: Fault): void {
     this.activate(fault);

@@ -18,7 +18,7 @@ import { Scene, type Violation } from './scene.js';
 import { SimulatedSentinelTopology } from './sentinel-topology.js';
 import type { SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
-import { findUnreadiness, hasRedundancy, hasWrittenSince } from './trials.js';
+import { findUnreadiness, hasRedundancy, hasWrittenSince, isIndispensable } from './trials.js';
 
 export interface RunOptions {
   /** The log level of the members; no logs when absent. Logs do not influence a run. */
@@ -169,6 +169,8 @@ class RunSequence {
       (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findUnreadiness(scene, master());
     if (!this.waitFor('liveness', findObstacle)) return false;
     if (!hasRedundancy(scene, master())) return true;
+    if (trial.kind === 'disk-hang' && isIndispensable(scene, this.injection.nameOf(trial.target)))
+      return true;
     const sample = scene.latestWrite!;
     this.injection.hold(trial);
     if (!this.pass(trial.forMs)) return false;

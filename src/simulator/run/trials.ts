@@ -20,6 +20,16 @@ export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
   return masters.length >= LEAST_MASTERS && [...view.myself.replicas].length > 0;
 }
 
+/**
+ * Whether the whole cluster may stop when this member's disk hangs. A master that cannot save nodes.conf is silent, as in Redis.
+ * Without a replica its slots are not served, and `cluster-require-full-coverage` then stops all other slots too.
+ */
+export function isIndispensable({ plan, world }: Scene, name: string): boolean {
+  if (plan.kind !== 'cluster' || !plan.topology.requiresFullCoverage) return false;
+  const myself = world.member(name).dataService?.cluster?.view.myself;
+  return myself !== undefined && myself.slots.size > 0 && [...myself.replicas].length === 0;
+}
+
 /** The reason why the group would not survive a failure yet; null if it would. */
 export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
   if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
