@@ -54,6 +54,9 @@ export type LeadershipInput =
   | { readonly kind: 'configuration-recorded' }
   | { readonly kind: 'configuration-not-recorded' };
 
+/** The reason for the choice of a plain server to which the master has handed over. */
+export const HAS_TAKEN_OVER = 'it has taken over already';
+
 export type LeadershipReport =
   | { readonly kind: 'stage-entered'; readonly stage: LeaderStage; readonly replica: string | null }
   | { readonly kind: 'replica-chosen'; readonly replica: string; readonly reasons?: string }

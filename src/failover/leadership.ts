@@ -18,12 +18,13 @@
 import type { Epoch } from './epoch.js';
 import { describeChoice } from './history.js';
 import type { AbortReason, LeaderStage } from './events.js';
-import type {
-  LeadershipAction,
-  LeadershipFacts,
-  LeadershipInput,
-  LedReplica,
-  Succession,
+import {
+  HAS_TAKEN_OVER,
+  type LeadershipAction,
+  type LeadershipFacts,
+  type LeadershipInput,
+  type LedReplica,
+  type Succession,
 } from './leadership-steps.js';
 import { Reconfigurations } from './reconfigurations.js';
 import { compareReplicas, rankReplicas, type EligibilityLimits } from './replica-ranking.js';
@@ -255,8 +256,12 @@ export class Leadership {
     const successor = facts.replicas.find(({ name }) => name === facts.successor);
     const limits = this.#limits(nowMs, facts);
     if (successor !== undefined && (successor.infoAgeMs ?? Infinity) <= limits.maxInfoAgeMs) {
-      actions.push({ do: 'report', occurrence: { kind: 'replica-chosen', replica: successor.name } });
       this.#isAdopted = !facts.limits.membersOnly;
+      const reasons = this.#isAdopted ? { reasons: HAS_TAKEN_OVER } : {};
+      actions.push({
+        do: 'report',
+        occurrence: { kind: 'replica-chosen', replica: successor.name, ...reasons },
+      });
       this.#record(successor.name, nowMs, actions);
       return;
     }

@@ -122,7 +122,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   ),
   'replica-chosen': {
     signs: { '+selected-slave': 'chooses {member}' },
-    told: ({ peer, reasons }) => `chooses ${addressOf(peer)}: ${reasons ?? 'it leads the group already'}`,
+    told: ({ peer, reasons }) => `chooses ${addressOf(peer)}: ${reasons ?? 'it leads the durable group'}`,
   },
   'choice-refused': {
     signs: {},

@@ -4,6 +4,7 @@
  * alive, with an INFO reply as fresh, with the same priority, and with a link to the master that was not down for too
  * long.
  */
+import { HAS_TAKEN_OVER } from '../../failover/leadership-steps.js';
 import type { ReplicaFacts } from '../../failover/replica-ranking.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import type { Scene } from '../run/scene.js';
@@ -22,7 +23,7 @@ export function checkBestReplica(scene: Scene): void {
     if (sentinel === undefined || master === undefined) return;
     // After a hand-over the leader has no choice: the successor is the master already, and has all writes of the monitored one.
     // A greater offset elsewhere belongs to a history that the group had left before. The rule `hand-over` covers this case.
-    if (event.reasons === undefined && master.successor?.name === event.peer.name) return;
+    if (event.reasons === HAS_TAKEN_OVER) return;
     const nowMs = sentinel.nowMs();
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
