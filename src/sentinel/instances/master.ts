@@ -48,6 +48,8 @@ export class MonitoredMaster extends ServerInstance {
   readonly replicas = new Map<string, Replica>();
   readonly peers = new Map<NodeId, Peer>();
   readonly lineage = new GroupLineage();
+  /** The id of the durable group that this server was last seen to lead. */
+  ledGroup: string | null = null;
 
   /** The peers that report the master as down. */
   readonly reports: FailureReports;

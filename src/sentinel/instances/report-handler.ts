@@ -177,6 +177,7 @@ export class ReportHandler {
       for (const { host, port } of report.replicas)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
+    if (master.durable?.state === 'leading') master.ledGroup = master.durable.group;
     if (report.role === 'replica') this.#findSuccessor(master, report, roleBefore);
     if (master.durable?.state === 'not-leading') this.#findMembers(master, master);
     this.sentinel.lostInstances.forgetAliases(master);
@@ -210,22 +211,17 @@ export class ReportHandler {
     this.sentinel.checkNow(master);
   }
 
-  /**
-   * Finds the server to which a plain master has handed over, if that replica had joined after the master's last INFO. Only a
-   * server that continues the group's history counts, because an operator may also point the master at another group. A full
-   * synchronisation leaves no former replication id.
-   */
+  /** Finds the server to which the master has handed over, if that replica had joined after the master's last INFO. */
   #findSuccessor(
     master: MonitoredMaster,
     report: InfoReport,
     roleBefore: ServerInstance['reportedRole'],
   ): void {
     const { masterHost: host, masterPort: port } = report;
-    const formerId = replicationIdsOf(report).at(1);
-    if (host === null || port === null || formerId === undefined || report.masterLinkUp !== true) return;
-    if (master.isDurable || isAddress(master.address, host, port)) return;
-    // A master takes a new id when its first replica comes, so the former id may be unknown.
-    if (roleBefore === 'master' || master.lineage.has(formerId))
+    if (host === null || port === null || !isStillInGroup(master, report, roleBefore)) return;
+    // A durable master tells of its hand-over before the link is up, and may end before the next INFO.
+    this.#findMembers(master, master);
+    if (report.masterLinkUp === true && !isAddress(master.address, host, port))
       this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
   }
 
@@ -330,4 +326,16 @@ export class ReportHandler {
   #masterOf(server: Server): MonitoredMaster {
     return server instanceof Replica ? server.master : server;
   }
+}
+
+/** Whether a master that has become a replica goes on with its group's history. An operator may also point it at another group. */
+function isStillInGroup(
+  master: MonitoredMaster,
+  report: InfoReport,
+  roleBefore: ServerInstance['reportedRole'],
+): boolean {
+  if (master.isDurable) return master.durable?.group === master.ledGroup;
+  // A full synchronisation leaves no former id. A master takes a new id when its first replica comes, so that id may be unknown.
+  const formerId = replicationIdsOf(report).at(1);
+  return formerId !== undefined && (roleBefore === 'master' || master.lineage.has(formerId));
 }

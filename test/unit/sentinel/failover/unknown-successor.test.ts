@@ -13,6 +13,20 @@ it('a sentinel follows a hand-over to a replica that has joined a moment ago', (
   expect(group.masterAt('sentinel-1')).toBe('server-2');
 });
 
+it('a sentinel follows a durable hand-over to a member that has joined a moment ago', () => {
+  const group = new SentinelWorld();
+  const durable = ['min-replicas-to-acknowledge 1'];
+  group.startServer('server-1', null, durable);
+  group.startSentinel('sentinel-1', { quorum: 1 });
+  group.advance(1000);
+  group.startServer('server-2', 'server-1', durable);
+  group.advance(2000);
+  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toEqual([]);
+  group.send('server-1', ['SHUTDOWN', 'FAILOVER'], () => undefined);
+  group.advance(500);
+  expect(group.masterAt('sentinel-1')).toBe('server-2');
+});
+
 it('a sentinel leaves the master of another group alone', () => {
   const group = SentinelWorld.of(2, 1, { quorum: 1 });
   // A promoted server has a former replication id.
