@@ -42,7 +42,8 @@ async function compareOnce(
   const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
   const file = join(directory, `${fault}.json`);
   const terminal = new ScriptedTerminal(false);
-  const shorter = ['--trials', '1', '--down-after', '500', '--rate', '200', '--clients', '4'];
+  // With a shorter timeout a busy machine causes failovers of its own, and the tests count them.
+  const shorter = ['--trials', '1', '--down-after', '2000', '--rate', '200', '--clients', '4'];
   const status = await runVedette(platform, terminal, [
     'compare',
     ...inDirectory(shown),
@@ -135,7 +136,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
   });
 
   test('reports needless failovers when a master is cut off repeatedly', async () => {
-    const { results, said } = await compareOnce('flap');
+    const { results, said } = await compareOnce('flap', 'stock', '--down-after', '500');
     for (const { trials, mode } of results.columns) {
       const verdict =
         trials[0]!.promotions > 0 ? 'failed over without need' : '(?:did not fail|tried to fail) over';
