@@ -29,9 +29,15 @@ export async function takeOver(
 
 /** @throws ServeError */
 export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  const formerTerm = (await access.ask(member)).server?.term ?? 0;
   await access.ask(member, 'accept-loss');
-  await untilReport(access, member, ({ server }) => server?.isLeading === true);
-  screen.line(`${member} is the master. Members without data copy it.`);
+  // A member that has copied the data can take over before the next report.
+  const { server } = await untilReport(
+    access,
+    member,
+    ({ server }) => server !== null && (server.isLeading || (server.counts && server.term > formerTerm)),
+  );
+  screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
 }
 
 /** @throws ServeError */
