@@ -67,7 +67,7 @@ describe('docs/durability.md', { timeout: LIMIT_MS }, () => {
     const damage = columns.map(({ mode, durability, trials: [trial] }) => ({
       column: `${mode} ${durability}`,
       isDamaged: trial!.writes.lost > 0 || trial!.reads.stale > 0,
-      hasFailedOver: trial!.promotions > 0,
+      hasFailedOver: trial!.promotions === 1,
     }));
     expect(damage).toEqual([
       { column: 'sentinel plain', isDamaged: true, hasFailedOver: true },
