@@ -59,9 +59,9 @@ export class QuorumCheck {
     const { nowMs } = step;
     const isConnected = ({ id }: GroupMember): boolean =>
       responsive.some(({ introduction }) => answersFor(introduction, id));
-    const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
+    const isMissing = (each: GroupMember): boolean => !isConnected(each) && !this.member.isOwn(each.id);
     // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
-    const cannotGrow = missing.length > 0 && !membershipsOf(record).some(isFormed);
+    const cannotGrow = !membershipsOf(record).some(isFormed) && allMembers(record).some(isMissing);
     if (!cannotGrow && !this.#lacksQuorum(record, isConnected)) {
       if (this.#shortage !== null) this.poller.end(step);
       this.#shortage = null;
@@ -71,6 +71,7 @@ export class QuorumCheck {
     this.#shortage ??= { sinceMs: nowMs, nextPollMs: nowMs + PATIENCE_MS, poll: null, lastPoll: null };
     const shortage = this.#shortage;
     if (shortage.poll === null && nowMs >= shortage.nextPollMs) {
+      const missing = allMembers(record).filter(isMissing);
       const addresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
       shortage.poll = this.poller.begin(step, addresses, NO_TERM);
       shortage.nextPollMs = nowMs + INTERVAL_MS;
