@@ -124,7 +124,8 @@ export class Replica extends ServerInstance {
 
   /** The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`. */
   facts(nowMs: number, memoryMs: number): ReplicaFacts {
-    // What a member lacks can change at any moment, so it is asked again. Only a formed group pauses between such attempts.
+    // A replica that was behind may catch up at any moment, so the sentinel asks it again. While a durable group is still
+    // forming, sentinels do not pause between attempts. There the refusal counts, or they would begin epochs without end.
     const isAskedAgain =
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isAskedAgain ? null : this.promotionRefused;
