@@ -1,7 +1,7 @@
 /**
  * Writes the files of this version to test/compatibility/VERSION/, with a description of their contents: a snapshot, an
- * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs and
- * released-extensions.mjs.
+ * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs,
+ * released-extensions.mjs and released-members.mjs.
  * `npm run release:record` runs it for a release. A test opens the files with every later version.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startCluster, startSentinelTopology, startServer } from '../dist/index.js';
 import { FAR_FUTURE_MS, recordDialect, recordSessions } from './released-extensions.mjs';
-import { recordDurableGroup, recordImport, recordReplication, until } from './released-groups.mjs';
+import {
+  recordDurableGroup,
+  recordDurableMessages,
+  recordImport,
+  recordReplication,
+  until,
+} from './released-groups.mjs';
+import { recordArchive, recordMembers } from './released-members.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
@@ -30,7 +37,12 @@ try {
     'redis-dialect': await recordDialect(...folders('redis-dialect'), 'redis'),
     'valkey-dialect': await recordDialect(...folders('valkey-dialect'), 'valkey'),
     sessions: await recordSessions(...folders('sessions')),
+    members: await recordMembers(join(target, 'files', 'members'), { hasWitness: false }),
+    witness: await recordMembers(join(target, 'files', 'witness'), { hasWitness: true }),
+    archive: await recordArchive(...folders('archive')),
   };
+  const messages = await recordDurableMessages(join(work, 'messages'));
+  writeFileSync(join(target, 'durable-messages.json'), `${JSON.stringify(messages, null, 2)}\n`);
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 1)}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });

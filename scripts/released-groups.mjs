@@ -4,10 +4,13 @@
  * `target`, and returns a description of the contents. released-files.mjs calls them.
  */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { startCluster, startSentinelTopology } from '../dist/index.js';
 
 const DIRECTIVES = ['appendonly yes', 'appendfsync always', 'enable-debug-command yes'];
+/** A server answers to this term without a promise. */
+const NO_TERM = `0.${'0'.repeat(40)}`;
 
 /** A master and a replica, with position marks in their logs and a position in their snapshots. */
 export async function recordReplication(work, target) {
@@ -56,6 +59,44 @@ export async function recordDurableGroup(work, target) {
       servers: servers.map(({ name }) => name),
     };
   } finally {
+    await topology.stop();
+  }
+}
+
+/** The answers and files of a master and two replicas, and the records in the stream while one replica restarts. */
+export async function recordDurableMessages(work) {
+  const topology = await startServers({ dir: work, durable: true });
+  const [master, replica, restarted] = topology.servers;
+  const listener = connect(master.port, master.host, () => listener.write('PSYNC ? -1\r\n'));
+  let stream = '';
+  listener.on('data', (chunk) => (stream += chunk.latin1Slice()));
+  const ofEach = async (read) =>
+    Object.fromEntries(
+      await Promise.all(
+        Object.entries({ master, replica, restarted }).map(async ([role, server]) => [
+          role,
+          await read(server),
+        ]),
+      ),
+    );
+  const records = () => stream.match(/^\{"group".*\}(?=\r)/gm) ?? [];
+  const answerOf = (server) => server.call('REPLCONF', 'PREPARE', NO_TERM);
+  try {
+    await write(master, 'first');
+    await until(async () => stream.includes('REDIS'));
+    await restarted.kill();
+    await restarted.restart();
+    await until(async () => records().length > 0 && !records().at(-1).includes('"former"'));
+    for (const server of topology.servers)
+      await until(async () => JSON.parse(await answerOf(server)).record === records().at(-1));
+    const fileOf = ({ name }) => readFileSync(join(work, name, 'durable-group.json'), 'utf8');
+    const { version } = JSON.parse(records().at(-1));
+    await until(async () =>
+      topology.servers.every((server) => JSON.parse(fileOf(server)).record.version === version),
+    );
+    return { records: records(), answers: await ofEach(answerOf), files: await ofEach(fileOf) };
+  } finally {
+    listener.destroy();
     await topology.stop();
   }
 }

@@ -1,82 +1,97 @@
 /**
- * Servers of release 73aabf9 and of this one work together in a durable group. The recorded texts are the answers and
+ * Servers of a recorded release and of this one work together in a durable group. The recorded texts are the answers and
  * files of a master and two replicas, and the records in the stream while one replica restarted.
  */
 // Suite: short
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatAnswer, parseAnswer } from '../../src/failover/durable/answer.js';
 import { formatRecord, parseRecord } from '../../src/failover/durable/group-record.js';
 import { formatState, parseState } from '../../src/failover/durable/persistent-state.js';
 import { DrivenMachine } from '../support/driven-machine.js';
+import { RELEASES } from './releases.js';
 
 type ByServer = Readonly<Record<'master' | 'replica' | 'restarted', string>>;
 
-const { records, answers, files } = JSON.parse(
-  readFileSync(join(import.meta.dirname, '0.1.0-73aabf9/durable-messages.json'), 'utf8'),
-) as { readonly records: readonly string[]; readonly answers: ByServer; readonly files: ByServer };
+const pathOf = (release: string): string => join(import.meta.dirname, release, 'durable-messages.json');
 
-const master = parseAnswer(answers.master)!;
-const other = parseAnswer(answers.restarted)!;
-const [masterAddress, replicaAddress, otherAddress] = master.record!.members;
+describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with release %s', (release) => {
+  const { records, answers, files } = JSON.parse(readFileSync(pathOf(release), 'utf8')) as {
+    readonly records: readonly string[];
+    readonly answers: ByServer;
+    readonly files: ByServer;
+  };
 
-describe('each field of release 73aabf9 is read, and written with the same value, in', () => {
-  test('records', () => {
-    for (const text of records) expect(formatRecord(parseRecord(text)!)).toBe(text);
-  });
+  const master = parseAnswer(answers.master)!;
+  const other = parseAnswer(answers.restarted)!;
+  const [masterAddress, replicaAddress, otherAddress] = master.record!.members;
 
-  test('answers', () => {
-    for (const text of Object.values(answers)) {
-      expect(JSON.parse(formatAnswer(parseAnswer(text)!))).toMatchObject(JSON.parse(text) as object);
-    }
-  });
-
-  test('files', () => {
-    for (const text of Object.values(files)) {
-      expect(JSON.parse(formatState(parseState(text)!))).toMatchObject(JSON.parse(text) as object);
-    }
-  });
-});
-
-describe('a replica that is upgraded among servers of release 73aabf9', () => {
-  function upgraded(): DrivenMachine {
-    const replica = new DrivenMachine({ master: masterAddress, offset: master.offset });
-    replica.send({
-      kind: 'started',
-      saved: parseState(files.replica),
-      dataset: { replicationId: 'history', offset: master.offset, isExact: true },
+  describe('each field is read, and written with the same value, in', () => {
+    test('records', () => {
+      for (const text of records) expect(formatRecord(parseRecord(text)!)).toBe(text);
     });
-    replica.send({ kind: 'handshake-begun' });
-    return replica;
-  }
 
-  test('tells its former id in the field that they read, and follows their master', () => {
-    const replica = upgraded();
-    const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica.facts))) as object;
-    expect(introduction).toMatchObject({ formerId: replicaAddress.id, record: records.at(-1) });
-    expect(Object.keys(introduction)).toEqual(
-      expect.arrayContaining(Object.keys(JSON.parse(answers.replica) as object)),
-    );
-    replica.send({ kind: 'master-introduced', master });
-    expect(replica.machine.follower.refusal).toBeNull();
-    expect(
-      replica.send({ kind: 'record-received', record: parseRecord(records[0])! }).persist?.record,
-    ).toEqual(parseRecord(records[0]));
+    test('answers', () => {
+      for (const text of Object.values(answers)) {
+        // These two fields are false if they are missing.
+        expect({
+          wasBehind: false,
+          isIncumbent: false,
+          ...JSON.parse(formatAnswer(parseAnswer(text)!)),
+        }).toMatchObject(JSON.parse(text) as object);
+      }
+    });
+
+    test('files', () => {
+      for (const text of Object.values(files)) {
+        expect(JSON.parse(formatState(parseState(text)!))).toMatchObject(JSON.parse(text) as object);
+      }
+    });
   });
 
-  test('wins an election with their answers', () => {
-    const replica = upgraded();
-    const answerAll = (promised = master.promised): void => {
-      for (const { poll, address } of replica.actions('ask')) {
-        const answer = address.host === otherAddress.host ? other : master;
-        replica.send({ kind: 'answered', poll, address, result: { ...answer, promised, isMaster: false } });
-      }
-    };
-    replica.send({ kind: 'campaign', request: 1, cause: 'ordered' });
-    answerAll();
-    answerAll(replica.machine.member.promised);
-    replica.send({ kind: 'persisted', error: null });
-    expect(replica.actions('campaign-ended')).toEqual([{ do: 'campaign-ended', request: 1, refusal: null }]);
+  describe('a replica that is upgraded among its servers', () => {
+    function upgraded(): DrivenMachine {
+      const replica = new DrivenMachine({ master: masterAddress, offset: master.offset });
+      replica.send({
+        kind: 'started',
+        saved: parseState(files.replica),
+        dataset: { replicationId: 'history', offset: master.offset, isExact: true },
+      });
+      replica.send({ kind: 'handshake-begun' });
+      return replica;
+    }
+
+    test('tells its former id in the field that they read, and follows their master', () => {
+      const replica = upgraded();
+      const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica.facts))) as object;
+      expect(introduction).toMatchObject({ formerId: replicaAddress.id, record: records.at(-1) });
+      // A replica has the id of its master only after the introductions.
+      expect([...Object.keys(introduction), 'masterId']).toEqual(
+        expect.arrayContaining(Object.keys(JSON.parse(answers.replica) as object)),
+      );
+      replica.send({ kind: 'master-introduced', master });
+      expect(replica.machine.follower.refusal).toBeNull();
+      expect(
+        replica.send({ kind: 'record-received', record: parseRecord(records[0])! }).persist?.record,
+      ).toEqual(parseRecord(records[0]));
+    });
+
+    test('wins an election with their answers', () => {
+      const replica = upgraded();
+      const answerAll = (promised = master.promised): void => {
+        for (const { poll, address } of replica.actions('ask')) {
+          const answer = address.host === otherAddress.host ? other : master;
+          replica.send({ kind: 'answered', poll, address, result: { ...answer, promised, isMaster: false } });
+        }
+      };
+      replica.send({ kind: 'campaign', request: 1, cause: 'ordered' });
+      answerAll();
+      answerAll(replica.machine.member.promised);
+      replica.send({ kind: 'persisted', error: null });
+      expect(replica.actions('campaign-ended')).toEqual([
+        { do: 'campaign-ended', request: 1, refusal: null },
+      ]);
+    });
   });
 });
