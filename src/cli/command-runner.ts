@@ -8,8 +8,8 @@ import type { Terminal } from '../platform/terminal.js';
 import { bytesFromText, isWord, toLowerAscii } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import type { WireReply } from '../resp/reply-reader.js';
-import type { CliConnection } from './cli-connection.js';
-import { ConnectionLost, ConnectionTimedOut } from './cli-connection.js';
+import type { WireConnection } from '../client/wire/wire-connection.js';
+import { ConnectionLost, ConnectionTimedOut } from '../client/wire/wire-connection.js';
 import { isPrintedVerbatim, readSubscriptionMessage, subscribingCommand } from './command-kinds.js';
 import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
@@ -37,7 +37,7 @@ interface Redirection {
 }
 
 export class CommandRunner {
-  private connection: CliConnection | null = null;
+  private connection: WireConnection | null = null;
   private host: string;
   private port: number;
   private wantedDatabase: number;
@@ -170,7 +170,7 @@ export class CommandRunner {
   }
 
   private async runConnected(
-    connection: CliConnection,
+    connection: WireConnection,
     args: readonly string[],
     repeat: number,
   ): Promise<RunOutcome | Redirection> {
@@ -198,7 +198,7 @@ export class CommandRunner {
   }
 
   /** Reads until the reply to a command and prints all replies and messages before it. */
-  private async readAnswer(connection: CliConnection, args: readonly string[]): Promise<WireReply> {
+  private async readAnswer(connection: WireConnection, args: readonly string[]): Promise<WireReply> {
     const verbatim = isPrintedVerbatim(args);
     const subscribing = subscribingCommand(args[0]!);
     // The server confirms a subscription with one message for each channel, or with one message if no channel is
@@ -223,13 +223,13 @@ export class CommandRunner {
     }
   }
 
-  private async printReplicationStream(connection: CliConnection, args: readonly string[]): Promise<never> {
+  private async printReplicationStream(connection: WireConnection, args: readonly string[]): Promise<never> {
     const { terminal, platform } = this;
     terminal.write('Entering replica output mode...  (press Ctrl-C to quit)\n');
     throw new ConnectionLost(await showStream({ terminal, timers: platform.timers }, connection, args));
   }
 
-  private async printMonitored(connection: CliConnection): Promise<RunOutcome> {
+  private async printMonitored(connection: WireConnection): Promise<RunOutcome> {
     this.isMonitoring = true;
     try {
       for (;;) this.print(await connection.readMessage());
@@ -247,7 +247,7 @@ export class CommandRunner {
 
   /** Updates the tracked state after a successful command. */
   private async trackState(
-    connection: CliConnection,
+    connection: WireConnection,
     args: readonly string[],
     reply: WireReply,
   ): Promise<void> {
@@ -282,14 +282,14 @@ export class CommandRunner {
   /**
    * Authenticates and selects the database and protocol. A refusal is printed, and the session continues without it.
    */
-  private async initialize(connection: CliConnection): Promise<void> {
+  private async initialize(connection: WireConnection): Promise<void> {
     const wanted = { ...this.settings.options, database: this.wantedDatabase };
     const { database, error } = await initializeConnection(connection, wanted);
     this.database = database;
     if (error !== null) this.printError(error);
   }
 
-  private async select(connection: CliConnection): Promise<void> {
+  private async select(connection: WireConnection): Promise<void> {
     if (this.wantedDatabase === this.database) return;
     const error = await select(connection, this.wantedDatabase);
     if (error === null) this.database = this.wantedDatabase;

@@ -5,10 +5,10 @@
 import type { Timers } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { isWord, textFromBytes } from '../resp/ascii.js';
-import { ConnectionLost, type CliConnection } from './cli-connection.js';
+import { ConnectionLost, type WireConnection } from '../client/wire/wire-connection.js';
 import { CliError } from './errors.js';
 import { formatReply } from './reply-format.js';
-import { SnapshotError, transferSnapshot } from './snapshot-transfer.js';
+import { SnapshotError, transferSnapshot } from '../client/wire/snapshot-transfer.js';
 
 /** After a snapshot over the socket, the master starts the stream only when the replica has acknowledged it. */
 const ACKNOWLEDGE_EVERY_MS = 1000;
@@ -25,7 +25,7 @@ export interface ReplicaOutput {
  */
 export async function showStream(
   { terminal, timers }: ReplicaOutput,
-  connection: CliConnection,
+  connection: WireConnection,
   command: readonly string[],
 ): Promise<string> {
   const say = (text: string): void => terminal.writeError(`${text}\n`);
@@ -79,7 +79,7 @@ export async function showStream(
  * Sends acknowledgements until the stream starts, because the master may not know yet that the snapshot is complete.
  * The master does not reply to them.
  */
-function acknowledge(timers: Timers, connection: CliConnection, say: (text: string) => void): () => void {
+function acknowledge(timers: Timers, connection: WireConnection, say: (text: string) => void): () => void {
   say('sending REPLCONF ACK 0');
   const send = (): void => connection.send(['REPLCONF', 'ACK', '0']);
   send();

@@ -3,7 +3,7 @@ import type { Credentials } from '../client/credentials.js';
 import type { Address } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { WireReply } from '../resp/reply-reader.js';
-import { CliConnection, type ConnectionPlatform } from './cli-connection.js';
+import { WireConnection, type ConnectionPlatform } from '../client/wire/wire-connection.js';
 import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
 
@@ -17,11 +17,11 @@ export type ConnectionSettings = Pick<
 export async function connectToServer(
   platform: ConnectionPlatform,
   place: ServerAddress,
-): Promise<CliConnection> {
+): Promise<WireConnection> {
   const { host, port, socketPath, timeoutMs } = place;
   const address: Address = socketPath === null ? { host, port } : { path: socketPath };
   try {
-    return await CliConnection.open(platform, address, timeoutMs);
+    return await WireConnection.open(platform, address, timeoutMs);
   } catch (error) {
     const where = socketPath ?? `${host}:${port}`;
     throw new CliError(`Could not connect to Redis at ${where}: ${systemErrorText(error as Error)}`);
@@ -37,7 +37,7 @@ export interface ConnectionState {
 
 /** Authenticates and selects the database and protocol. Stops at the first error reply. */
 export async function initializeConnection(
-  connection: CliConnection,
+  connection: WireConnection,
   { credentials, sentinelCredentials, protocol, database }: ConnectionSettings,
 ): Promise<ConnectionState> {
   const refusal = await logIn(connection, credentials, sentinelCredentials);
@@ -57,7 +57,7 @@ export async function initializeConnection(
  * Returns null or the refusal.
  */
 async function logIn(
-  connection: CliConnection,
+  connection: WireConnection,
   server: Credentials,
   sentinel: Credentials,
 ): Promise<string | null> {
@@ -74,7 +74,7 @@ async function logIn(
 }
 
 /** Selects a database. Returns null or the server's error. */
-export async function select(connection: CliConnection, database: number): Promise<string | null> {
+export async function select(connection: WireConnection, database: number): Promise<string | null> {
   const reply: WireReply = await connection.ask(['SELECT', String(database)]);
   return reply.type === 'error' ? `SELECT ${database} failed: ${reply.text}` : null;
 }

@@ -1,7 +1,7 @@
 /** Writes a snapshot to a temporary file, which gets its final name when it is completely on disk. */
 import type { Disk, FileHandle, Platform } from '../platform/platform.js';
 import { removeLeftovers, temporaryPath, UNIQUE_DIGITS } from '../platform/temporary-paths.js';
-import type { SnapshotTarget } from './snapshot-transfer.js';
+import type { SnapshotTarget } from '../client/wire/snapshot-transfer.js';
 
 type Operation<Result> = (done: (error: Error | null, result: Result) => void) => void;
 

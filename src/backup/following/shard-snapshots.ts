@@ -7,7 +7,7 @@ import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, Position } from '../format/types.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot } from '../taking/snapshot-source.js';
-import { withoutSessions } from '../taking/without-sessions.js';
+import { withoutSessions } from '../../sessions/without-sessions.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */

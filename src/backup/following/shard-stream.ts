@@ -5,8 +5,8 @@
  * WAIT or FAILOVER accepts, and is left alone while it counts replicas for `min-replicas-to-write` or waits for them in a
  * shutdown. A replica counts nothing, and disconnects its receivers when it is promoted.
  */
-import type { CliConnection } from '../../cli/cli-connection.js';
-import { SyncReply } from '../../cli/sync-reply.js';
+import type { WireConnection } from '../../client/wire/wire-connection.js';
+import { SyncReply } from '../../client/wire/sync-reply.js';
 import { formatAddress } from '../../client/address.js';
 import type { Platform, Timer } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
@@ -30,7 +30,7 @@ export interface StreamContext extends Pick<Platform, 'clock' | 'timers'> {
 }
 
 interface Link {
-  readonly connection: CliConnection;
+  readonly connection: WireConnection;
   readonly source: ServerState;
   readonly isHidden: boolean;
   acks: Timer | null;

@@ -11,7 +11,7 @@ import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import { beginLoad, extensionOf, typeOf } from '../../value-types/index.js';
 import { STREAM } from '../../value-types/stream/type.js';
-import type { RawEntry } from './entry-scanner.js';
+import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
 
 /** A server answers nobody while it decodes a payload. A larger value is sent as commands. */

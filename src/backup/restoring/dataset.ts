@@ -3,7 +3,7 @@ import { RdbError } from '../../rdb/errors.js';
 import { BytesSet } from '../../resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../resp/glob.js';
 import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
-import { EntryScanner, type EntrySink, type RawEntry } from './entry-scanner.js';
+import { EntryScanner, type EntrySink, type RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
 
 /** This key is in a target while a restore is incomplete. A backup that was taken meanwhile has it too. */

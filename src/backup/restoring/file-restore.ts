@@ -15,7 +15,7 @@ import { magicOf } from '../../rdb/magic.js';
 import { RdbOutput } from '../../rdb/output.js';
 import { versionOf } from './conversion.js';
 import { asChecked, Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
-import type { RawEntry } from './entry-scanner.js';
+import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import { decode } from './target-checks.js';

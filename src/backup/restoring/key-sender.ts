@@ -8,8 +8,8 @@ import { CommandWriter } from '../../resp/command-writer.js';
 import { slotOfRange } from '../../resp/key-slot.js';
 import { versionOf, type Conversion } from './conversion.js';
 import type { Visitor } from './dataset.js';
-import type { RawEntry } from './entry-scanner.js';
-import type { MasterLink } from './master-link.js';
+import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
+import type { TargetLink } from './target-link.js';
 import type { Masters } from './masters.js';
 
 /** A string up to this length is sent with SET or MSET, which spare both sides the checksum. */
@@ -36,7 +36,7 @@ class Pipeline {
   private slot = 0;
   private database = 0;
 
-  constructor(readonly link: MasterLink) {}
+  constructor(readonly link: TargetLink) {}
 
   select(database: number): void {
     if (database === this.database) return;

@@ -7,13 +7,13 @@ import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { NO_OWNER, ownersOf } from '../taking/slot-owners.js';
 import { RestoreError } from './errors.js';
-import { MasterLink, textOf } from './master-link.js';
+import { TargetLink, textOf } from './target-link.js';
 
 export type { MasterFinder, RestoreTarget };
 
 export interface Master {
   readonly address: HostAndPort;
-  readonly link: MasterLink;
+  readonly link: TargetLink;
   /** A slot that it owns; -1 without one. */
   readonly slot: number;
   /** INFO at the time of the connection. */
@@ -42,7 +42,7 @@ export class Masters {
     const masters = new Masters(finder, indexBySlotOf(states));
     try {
       for (const [index, { address }] of states.entries()) {
-        const link = await MasterLink.open(finder.servers.platform, address, target.serverCredentials);
+        const link = await TargetLink.open(finder.servers.platform, address, target.serverCredentials);
         const info = new Map<string, string>();
         masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
         for (const [name, value] of infoFields(textOf(await link.call('INFO')))) info.set(name, value);
@@ -58,7 +58,7 @@ export class Masters {
     return this.finder.description.kind === 'cluster';
   }
 
-  linkOf(key: string): MasterLink {
+  linkOf(key: string): TargetLink {
     return this.all[this.indexBySlot[keySlot(key)]].link;
   }
 

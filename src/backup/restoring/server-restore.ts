@@ -15,7 +15,7 @@ import { findMasters } from '../taking/masters.js';
 import { asChecked, Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
-import { textOf, type MasterLink } from './master-link.js';
+import { textOf, type TargetLink } from './target-link.js';
 import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
@@ -196,7 +196,7 @@ export class ServerRestore {
       await delay(this.platform.timers, FREEING_PAUSE_MS);
   }
 
-  private async replaceFunctions(link: MasterLink, { functions }: Contents): Promise<void> {
+  private async replaceFunctions(link: TargetLink, { functions }: Contents): Promise<void> {
     if (functions.size === 0 && (await countLibraries(link)) === 0) return;
     await link.call(
       'FUNCTION',
@@ -240,7 +240,7 @@ async function readMarker(masters: Masters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
 }
 
-function countLibraries(link: MasterLink): Promise<number> {
+function countLibraries(link: TargetLink): Promise<number> {
   return infoNumber(link, 'memory', 'number_of_libraries');
 }
 
@@ -251,7 +251,7 @@ function refuseData({ keys, libraries }: PresentData, pattern: string | null): v
   throw new RestoreError('NOT_EMPTY', `the target has ${data}. With --replace they are deleted first.`);
 }
 
-async function infoNumber(link: MasterLink, section: string, field: string): Promise<number> {
+async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {
   return Number(infoFields(textOf(await link.call('INFO', section))).get(field) ?? 0);
 }
 

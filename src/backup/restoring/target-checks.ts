@@ -9,10 +9,10 @@ import { ByteRange } from '../../resp/byte-range.js';
 import { keySlot } from '../../resp/key-slot.js';
 import { Conversion, isForeign, withValue } from './conversion.js';
 import { Contents, MARKER_KEY, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
-import type { RawEntry } from './entry-scanner.js';
+import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
 import { payloadOf } from './key-sender.js';
-import { itemsOf, textOf, type MasterLink } from './master-link.js';
+import { itemsOf, textOf, type TargetLink } from './target-link.js';
 import type { Master, Masters } from './masters.js';
 
 const SHARED_VERSIONS = [DEFAULT_RDB_VERSION, NEWEST_CLASSIC_VERSION, VALKEY_VERSION];
@@ -113,7 +113,7 @@ function unusedKey(slot: number): string {
   for (let i = 0; ; i++) if (keySlot(`${MARKER_KEY}:${i}`) === slot) return `${MARKER_KEY}:${i}`;
 }
 
-async function checkDatabases(link: MasterLink, databases: ReadonlySet<number>): Promise<void> {
+async function checkDatabases(link: TargetLink, databases: ReadonlySet<number>): Promise<void> {
   const last = [...databases].reduce((a, b) => Math.max(a, b), 0);
   if (last === 0) return;
   const reply = await link.ask(['SELECT', String(last)]);
@@ -134,7 +134,7 @@ function checkMemory({ all }: Masters, { sizeBytes }: Contents): void {
 }
 
 /** The numbers of keys by database. */
-export async function keyCounts(link: MasterLink): Promise<Map<number, number>> {
+export async function keyCounts(link: TargetLink): Promise<Map<number, number>> {
   const lines = textOf(await link.call('INFO', 'keyspace')).matchAll(/^db(\d+):(.*)$/gm);
   return new Map(
     Array.from(lines, ([, index, value]) => [Number(index), Number(fieldsOfValue(value).get('keys'))]),
@@ -143,7 +143,7 @@ export async function keyCounts(link: MasterLink): Promise<Map<number, number>> 
 
 /** Calls back with the keys that match a pattern, while their database is selected. A key may come twice. */
 export async function scanKeys(
-  link: MasterLink,
+  link: TargetLink,
   pattern: string,
   onKey: (key: string) => void,
 ): Promise<void> {

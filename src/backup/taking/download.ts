@@ -1,5 +1,5 @@
 /** Receives a snapshot from a server, no faster than it is stored. */
-import { transferSnapshot } from '../../cli/snapshot-transfer.js';
+import { transferSnapshot } from '../../client/wire/snapshot-transfer.js';
 import type { Timer } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Position } from '../format/types.js';

@@ -4,7 +4,7 @@
  * Vedette does not count such a follower as a replica. Redis and Valkey do, so the follower announces the port -1. Sentinels
  * ignore a replica with an invalid port, and so never list or promote it.
  */
-import { CliConnection, ConnectionLost } from '../../cli/cli-connection.js';
+import { WireConnection, ConnectionLost } from '../../client/wire/wire-connection.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { ALL_DIALECTS_CAPABILITY } from '../../replication/master/replica-kind.js';
 import type { ServerState } from './server-state.js';
@@ -14,7 +14,7 @@ import { sourceError, type Servers } from './servers.js';
 const SILENCE_LIMIT_MS = 60_000;
 
 export interface FollowerLink {
-  readonly connection: CliConnection;
+  readonly connection: WireConnection;
   /** The server does not count this link as a replica. */
   readonly isHidden: boolean;
 }
@@ -25,9 +25,11 @@ export async function openFollowerLink(
   { address, info }: ServerState,
   purpose: 'snapshot' | 'stream',
 ): Promise<FollowerLink> {
-  const connection = await CliConnection.open(platform, address, SILENCE_LIMIT_MS).catch((error: unknown) => {
-    throw sourceError(address, systemErrorText(error));
-  });
+  const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS).catch(
+    (error: unknown) => {
+      throw sourceError(address, systemErrorText(error));
+    },
+  );
   const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
   const accepts = async (...words: string[]): Promise<boolean> =>
     (await connection.ask(words)).type !== 'error';

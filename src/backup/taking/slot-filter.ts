@@ -7,7 +7,7 @@ import { RdbOutput } from '../../rdb/output.js';
 import { makeTrailer, writeFunction } from '../../persistence/rdb/writer.js';
 import { slotOfRange } from '../../resp/key-slot.js';
 import { BackupError } from '../errors.js';
-import { EntryScanner, type EntrySink, type RawEntry } from '../restoring/entry-scanner.js';
+import { EntryScanner, type EntrySink, type RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import type { SlotMask } from './slot-owners.js';
 
 /** Writes an RDB file from values that are encoded already. */

@@ -13,7 +13,7 @@ import { isNode, readNode, type NodeState, type ServerState } from './server-sta
 import { sourceError } from './servers.js';
 import { assignedSlots, rangesIn, settledSlots, type SlotMask } from './slot-owners.js';
 import { beginShardSnapshot, type ShardSnapshot } from './snapshot-source.js';
-import { withoutSessions } from './without-sessions.js';
+import { withoutSessions } from '../../sessions/without-sessions.js';
 
 /** After a failure of a source the backup begins again. The pauses give a failover time. */
 const RETRY_DELAYS_MS = [500, 2000, 5000, 10_000];

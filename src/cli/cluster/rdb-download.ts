@@ -3,11 +3,11 @@ import { formatAddress } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import type { Platform } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import type { PayloadFrame } from '../../replication/payload-framing.js';
+import type { PayloadFrame } from '../../resp/payload-framing.js';
 import { bytesFromText } from '../../resp/ascii.js';
-import { CliConnection, ConnectionLost } from '../cli-connection.js';
+import { WireConnection, ConnectionLost } from '../../client/wire/wire-connection.js';
 import { SnapshotFile } from '../snapshot-file.js';
-import { SnapshotError, transferSnapshot } from '../snapshot-transfer.js';
+import { SnapshotError, transferSnapshot } from '../../client/wire/snapshot-transfer.js';
 import { ClusterManagerError } from './errors.js';
 
 export type DownloadPlatform = Pick<Platform, 'network' | 'timers' | 'disk' | 'processes' | 'random'>;
@@ -32,9 +32,9 @@ export async function downloadRdb(
   onStarted: (frame: PayloadFrame) => void,
 ): Promise<number> {
   const file = await written(path, SnapshotFile.create(platform, path));
-  let connection: CliConnection | null = null;
+  let connection: WireConnection | null = null;
   try {
-    connection = await CliConnection.open(platform, { host, port }, timeoutMs);
+    connection = await WireConnection.open(platform, { host, port }, timeoutMs);
     await introduce(connection, credentials);
     const snapshot = await transferSnapshot(connection, ['SYNC'], file, { onFrame: onStarted });
     await written(path, file.publish());
@@ -47,7 +47,7 @@ export async function downloadRdb(
   }
 }
 
-async function introduce(connection: CliConnection, { username, password }: Credentials): Promise<void> {
+async function introduce(connection: WireConnection, { username, password }: Credentials): Promise<void> {
   if (password !== undefined) {
     const reply = await connection.ask(['AUTH', ...(username === undefined ? [] : [username]), password]);
     if (reply.type === 'error') throw new Refused(reply.text);

@@ -2,7 +2,11 @@
 import { delay } from '../../platform/delay.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import type { WireReply } from '../../resp/reply-reader.js';
-import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
+import {
+  ConnectionLost,
+  ConnectionTimedOut,
+  type WireConnection,
+} from '../../client/wire/wire-connection.js';
 import { CliError } from '../errors.js';
 import { writeOwnText } from '../own-text.js';
 import { initializeConnection, connectToServer } from '../server-connection.js';
@@ -14,7 +18,7 @@ const CLEAR_LINE = '\r\x1b[0K';
 export class ModeServer {
   private constructor(
     private readonly context: ModeContext,
-    private current: CliConnection,
+    private current: WireConnection,
   ) {}
 
   /** @throws CliError when the connection or authentication fails */
@@ -22,7 +26,7 @@ export class ModeServer {
     return new ModeServer(context, await openConnection(context));
   }
 
-  get connection(): CliConnection {
+  get connection(): WireConnection {
     return this.current;
   }
 
@@ -85,7 +89,7 @@ export class ModeServer {
   }
 }
 
-async function openConnection({ platform, options }: ModeContext): Promise<CliConnection> {
+async function openConnection({ platform, options }: ModeContext): Promise<WireConnection> {
   const connection = await connectToServer(platform, options);
   try {
     const { error } = await initializeConnection(connection, options);

@@ -3,7 +3,11 @@ import type { InputFlow } from '../../platform/terminal.js';
 import type { Timer } from '../../platform/platform.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import type { WireReply } from '../../resp/reply-reader.js';
-import { ConnectionLost, ConnectionTimedOut, type CliConnection } from '../cli-connection.js';
+import {
+  ConnectionLost,
+  ConnectionTimedOut,
+  type WireConnection,
+} from '../../client/wire/wire-connection.js';
 import { CliError } from '../errors.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
@@ -30,7 +34,7 @@ class BulkTransfer {
 
   constructor(
     private readonly context: ModeContext,
-    private readonly connection: CliConnection,
+    private readonly connection: WireConnection,
   ) {
     const { platform, terminal } = context;
     this.mark = platform.random.hex(MARK_LENGTH);

@@ -5,7 +5,7 @@ import { systemErrorText } from '../../platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { CliError } from '../errors.js';
 import { SnapshotFile } from '../snapshot-file.js';
-import { SnapshotError, transferSnapshot, type SnapshotTarget } from '../snapshot-transfer.js';
+import { SnapshotError, transferSnapshot, type SnapshotTarget } from '../../client/wire/snapshot-transfer.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
 import { announce } from './replica-configuration.js';

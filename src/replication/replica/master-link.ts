@@ -11,7 +11,7 @@ import { systemErrorText } from '../../platform/system-errors.js';
 import { CommandWriter, encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
-import type { PayloadFrame } from '../payload-framing.js';
+import type { PayloadFrame } from '../../resp/payload-framing.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
 import { delayAfterRefusalMs, isRetryQuick, retryDelayMs } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';

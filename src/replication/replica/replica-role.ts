@@ -26,7 +26,7 @@ import { START, type Offset, type ReplicationId } from '../identity.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
-import type { PayloadFrame } from '../payload-framing.js';
+import type { PayloadFrame } from '../../resp/payload-framing.js';
 import { StreamApplier, type StreamOwner } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 

@@ -2,7 +2,7 @@
  * The interface between the transfer of a snapshot and its load: the transfer passes bytes to the load, and the load calls
  * back when the snapshot has become the dataset. load-method.ts chooses between the implementations.
  */
-import type { PayloadFrame } from '../payload-framing.js';
+import type { PayloadFrame } from '../../resp/payload-framing.js';
 
 /** The position in the stream as the snapshot contains it. */
 export interface SnapshotLoadResult {

@@ -5,7 +5,7 @@
 import type { Connection } from '../../platform/platform.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import { ChannelSplitter, type ChannelSink } from '../interleaving.js';
-import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../payload-framing.js';
+import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../resp/payload-framing.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { StreamSpool, type SpoolDisk } from './stream-spool.js';
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { EntryScanner } from '../../../src/backup/restoring/entry-scanner.js';
+import { EntryScanner } from '../../../src/persistence/rdb/entry-scanner.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
 import type { Member } from '../../../src/topologies/member.js';
 import type { Engine } from '../../../src/topologies/programs.js';

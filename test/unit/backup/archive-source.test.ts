@@ -15,7 +15,7 @@ import { openPlace } from '../../../src/backup/places/open-place.js';
 import type { Place } from '../../../src/backup/places/place.js';
 import { archiveSource } from '../../../src/backup/restoring/archive-source.js';
 import { slotMask, walk, type Dataset } from '../../../src/backup/restoring/dataset.js';
-import type { RawEntry } from '../../../src/backup/restoring/entry-scanner.js';
+import type { RawEntry } from '../../../src/persistence/rdb/entry-scanner.js';
 import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import { RdbInput } from '../../../src/rdb/input.js';

@@ -5,7 +5,7 @@ import { shardStates } from '../../../src/backup/following/shard-states.js';
 import { bucketUrlOf } from '../../../src/backup/places/s3-client.js';
 import { partBytes } from '../../../src/backup/places/s3.js';
 import type { NodeState } from '../../../src/backup/taking/server-state.js';
-import { withoutSessions } from '../../../src/backup/taking/without-sessions.js';
+import { withoutSessions } from '../../../src/sessions/without-sessions.js';
 import { parseClusterNodes } from '../../../src/client/cluster-nodes.js';
 import type { BackupReport } from '../../../src/monitoring/model/backup.js';
 import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { downloadRdb } from '../../../../src/cli/cluster/rdb-download.js';
 import type { Credentials } from '../../../../src/client/credentials.js';
 import { createNodePlatform } from '../../../../src/platform/node/index.js';
-import type { PayloadFrame } from '../../../../src/replication/payload-framing.js';
+import type { PayloadFrame } from '../../../../src/resp/payload-framing.js';
 import { ScriptedNetwork, type ScriptedConnection } from '../../client/scripted-network.js';
 
 const { disk, timers, processes, random } = createNodePlatform();

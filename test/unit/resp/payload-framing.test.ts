@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { PayloadFraming, type PayloadFrame } from '../../../src/replication/payload-framing.js';
+import { PayloadFraming, type PayloadFrame } from '../../../src/resp/payload-framing.js';
 
 const MARK = 'f00d'.repeat(10);
 

@@ -1,5 +1,5 @@
-/** The option `-t`: how long a server may stay silent while vedette-cli waits for it. */
-import type { Timer, Timers } from '../platform/platform.js';
+/** How long a server may stay silent while a client waits for it, as with the option `-t` of vedette-cli. */
+import type { Timer, Timers } from '../../platform/platform.js';
 
 export class SilenceLimit {
   private timer: Timer | null = null;

@@ -2,7 +2,7 @@
  * Splits a snapshot into its entries while its bytes arrive, and checks its checksum. Values are not decoded, because most of
  * them reach their target as they are. The scanner needs memory for the largest entry.
  */
-import { readModuleName, skipModuleValue } from '../../persistence/rdb/module-data.js';
+import { readModuleName, skipModuleValue } from './module-data.js';
 import { Crc64 } from '../../rdb/crc64.js';
 import { MalformedPart, RdbError, unsupported } from '../../rdb/errors.js';
 import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';

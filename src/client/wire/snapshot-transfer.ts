@@ -2,9 +2,9 @@
  * Sends SYNC or PSYNC and passes the snapshot to a target, no faster than the target writes it. Afterwards the
  * connection is at the start of the replication stream.
  */
-import type { PayloadFrame } from '../replication/payload-framing.js';
-import { systemErrorText } from '../platform/system-errors.js';
-import type { CliConnection } from './cli-connection.js';
+import type { PayloadFrame } from '../../resp/payload-framing.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import type { WireConnection } from './wire-connection.js';
 import { SyncReply } from './sync-reply.js';
 
 export interface SnapshotTarget {
@@ -38,7 +38,7 @@ const RESUME_BELOW_BYTES = 1024 * 1024;
 
 /** @throws SnapshotError (as a rejection) after closing the connection */
 export function transferSnapshot(
-  connection: CliConnection,
+  connection: WireConnection,
   command: readonly string[],
   target: SnapshotTarget,
   listener: TransferListener,

@@ -1,13 +1,13 @@
 /**
- * The connection of vedette-cli. Sends commands and reads RESP2 and RESP3 replies and pushes in order. For data other
+ * The connection of vedette-cli and of backups. Sends commands and reads RESP2 and RESP3 replies and pushes in order. For data other
  * than replies, such as a snapshot, a listener gets the received bytes.
  */
-import { formatAddress } from '../client/address.js';
-import type { Address, Connection, Platform } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
-import { TlsError } from '../platform/tls.js';
-import { encodeCommand } from '../resp/command-writer.js';
-import { ReplyReader, type WireReply } from '../resp/reply-reader.js';
+import { formatAddress } from '../address.js';
+import type { Address, Connection, Platform } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { TlsError } from '../../platform/tls.js';
+import { encodeCommand } from '../../resp/command-writer.js';
+import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
 import { SilenceLimit } from './silence-limit.js';
 
 export type ConnectionPlatform = Pick<Platform, 'network' | 'timers'>;
@@ -21,7 +21,7 @@ export class ConnectionLost extends Error {
   override readonly name: string = 'ConnectionLost';
 }
 
-/** The server was silent for longer than `-t` allows. */
+/** The server was silent for longer than its limit. */
 export class ConnectionTimedOut extends ConnectionLost {
   override readonly name = 'ConnectionTimedOut';
 
@@ -39,7 +39,7 @@ export interface BytesListener {
   onLost(error: ConnectionLost): void;
 }
 
-export class CliConnection {
+export class WireConnection {
   /** Runs during {@link read} and {@link receiveBytes}. A caller of {@link readMessage} may start it. */
   readonly silence: SilenceLimit;
   private readonly connection: Connection;
@@ -92,14 +92,14 @@ export class CliConnection {
     platform: ConnectionPlatform,
     address: Address,
     timeoutMs: number | null,
-  ): Promise<CliConnection> {
+  ): Promise<WireConnection> {
     return new Promise((resolve, reject) => {
-      let connection: CliConnection | null = null;
+      let connection: WireConnection | null = null;
       const settled = (error: Error | null): void => {
         if (error === null) resolve(connection!);
         else reject(error);
       };
-      connection = new CliConnection(platform, address, timeoutMs, settled);
+      connection = new WireConnection(platform, address, timeoutMs, settled);
     });
   }
 

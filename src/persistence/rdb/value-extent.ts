@@ -1,5 +1,5 @@
 /** Finds the end of a value in a snapshot without decoding it. */
-import { readModuleName, skipModuleValue } from '../../persistence/rdb/module-data.js';
+import { readModuleName, skipModuleValue } from './module-data.js';
 import { corrupt } from '../../rdb/errors.js';
 import { StringEncoding, ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';

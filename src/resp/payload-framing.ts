@@ -2,7 +2,7 @@
  * Separates a snapshot from its frame: `$<length>` or `$EOF:<mark>` precedes the snapshot, and the same mark follows it in
  * the second case. The master sends blank lines while it prepares the snapshot. Pure: no network, no files.
  */
-import { parseSafeInteger } from '../resp/numbers.js';
+import { parseSafeInteger } from './numbers.js';
 
 const LF = 10;
 const CR = 13;

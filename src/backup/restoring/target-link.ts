@@ -2,7 +2,7 @@
  * The connection to one master. Commands are collected in a buffer and sent without waiting for their replies. The first error
  * among these replies ends the link.
  */
-import { SilenceLimit } from '../../cli/silence-limit.js';
+import { SilenceLimit } from '../../client/wire/silence-limit.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
@@ -27,7 +27,7 @@ interface Question {
   readonly resolve: (reply: WireReply) => void;
 }
 
-export class MasterLink {
+export class TargetLink {
   readonly name: string;
   /** The caller adds to {@link commandCount} for each command that it writes here. */
   readonly output = new CommandWriter(4 * 1024 * 1024);
@@ -69,8 +69,8 @@ export class MasterLink {
   }
 
   /** @throws RestoreError */
-  static async open(platform: ClientPlatform, address: HostAndPort, login: Credentials): Promise<MasterLink> {
-    const link = new MasterLink(platform, address);
+  static async open(platform: ClientPlatform, address: HostAndPort, login: Credentials): Promise<TargetLink> {
+    const link = new TargetLink(platform, address);
     await link.until(() => link.isConnected);
     const { username, password } = login;
     if (password === undefined) return link;
