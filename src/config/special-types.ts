@@ -138,6 +138,35 @@ export function masterAddress(traits: Traits = {}): Directive<MasterAddress | nu
   };
 }
 
+/** `<host> <port> ...` */
+export function serverAddresses(traits: Traits = {}): Directive<readonly MasterAddress[]> {
+  const parse = (all: readonly string[]): Parsed<readonly MasterAddress[]> => {
+    const words = withoutEmpty(all);
+    if (words.length % 2 !== 0) return refused('wrong number of arguments');
+    const addresses = words.flatMap((host, at) =>
+      at % 2 === 0 ? { host, port: parseLenientInteger(words[at + 1]) } : [],
+    );
+    if (addresses.some(({ host }) => /[\0- "']/.test(host))) return refused('Invalid host');
+    return addresses.every(({ port }) => port > 0 && port <= 65535)
+      ? accepted(addresses)
+      : refused('Invalid port');
+  };
+  const format = (addresses: readonly MasterAddress[]): string =>
+    addresses.map(({ host, port }) => `${host} ${port}`).join(' ');
+  return {
+    ...traits,
+    defaultValue: [],
+    type: {
+      severalWords: true,
+      parse,
+      format,
+      equals: (a, b) => format(a) === format(b),
+      clearingWords: '""',
+      rewrite: (addresses) => (addresses.length === 0 ? [] : [{ text: format(addresses), force: true }]),
+    },
+  };
+}
+
 /** The limit at which a client that does not read its replies is disconnected. 0 means no limit. */
 export interface OutputBufferLimit {
   readonly hardBytes: number;

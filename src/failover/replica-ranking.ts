@@ -6,7 +6,8 @@
  *
  * Pure: facts and limits in, ranking and refusals out. A failover and `SENTINEL RANKING` use the same function.
  */
-import { compareTerms, type Term } from './durable/term.js';
+import { compareHistories, type HistoryPosition } from './durable/history.js';
+import type { Term } from './durable/term.js';
 
 /** The data of a server in durable mode, as INFO describes them. */
 export interface DurableData {
@@ -16,6 +17,8 @@ export interface DurableData {
   readonly hasDiskProblem?: boolean;
   /** The term of the last master whose data it has; null if it was never a member. */
   readonly historyTerm: Term | null;
+  /** Its offset in that history. Older releases tell only the offset of the stream. */
+  readonly historyOffset?: number;
 }
 
 /** The known facts about a replica. The caller measures all ages at the same moment. */
@@ -126,6 +129,10 @@ function hasGroupData(replica: ReplicaFacts): boolean {
   return replica.dataGeneration > 0 || historyTermOf(replica) !== null;
 }
 
+function historyOf({ durable, offset }: ReplicaFacts, term: Term): HistoryPosition {
+  return { term, offset: durable?.historyOffset ?? Number(offset) };
+}
+
 function historyTermOf({ durable }: ReplicaFacts): Term | null {
   return durable === null ? null : durable.historyTerm;
 }
@@ -173,8 +180,7 @@ export function compareReplicas(a: ReplicaFacts, b: ReplicaFacts, isDataAwaited 
   const [aTerm, bTerm] = [historyTermOf(a), historyTermOf(b)];
   if (aTerm !== null && bTerm !== null) {
     return (
-      compareTerms(bTerm, aTerm) ||
-      compareOffsets(a, b) ||
+      compareHistories(historyOf(b, bTerm), historyOf(a, aTerm)) ||
       a.priority - b.priority ||
       compareZones(a, b) ||
       compareIdentities(a, b)

@@ -121,6 +121,6 @@ export class Persistence {
 }
 
 /** The facts of a dataset that comes from a log. */
-function factsOf({ replid, offset, streamDatabase }: StreamPosition): SnapshotFacts {
-  return { replication: { id: replid, offset }, streamDatabase, functions: [], expiredKeys: [] };
+function factsOf({ replid, offset, streamDatabase, term }: StreamPosition): SnapshotFacts {
+  return { replication: { id: replid, offset, term }, streamDatabase, functions: [], expiredKeys: [] };
 }

@@ -198,6 +198,18 @@ export interface FileStatus {
   readonly isExecutable: boolean;
 }
 
+export interface FileIdentity {
+  /** The same after a rename or a reboot, and another one for a copy. */
+  readonly id: string;
+  /**
+   * Changes when the kernel may have lost writes that were not synced: at a boot, and when the volume is mounted again. Null if
+   * the system does not tell.
+   */
+  readonly cacheId: string | null;
+  /** For a file of {@link Disk.replaceFile}: its times show that another program has put it there. */
+  readonly isCopy: boolean;
+}
+
 /** An open file. Operations on one file complete in the order in which they were started. */
 export interface FileHandle {
   /**
@@ -291,6 +303,8 @@ export interface Disk {
    * this for a few files: it is one system call, which the kernel answers from memory.
    */
   versionSync(path: string): string | null;
+  /** Of a file or a folder. Null if there is none. */
+  identitySync(path: string): FileIdentity | null;
   isWritableSync(path: string): boolean;
   /** Absolute form of a path, relative to the working directory. */
   absolutePath(path: string): string;

@@ -45,6 +45,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly listenTls?: () => TlsServerSettings;
   /** Replaces the arguments of a client's accepted AUTH for later links, so that the client outlasts a change of its password. */
   readonly renewLogin?: (login: readonly string[]) => readonly string[];
+  /** The servers of a durable group that elects by itself. Their leader is used whatever the sentinels say. */
+  readonly durableServers?: readonly HostAndPort[];
 }
 
 /** A shorter lag cannot be measured by polls. */

@@ -18,6 +18,8 @@ import { decidePsync, type PsyncDecision, type PsyncRequest } from './master/psy
 
 export class History {
   readonly stream: OutgoingStream;
+  /** The stored term of the last record of a durable group in this history (failover/durable/history.ts). */
+  term: string | undefined = undefined;
   private current: Identity;
   /** The position of the dataset that this master has loaded; see {@link unchangedPosition}. */
   private loaded: StreamPosition | null = null;
@@ -118,7 +120,7 @@ export class History {
     this.stream.restartAt(offset);
     this.keepBacklog();
     this.current = continueSaved(this.freshId(), replid, offset);
-    this.loaded = { replid, offset, streamDatabase };
+    this.loaded = { replid, offset, streamDatabase, term: this.term };
   }
 
   /**

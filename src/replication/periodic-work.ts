@@ -2,6 +2,7 @@
  * Replication's periodic work: acknowledgements to the master, PINGs to the replicas, timeouts of both, and the end of a
  * backlog that no replica has used for `repl-backlog-ttl` seconds.
  */
+import { HEARTBEAT_MS } from '../failover/durable/lookout.js';
 import type { Server } from '../server/server.js';
 import type { Replication } from './replication.js';
 
@@ -10,6 +11,7 @@ const SECOND_MS = 1000;
 export class PeriodicWork {
   private lastSecondMs: number;
   private lastPingMs: number;
+  private lastOffset = 0;
 
   constructor(
     private readonly server: Server,
@@ -29,6 +31,7 @@ export class PeriodicWork {
       // Redis acknowledges once per second. More often, WAIT on a Redis master and a failover take less time.
       role.acknowledge();
     }
+    if (role === null && this.replication.group.sendsHeartbeats) this.sendHeartbeat(nowMs);
   }
 
   private everySecond(nowMs: number): void {
@@ -42,14 +45,22 @@ export class PeriodicWork {
     this.replication.translated.history?.stream.backlog?.releaseSpare();
     this.replication.group.everySecond();
     if (this.replication.role !== null) return this.replication.translated.keepAlive(nowMs);
-    this.pingReplicas(nowMs);
+    this.pingReplicas(nowMs, this.server.config.values['repl-ping-replica-period'] * SECOND_MS);
     this.freeUnusedBacklog(nowMs);
   }
 
-  private pingReplicas(nowMs: number): void {
-    const { config, pause } = this.server;
+  /** Any bytes in the stream show the replicas that their master works. */
+  private sendHeartbeat(nowMs: number): void {
+    const { history } = this.replication;
+    if (history.offset !== this.lastOffset) this.lastPingMs = nowMs;
+    this.pingReplicas(nowMs, HEARTBEAT_MS);
+    this.lastOffset = history.offset;
+  }
+
+  private pingReplicas(nowMs: number, periodMs: number): void {
+    const { pause } = this.server;
     const { replicas, failover, history } = this.replication;
-    if (nowMs - this.lastPingMs < config.values['repl-ping-replica-period'] * SECOND_MS) return;
+    if (nowMs - this.lastPingMs < periodMs) return;
     // During a failover the offset must not change, because the new master has to reach it.
     if (failover.isActive || pause.purposes.includes('failover')) return;
     this.lastPingMs = nowMs;
@@ -60,6 +71,8 @@ export class PeriodicWork {
     const { history, replicas } = this.replication;
     const ttlSeconds = this.server.config.values['repl-backlog-ttl'];
     if (ttlSeconds <= 0 || history.stream.backlog === null) return;
+    // Without a backlog the log would lose its place in the group's history.
+    if (this.replication.group.needsPosition) return;
     if (replicas.emptyForMs(nowMs) <= ttlSeconds * SECOND_MS) return;
     this.replication.endBacklog();
     this.server.log.notice(

@@ -236,10 +236,15 @@ export class Replication {
    */
   start(facts: SnapshotFacts | null): void {
     this.origins.begin();
-    const position = this.ownRole.begin(facts);
-    const known = position ?? this.aof.lastLoadedPosition;
+    const { loadedEnding, lastLoadedPosition } = this.aof;
+    const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(
-      known && { replicationId: known.replid, offset: known.offset, isExact: position !== null },
+      known && {
+        replicationId: known.replid,
+        offset: known.offset,
+        term: known.term,
+        ending: loadedEnding ?? 'mark',
+      },
     );
   }
 
@@ -265,13 +270,12 @@ export class Replication {
     return new DurableGroup({
       server,
       sessions: () => replicas.list,
-      hasLog: () => aof.hasSynced(0),
-      master: () => this.role?.link ?? null,
-      isLinkUp: () => this.role?.link.isUp === true,
+      aof,
+      history,
+      link: () => this.role?.link ?? null,
       offset: () => this.processedOffset,
-      replicationId: () => history.identity.replid,
-      hasDatasetDefect: () => this.datasetDefect !== null,
-      syncedLogPosition: () => aof.syncedPosition,
+      acknowledgedOffset: () => this.acknowledged.reachedOffset,
+      priority: () => this.priority,
       reconnect: () => {
         // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
         // this server hands over to asks on another connection than the one on which this server waits for it.
@@ -290,6 +294,10 @@ export class Replication {
       },
       appendRecord: (text) => {
         history.forgetLoaded();
+        if (this.group.needsPosition) {
+          history.beginBacklog();
+          this.ownRole.effects.updateSink();
+        }
         history.stream.appendGroupRecord(text);
         return history.offset;
       },
@@ -402,6 +410,7 @@ export class Replication {
         onEnd: () => this.turnEnd.noteProgress(),
       }),
     );
+    server.shutdown.addParticipant(this.group.shutdown);
     server.shutdown.addParticipant(
       replicationShutdownWait(server, this.history, this.replicas, () => this.role === null),
     );

@@ -100,14 +100,15 @@ export class ServerRole {
     const { history } = this.context;
     const { replid } = history.identity;
     const { offset } = history;
+    const term = this.context.group().record === null ? undefined : history.term;
     if (replicaRole === null) {
       if (history.stream.backlog === null) return null;
       if (history.unchangedPosition !== null) return history.unchangedPosition;
       if (this.context.group().mayHaveDiverged) return null;
-      return { replid, offset, streamDatabase: history.stream.selectedDatabase };
+      return { replid, offset, streamDatabase: history.stream.selectedDatabase, term };
     }
     const streamDatabase = replicaRole.streamDatabase;
-    return streamDatabase === null ? null : { replid, offset, streamDatabase };
+    return streamDatabase === null ? null : { replid, offset, streamDatabase, term };
   }
 
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */
@@ -169,6 +170,8 @@ export class ServerRole {
     const { server, history, replicas, persistence, group, onChange } = this.context;
     if (this.replicaRole === null) return;
     this.replicaRole.close();
+    // After a restart there is no backlog yet. With one, a member that has the same offset needs no snapshot.
+    if (group().isEnabled && this.replicaRole.currentResumePoint !== null) history.keepBacklog();
     this.replicaRole = null;
     this.context.guard.end();
     this.acceptDataset();
@@ -216,7 +219,8 @@ export class ServerRole {
       return null;
     }
     const offset = toOffset(saved.offset);
-    const position = { replid, offset, streamDatabase: facts.streamDatabase };
+    const position = { replid, offset, streamDatabase: facts.streamDatabase, term: saved.term };
+    history.term = saved.term;
     if (target !== null) {
       history.resumeLoaded(replid, offset);
       server.replicationOffset = offset;
@@ -298,7 +302,7 @@ export class ServerRole {
         localDiskOffset: () => this.localDiskOffset,
         countsInMemory: () => group().isEnabled && !persistence.aof.syncsEveryWrite,
         group: (localHost) => groupIntroduction(group(), server, localHost, failover().isHandingOver),
-        onAcknowledge: () => group().onAcknowledge(),
+        acknowledging: () => group(),
         check: () => guard.check,
         judgeNode: this.context.clusterNode()?.judgeMaster,
       },

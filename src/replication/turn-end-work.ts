@@ -66,7 +66,9 @@ export class TurnEndWork {
       replicas.feed();
     }
     // The clients of a durable group's master wait for this.
-    if (role !== null && acknowledged.group.isEnabled) role.acknowledgeProgress();
+    if (role === null || !acknowledged.group.isEnabled) return;
+    replication.group.onApplied(history.offset);
+    role.acknowledgeProgress();
   };
 
   /** {@link BeforeRepliesRank.ReplicationProgress} */

@@ -84,6 +84,11 @@ export function dataMembers({ names, witnesses }: MemberList): MemberName[] {
   return names.filter((name) => !witnesses.includes(name));
 }
 
+/** The witness that votes with the servers. Only two copies need one. */
+export function votingWitness(list: MemberList): MemberName | null {
+  return dataMembers(list).length === 2 ? (list.witnesses.toSorted().at(0) ?? null) : null;
+}
+
 /** The same text for lists that differ only in their order. */
 export function describeList(list: MemberList): string {
   const witnesses = list.witnesses.toSorted().map((name) => ` --witness ${name}`);

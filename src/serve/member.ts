@@ -82,7 +82,11 @@ export class Member {
     this.passwords = new Passwords(platform, settings);
     this.notes = new Notes(platform.clock, this.log);
     this.lasting = new Lasting(platform.clock);
-    this.port = new PeerPort(platform.timers, (request, reply) => this.answer(request, reply));
+    this.port = new PeerPort(
+      platform.timers,
+      (request, reply) => this.answer(request, reply),
+      () => this.keeper?.witness ?? null,
+    );
     const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
     this.peers = new Peers({ timers: platform.timers, network }, owner);
     this.checkFolder();
@@ -111,6 +115,7 @@ export class Member {
       phase: this.phase,
       isReady: this.isReady,
       notes: this.notes.texts,
+      knowsWitnesses: true,
       backup: this.backup,
       ...parts,
     };

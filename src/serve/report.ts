@@ -44,6 +44,7 @@ export interface ServerView {
   readonly acknowledgements: number;
   /** The term and the offset order the histories of a durable group. */
   readonly term: number;
+  readonly termOwner?: string;
   readonly offset: number;
   readonly node: NodeState | null;
 }
@@ -85,6 +86,8 @@ export interface Report {
   readonly sentinel: SentinelView | null;
   /** Sentences about all that the member waits for or objects to. */
   readonly notes: readonly string[];
+  /** Absent in 0.2.0, whose witness does not vote. */
+  readonly knowsWitnesses?: boolean;
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
 }
@@ -133,6 +136,7 @@ export const isReport = objectOf<Report>({
       counts: isFlag,
       acknowledgements: isCount,
       term: isCount,
+      termOwner: (value) => value === undefined || isHex(value),
       offset: isCount,
       node: orNull(objectOf<NodeState>({ id: isHex, slots: isCount })),
     }),
@@ -141,5 +145,6 @@ export const isReport = objectOf<Report>({
     objectOf<SentinelView>({ master: isMemberName, epoch: isCount, servers: isNames, sentinels: isNames }),
   ),
   notes: listOf(isText),
+  knowsWitnesses: (value) => value === undefined || isFlag(value),
   backup: (value) => value === undefined || isBackupReport(value),
 });

@@ -93,6 +93,11 @@ export class Shutdown {
     return this.running !== null || this.scheduled !== null;
   }
 
+  /** The final work has begun. */
+  get isFinishing(): boolean {
+    return this.running?.phase === 'finishing';
+  }
+
   /** Remaining time of the wait, for `shutdown_in_milliseconds` of INFO; null without a wait. */
   get remainingMs(): number | null {
     return this.running === null ? null : Math.max(0, this.running.deadlineMs - this.context.nowMs());

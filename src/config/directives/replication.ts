@@ -1,7 +1,7 @@
 /** Directives for replication, of masters and replicas. */
 
 import type { DirectiveTable } from '../directive.js';
-import { masterAddress } from '../special-types.js';
+import { masterAddress, serverAddresses } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 export const replicationDirectives = {
@@ -26,6 +26,10 @@ export const replicationDirectives = {
   'min-replicas-to-acknowledge': integer({ default: 0, min: 0, max: 100 }),
   'min-replicas-acknowledge-timeout': integer({ default: 2000, min: 1, max: INT_MAX }),
   'durable-group-file': text({ default: 'durable-group.json', immutable: true, isLeftOutOfAll: true }),
+  'durable-election-timeout': integer({ default: 0, min: 0, max: INT_MAX }),
+  'durable-lease': integer({ default: 50, min: 10, max: 250, immutable: true, isLeftOutOfAll: true }),
+  'durable-peers': serverAddresses({ immutable: true, isLeftOutOfAll: true }),
+  'durable-witness': masterAddress({ immutable: true, isLeftOutOfAll: true }),
   'shutdown-hand-over': yesNo(true),
   'repl-timeout': integer({ default: 60, min: 1, max: INT_MAX }),
   'repl-ping-replica-period': integer({ default: 10, min: 1, max: INT_MAX, alias: 'repl-ping-slave-period' }),

@@ -10,9 +10,17 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
+import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
 import { isObject, parseJsonObject } from './json-object.js';
-import { formatTerm, parseMemberId, parseMemberIds, parseTerm, type MemberId, type Term } from './term.js';
-import type { HistoryPosition } from './term-starts.js';
+import {
+  compareTerms,
+  formatTerm,
+  parseMemberId,
+  parseMemberIds,
+  parseTerm,
+  type MemberId,
+  type Term,
+} from './term.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -21,8 +29,10 @@ export interface DissolvedGroup {
 }
 
 export interface GroupAnswer {
+  /** Absent for an older release (older-releases/). */
+  readonly rules?: 2;
   readonly id: MemberId;
-  /** The id that the server had before it lost data; null if it knows of none. */
+  /** The id that the server had before; null if it knows of none. */
   readonly formerId: MemberId | null;
   /** The server ignores masters of earlier terms. */
   readonly promised: Term;
@@ -30,20 +40,27 @@ export interface GroupAnswer {
   readonly isMaster: boolean;
   /** The server is a replica with a link to its master. */
   readonly isFollowing: boolean;
-  /** The last record in the server's history; null if it is in no group. */
+  /** The latest record that the server knows; null if it is in no group. */
   readonly record: GroupRecord | null;
-  /** The server's offset in the stream of the record's term. 0 if its dataset is older than the record. */
-  readonly offset: number;
-  /** The place of a dataset that is older than the record. */
-  readonly olderHistory?: HistoryPosition;
+  /** The place of the server's dataset. */
+  readonly history: HistoryPosition;
   /** The remaining time of the lease that the server has given to its master. */
   readonly boundForMs: number;
+  /** The lease that the server needs from its replicas as a master. */
+  readonly leaseMs?: number;
+  /** `replica-priority`; 0 if the server must not take over. */
+  readonly priority?: number;
   /** All ids that the server has given up. */
   readonly formerIds?: readonly MemberId[];
   /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
   readonly inheritedIds?: readonly MemberId[];
-  /** The server has kept its id over a restart, and has only loaded its log since then. */
+  /** The server has restarted, and has only loaded its files since then. */
   readonly isRestored?: boolean;
+  /** The server may lack writes that it has acknowledged. */
+  readonly isRecovering?: boolean;
+  /** The server has discarded its dataset, and loads a snapshot. */
+  readonly isLoading?: boolean;
+  readonly isWitness?: boolean;
   /** The server has no keys. */
   readonly isEmpty?: boolean;
   /** The server cannot write its file or its log, so it cannot vote. */
@@ -54,7 +71,7 @@ export interface GroupAnswer {
   readonly wasBehind?: boolean;
   /** The id of the master that last introduced itself at the address that this replica follows. */
   readonly masterId?: MemberId;
-  /** The failure detector of this cluster node holds its master to be down or isolated. */
+  /** The server knows of no working master. A cluster node says what its failure detector holds. */
   readonly hasLostMaster?: boolean;
   /** In the introduction of a replica: the address that it sees itself. */
   readonly local?: MemberAddress;
@@ -77,11 +94,14 @@ export function answersFor(answer: GroupAnswer, id: MemberId): boolean {
 }
 
 export function formatAnswer(answer: GroupAnswer): string {
-  const { promised, record, local, masterAddress, dissolved, olderHistory } = answer;
+  const { history, ...fields } = answer;
+  const { promised, record, local, masterAddress, dissolved } = answer;
+  const isInTerm = record !== null && compareTerms(history.term, record.term) === 0;
   return JSON.stringify({
-    ...answer,
+    ...fields,
     promised: formatTerm(promised),
-    olderHistory: olderHistory && { term: formatTerm(olderHistory.term), offset: olderHistory.offset },
+    offset: isInTerm ? history.offset : 0,
+    olderHistory: isInTerm || history.offset === 0 ? undefined : writtenHistory(history),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
     masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
@@ -111,19 +131,27 @@ export function parseAnswer(text: string): GroupAnswer | null {
     isMaster,
     isFollowing,
     record,
-    offset,
+    history:
+      record !== null && offset > 0
+        ? { term: record.term, offset }
+        : (readHistory(fields.olderHistory) ?? NO_HISTORY),
     boundForMs,
     ...optionalFields(fields),
   };
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { formerIds, dissolved, visitors } = fields;
+  const { formerIds, dissolved, visitors, leaseMs, priority } = fields;
   return {
+    rules: fields.rules === 2 ? 2 : undefined,
+    leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
+    priority: isAmount(priority) ? priority : undefined,
     formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
     inheritedIds: parseMemberIds(fields.inheritedIds),
     isRestored: fields.isRestored === true,
-    olderHistory: parseHistory(fields.olderHistory),
+    isRecovering: fields.isRecovering === true,
+    isLoading: fields.isLoading === true,
+    isWitness: fields.isWitness === true,
     isEmpty: fields.isEmpty === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
     wasBehind: fields.wasBehind === true || undefined,
@@ -137,12 +165,6 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
       : undefined,
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
-}
-
-function parseHistory(value: unknown): HistoryPosition | undefined {
-  if (!isObject(value) || !isAmount(value.offset)) return undefined;
-  const term = parseTerm(value.term);
-  return term === null ? undefined : { term, offset: value.offset };
 }
 
 function parseDissolved(value: unknown): DissolvedGroup[] {

@@ -10,18 +10,21 @@ import { hasLedAlone, isOtherGroup } from './following.js';
 import {
   allMembers,
   compareRecords,
-  membershipsOf,
   type GroupMember,
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
+import { haveLostMaster, type Lookout } from './lookout.js';
 import type { MemberState } from './member-state.js';
-import type { Poll, Poller } from './poll.js';
-import { membersNeeded } from './quorum.js';
+import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import type { CampaignCause, GroupRandom, Step } from './steps.js';
-import { decideSuccession, type SuccessionManner, type SuccessionRefusal } from './succession.js';
+import {
+  decideSuccession,
+  lacksAnswers,
+  type SuccessionManner,
+  type SuccessionRefusal,
+} from './succession.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
-import { isNeededAsMaster } from './leaderless.js';
 
 /** How often a candidate begins again after another candidate has outbid it. */
 const RETRIES = 5;
@@ -45,15 +48,22 @@ export interface Victory {
 export interface Defeat {
   readonly kind: 'lost';
   readonly why: SuccessionRefusal;
-  /** The address of a leading master that has answered. */
-  readonly master: MemberAddress | null;
+  /** A leading master that has answered. */
+  readonly master: AddressedAnswer | null;
 }
 
 type Outcome = Victory | Defeat;
 
 type PreVote = { readonly kind: 'pre-vote'; readonly poll: Poll };
 /** The candidate saves its own promise, in `revision`, while the members answer. */
-type Vote = { readonly kind: 'vote'; readonly poll: Poll; readonly term: Term; readonly revision: number };
+type Vote = {
+  readonly kind: 'vote';
+  readonly poll: Poll;
+  readonly term: Term;
+  readonly revision: number;
+  /** The addresses that have answered a complete pre-vote; null if the candidate has not waited for its end. */
+  readonly reachable: readonly MemberAddress[] | null;
+};
 /** Enough members have voted, but the old master may answer reads until its lease ends. */
 type LeaseWait = {
   readonly kind: 'lease-wait';
@@ -76,21 +86,24 @@ export class Candidacy {
   constructor(
     private readonly member: MemberState,
     private readonly poller: Poller,
+    private readonly lookout: Lookout,
     private readonly random: GroupRandom,
     readonly cause: CampaignCause,
     /** The latest record that the candidate knows of. It names the members to ask. */
     private record: GroupRecord,
     /** The promise of a replica that the record does not name, and that is therefore not asked. */
     private readonly visitorsPromise: Term = NO_TERM,
+    /** The server has no order, or has lost before, so its clients do not wait for the pre-vote. */
+    private readonly isQuiet = cause === 'leaderless',
   ) {}
 
   get wakeAtMs(): number {
     return 'untilMs' in this.#phase ? this.#phase.untilMs : Infinity;
   }
 
-  /** A replica without an order only asks. It has disturbed no other server yet. */
+  /** The server only asks. It has disturbed no other server yet. */
   get isOnlyLooking(): boolean {
-    return this.cause === 'leaderless' && (this.#phase.kind === 'backoff' || this.#phase.kind === 'pre-vote');
+    return this.isQuiet && (this.#phase.kind === 'backoff' || this.#phase.kind === 'pre-vote');
   }
 
   /** Takes all steps that are possible now. Returns null while the outcome is open. */
@@ -131,15 +144,19 @@ export class Candidacy {
     const master = peers.find((peer) => this.#yieldsTo(own, peer));
     if (master !== undefined) {
       // A former master, or that of another group, may have answered first.
-      const address = poll.answers.find(({ answer }) => answer === master)?.address ?? null;
-      return { kind: 'lost', why: { kind: 'outbid', by: master.promised, isMaster: true }, master: address };
+      const found = poll.answers.find(({ answer }) => answer === master) ?? null;
+      return { kind: 'lost', why: { kind: 'outbid', by: master.promised, isMaster: true }, master: found };
     }
-    const term = termAfter(own.id, [this.visitorsPromise, ...answers.map(({ promised }) => promised)]);
+    const term = termAfter(own.id, [
+      this.visitorsPromise,
+      own.history.term,
+      ...answers.map(({ promised }) => promised),
+    ]);
     this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
     const decision = decideSuccession(own.id, term, answers, poll.isComplete, this.#wiped);
     if (decision.kind === 'refuse') {
       if (!poll.isComplete) return null;
-      if (decision.why.kind !== 'too-few-answers' || !this.#takesHints(step, [own, ...peers]))
+      if (!lacksAnswers(decision.why) || !this.#takesHints(step, [own, ...peers]))
         return defeat(decision.why, poll);
       this.#beginPreVote(step);
       return null;
@@ -148,13 +165,16 @@ export class Candidacy {
       this.#beginPreVote(step);
       return null;
     }
-    if (this.cause === 'master-lost' && !haveLostMaster(decision.record, [own, ...peers])) {
+    if (
+      this.cause === 'master-lost' &&
+      !haveLostMaster(decision.record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers])
+    ) {
       return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     }
     if (this.cause === 'leaderless') {
       if (!poll.isComplete) return null;
-      const isNeeded = step.facts.isPromotable && isNeededAsMaster(own, peers, decision);
-      if (!isNeeded) return defeat({ kind: 'master-in-contact' }, poll);
+      const objection = this.lookout.objection(step, decision.record, own, peers, this.#wiped);
+      if (objection !== null) return defeat(objection, poll);
     }
 
     const revision = this.member.promise(term);
@@ -171,20 +191,21 @@ export class Candidacy {
       poll: this.poller.begin(step, [...recorded, ...confirmed], term, confirmed),
       term,
       revision,
+      reachable: poll.isComplete ? confirmed : null,
     };
     step.actions.push({ do: 'fence' });
     return null;
   }
 
-  #countVote(step: Step, { poll, term, revision }: Vote): Outcome | null {
-    const { saves, presentId } = this.member;
+  #countVote(step: Step, { poll, term, revision, reachable }: Vote): Outcome | null {
+    const { saves, id } = this.member;
     if (saves.hasFailed(revision)) return defeat({ kind: 'cannot-save' });
     if (!saves.hasSaved(revision)) return null;
     const decision = decideSuccession(
-      presentId,
+      id,
       term,
       this.#answers(step, poll),
-      poll.isComplete,
+      poll.isComplete || reachable?.some((address) => poll.isAwaiting(address)) === false,
       this.#wiped,
     );
     if (decision.kind === 'succeed') {
@@ -221,6 +242,7 @@ export class Candidacy {
   /** A replica yields only to a master whose term it has no record of, because the group has just elected that one. */
   #yieldsTo(own: GroupAnswer, peer: GroupAnswer): boolean {
     if (!peer.isMaster) return false;
+    if (this.cause === 'leaderless' && peer.hasLostMaster === true) return false;
     if (this.cause === 'incumbent' || this.cause === 'leaderless')
       return compareTerms(peer.promised, own.promised) >= 0;
     return compareTerms(peer.record?.term ?? NO_TERM, own.record?.term ?? NO_TERM) > 0;
@@ -268,7 +290,7 @@ export class Candidacy {
 
   /** The vote uses a local address or a hint only if a member has answered there. */
   #preVoteAddresses(step: Step): readonly MemberAddress[] {
-    return [...this.#addresses(step), ...localAddressesOf(this.#others), ...this.#hints];
+    return [...this.#addresses(step), ...step.facts.peers, ...localAddressesOf(this.#others), ...this.#hints];
   }
 
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */
@@ -276,16 +298,6 @@ export class Candidacy {
     const others = poll.answers.map(({ answer }) => answer).filter(({ id }) => !this.member.isOwn(id));
     return [{ ...this.member.describe(facts), isMaster: false }, ...others];
   }
-}
-
-/** Whether so many members have lost the master that it cannot acknowledge writes, and that they can go on without it. */
-function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
-  return membershipsOf(record).every((membership) => {
-    const lost = membership.members.filter(({ id }) =>
-      answers.some((answer) => answer.id === id && answer.hasLostMaster === true),
-    );
-    return lost.length >= membersNeeded(membership);
-  });
 }
 
 /** Whether an empty server that is in no group answers at an address that only this member had. */
@@ -300,5 +312,5 @@ function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): b
 }
 
 function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {
-  return { kind: 'lost', why, master: poll?.answers.find(({ answer }) => answer.isMaster)?.address ?? null };
+  return { kind: 'lost', why, master: poll?.answers.find(({ answer }) => answer.isMaster) ?? null };
 }

@@ -16,6 +16,10 @@ export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRe
     acknowledgements: facts.acknowledgements,
     members: [{ id: member.id, ...facts.address }],
     former: null,
+    rules: 2,
+    witnesses: [],
+    away: [],
+    since: null,
   };
 }
 
@@ -27,7 +31,10 @@ export function successorRecord(
 ): GroupRecord {
   const { id } = member;
   const { acknowledgements, members } = record;
-  const next = { ...record, term, version: 1, master: id };
+  // A master's own copy always counts.
+  const away = record.away.filter((each) => !member.isOwn(each));
+  const since = away.length === record.away.length ? record.since : { term, offset: 0 };
+  const next = { ...record, term, version: 1, master: id, away, since };
   if (manner === 'member') return next;
   // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
   // It still counts among the old members, so nothing is lost if it turns out to be alive.
@@ -36,11 +43,14 @@ export function successorRecord(
   // A server without replicas does not know its own address.
   const recorded = members.find((each) => isPredecessor(each) && each.host !== '');
   const self = { ...(recorded ?? facts.address), id };
-  if (manner === 'alone') return { ...next, members: [self], former: null };
+  if (manner === 'alone')
+    return { ...next, members: [self], former: null, witnesses: [], away: [], since: null };
   const others = members.filter((each) => !isPredecessor(each));
   // A server at a new address replaces a member that has not voted. A member that was only late joins again.
   const isSurplus = others.length === members.length && others.length > 2 * acknowledgements;
-  const replaced = isSurplus ? others.find((each) => !voters.includes(each.id)) : undefined;
+  const replaced = isSurplus
+    ? others.find((each) => ![...voters, ...record.witnesses].includes(each.id))
+    : undefined;
   const kept = others.filter((each) => each !== replaced);
   return { ...next, members: [self, ...kept], former: { acknowledgements, members } };
 }

@@ -13,6 +13,7 @@ import {
   type FollowingRefusal,
 } from './following.js';
 import { formatAddress, type GroupRecord } from './group-record.js';
+import { compareHistories } from './history.js';
 import type { MemberState } from './member-state.js';
 import type { ServerFacts, Step } from './steps.js';
 import { compareTerms, type MemberId } from './term.js';
@@ -66,7 +67,7 @@ export class Follower {
     const master = isDissolved && introduction.record === null ? null : introduction;
     const self = { ...own, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
-    this.refusal = followingRefusal(self, master, isSuccessor) ?? (member.mayAcknowledge ? null : 'unsaved');
+    this.refusal = followingRefusal(self, master, isSuccessor);
     // A master that has lost its data and its file has begun another group.
     if (this.refusal === 'not-leading' || this.refusal === 'other-group')
       this.masterUnableSinceMs ??= step.nowMs;
@@ -95,14 +96,17 @@ export class Follower {
       this.member.forgetGroup();
       return;
     }
-    this.member.adopt(record, step.facts);
+    this.member.adopt(record, step.facts.offset);
     // Durable mode was switched on at the master after the handshake.
     if (this.master === null) this.#reconnect(step);
   }
 
   noteSynchronised(step: Step): void {
     const { member, master } = this;
-    member.noteSynchronised(this.#introduced?.id ?? null, master?.record ?? null, step.facts);
+    // A snapshot includes the master's record.
+    if (member.isDiscarded && master !== null && master.record !== null)
+      member.adopt(master.record, step.facts.offset);
+    member.noteSynchronised();
     // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
     const isIgnored =
       master !== null &&
@@ -111,7 +115,25 @@ export class Follower {
     if (isIgnored || this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 
+  /** The offset at which this recovering replica becomes whole; Infinity if it is whole, or has no leading master. */
+  get catchUpOffset(): number {
+    return this.member.isWhole || this.master?.isMaster !== true ? Infinity : this.master.history.offset;
+  }
+
+  /** This replica has what its leading master had at the handshake. */
+  #isCaughtUp(facts: ServerFacts): boolean {
+    const { member, master } = this;
+    if (
+      master?.isMaster !== true ||
+      member.mayHaveDiverged ||
+      compareTerms(master.promised, member.promised) < 0
+    )
+      return false;
+    return compareHistories(member.history(facts), master.history) >= 0;
+  }
+
   advance(step: Step): void {
+    if (this.#isCaughtUp(step.facts)) this.member.noteWhole();
     if (step.facts.isLinkUp && this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 
@@ -122,9 +144,7 @@ export class Follower {
 
   #introduction(facts: ServerFacts): Introduction | null {
     const { member } = this;
-    return facts.acknowledgements === 0
-      ? null
-      : { id: member.presentId, cannotSave: member.cannotSave(facts) };
+    return facts.acknowledgements === 0 ? null : { id: member.id, cannotSave: member.cannotSave(facts) };
   }
 
   #reconnect({ actions }: Step): void {

@@ -12,9 +12,7 @@ export type FollowingRefusal =
   /** A later master or candidate has this server's promise. */
   | 'earlier-term'
   /** The master does not know yet whether it still is the master. */
-  | 'not-leading'
-  /** This server's file still says that its log has all writes that it has acknowledged. */
-  | 'unsaved';
+  | 'not-leading';
 
 /**
  * @param master the master's introduction; null if it does not know durable groups
@@ -101,7 +99,5 @@ export function describeFollowingRefusal(refusal: FollowingRefusal): string {
       return "a later master or candidate has this server's promise";
     case 'not-leading':
       return 'it does not know yet whether it is still the master of its group';
-    case 'unsaved':
-      return 'this server has to write its durable-group-file first';
   }
 }

@@ -3,16 +3,23 @@
  * come out (steps.ts). This file has the roles and the transitions between them.
  *
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
- * operator, a sentinel or the cluster has ordered the promotion.
+ * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
  */
+import { isSameAddress } from './addresses.js';
 import type { DissolvedGroup, GroupAnswer } from './answer.js';
-import { Arrivals } from './arrivals.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, hasLedAlone } from './following.js';
-import { formatAddress, membershipsOf, type GroupRecord } from './group-record.js';
+import {
+  allMembers,
+  formatAddress,
+  membershipsOf,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
 import { Leader } from './leader.js';
+import { hasMissedNewMaster, intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
 import { Poller } from './poll.js';
 import { isFormed } from './quorum.js';
@@ -25,11 +32,9 @@ import type {
   ServerFacts,
   Step,
 } from './steps.js';
-import { describeSuccessionRefusal } from './succession.js';
-import { compareTerms, NO_TERM, termAfter, type Term } from './term.js';
+import { describeSuccessionRefusal, lacksAnswers } from './succession.js';
+import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
 import { Voter } from './voter.js';
-import { hasMissedNewMaster, isAdrift } from './leaderless.js';
-import { isSameAddress } from './addresses.js';
 
 /** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
 const RETRY_MS = 1000;
@@ -65,6 +70,7 @@ type Role =
       readonly kind: 'saving';
       readonly record: GroupRecord;
       readonly revision: number;
+      readonly voters: readonly MemberId[];
       readonly isForced: boolean;
     }
   | { readonly kind: 'leader'; readonly leader: Leader; readonly isForced: boolean }
@@ -84,6 +90,7 @@ export class GroupMachine {
   readonly member: MemberState;
   readonly follower: Follower;
   readonly voter: Voter;
+  readonly lookout = new Lookout();
   /** Why the last attempt to become master was refused; empty after a success. */
   refusal = '';
   #role: Role = FOLLOWER;
@@ -96,13 +103,13 @@ export class GroupMachine {
   #requests: number[] = [];
   /** When this master campaigns, or begins a new group. */
   #campaignAtMs = Infinity;
-  #arrivals = new Arrivals();
+  /** The last campaign of this master lacked answers, so a replica that arrives may be the missing one. */
+  #lacksAnswers = false;
+  /** Since when this leading master has been unable to acknowledge writes. */
+  #unableSinceMs = Infinity;
   #dissolved: readonly DissolvedGroup[] = [];
-  /** When this replica without a link asks the members whether the group needs it as master. */
-  #lookAtMs = Infinity;
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
-  #awaitsLogRecord = false;
   /** The promise for which a replica has last ignored this master. */
   #visitorsPromise = NO_TERM;
 
@@ -127,31 +134,30 @@ export class GroupMachine {
     return this.#candidacy?.isOnlyLooking === false || this.#role.kind === 'saving';
   }
 
-  /**
-   * This master logs every write, and its file does not say so yet. It acknowledges nothing meanwhile, because after a power
-   * failure its log would count as that of an earlier term.
-   */
-  get awaitsLogRecord(): boolean {
-    return this.#awaitsLogRecord;
-  }
-
   /** When the machine needs the event `look` at the latest. */
   get wakeAtMs(): number {
     const roleMs =
-      this.#candidacy?.wakeAtMs ?? Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? Infinity);
+      this.#candidacy?.wakeAtMs ??
+      Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? this.lookout.lookAtMs);
     return Math.min(roleMs, this.#poller.wakeAtMs, this.member.saves.wakeAtMs);
   }
 
-  answer(facts: ServerFacts): GroupAnswer {
+  answer(step: Pick<Step, 'nowMs' | 'facts'>): GroupAnswer {
+    const { facts } = step;
     return {
       ...this.member.describe(facts),
       isMaster: this.leader !== null,
-      isIncumbent: facts.master === null,
+      hasLostMaster: facts.isClusterNode ? facts.hasLostMaster : this.#hasLostMaster(step),
       isEmpty: facts.isEmpty || undefined,
       wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
       dissolved: this.#dissolved,
     };
+  }
+
+  #hasLostMaster(step: Pick<Step, 'nowMs' | 'facts'>): boolean {
+    if (this.leader !== null) return step.facts.electionTimeoutMs > 0 && this.#unableSinceMs !== Infinity;
+    return !this.isCampaigning && this.lookout.hasLostMaster(step);
   }
 
   step(event: GroupEvent, nowMs: number, facts: ServerFacts): GroupOutput {
@@ -169,8 +175,8 @@ export class GroupMachine {
     switch (event.kind) {
       case 'started':
         this.#hasStarted = true;
-        if (event.saved !== null) member.restore(event.saved, event.dataset, facts.logsEveryWrite);
-        return this.#followSetting(step);
+        member.restore(event, facts);
+        return this.#start(step);
       case 'look':
         return;
       case 'persisted':
@@ -186,7 +192,10 @@ export class GroupMachine {
       case 'left':
         return this.#leave(step);
       case 'vote-requested':
-        return this.voter.takeRequest(step, event.request, event.term);
+        if (this.voter.takeRequest(step, event.request, event.term)) this.lookout.promisedAtMs = step.nowMs;
+        return;
+      case 'leader-announced':
+        return this.#noteLeader(step, event.record);
       case 'answered':
         return this.#poller.take(event.poll, event.address, event.result, event.peerHost);
       case 'appended':
@@ -197,10 +206,10 @@ export class GroupMachine {
       case 'handshake-begun':
         return follower.beginHandshake(facts);
       case 'master-introduced':
-        if (this.#isEnabled) follower.takeIntroduction(step, this.answer(facts), event.master);
+        if (this.#isEnabled) follower.takeIntroduction(step, this.answer(step), event.master);
         return;
       case 'successor-introduced':
-        if (this.#isEnabled) follower.takeSuccessor(step, this.answer(facts), event.successor);
+        if (this.#isEnabled) follower.takeSuccessor(step, this.answer(step), event.successor);
         return;
       case 'replica-introduced':
         return this.#noteReplica(step, event.replica);
@@ -217,47 +226,98 @@ export class GroupMachine {
     if (member.saves.noteTime(step.nowMs)) step.actions.push(STALLED);
     if (step.nowMs >= (this.#behindAtMs ?? Infinity) + BEHIND_MS) this.#behindAtMs = null;
     if (!isInsideLink) this.#poller.advance(step);
-    if (!isInsideLink) this.#lookForMaster(step);
+    this.#lookForMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
     if (
       this.#candidacy === null &&
       (this.leader?.mustCampaign === true || step.nowMs >= this.#campaignAtMs)
     ) {
-      this.#campaignAsMaster(step);
+      this.#campaignAsMaster(step, this.leader === null);
     }
     if (!isInsideLink) this.#advanceCandidacy(step);
-    if (this.#candidacy === null && this.#arrivals.isCampaignDue) this.#campaignAtMs = step.nowMs;
+    this.#watchOwnHealth(step);
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
     if (record !== undefined && !this.#isPromised(record.term)) this.#becomeDeposed(step);
     else if (role.kind === 'saving' && member.saves.hasSaved(role.revision)) {
-      this.#becomeLeader(step, role.record, role.isForced);
+      this.#becomeLeader(step, role.record, role.isForced, role.voters);
     }
-    this.#recordLog(step.facts);
     this.follower.advance(step);
-    this.voter.advance(step, () => this.answer(step.facts));
+    if (this.#hasStarted) member.followLog(step.facts);
+    this.voter.advance(step, () => this.answer(step));
   }
 
-  /** The log of a new master has all acknowledged writes only when those of earlier terms are on its disk too. */
-  #recordLog({ logsEveryWrite, syncedLogPosition }: ServerFacts): void {
-    const { leader, member } = this;
-    const isLogging = leader !== null && logsEveryWrite;
-    member.setLoggedFrom(
-      isLogging && syncedLogPosition >= leader.startLogPosition ? leader.startOffset : null,
-    );
-    this.#awaitsLogRecord = isLogging && !member.isLogRecorded && !member.saves.isFailing;
+  /** With `durable-election-timeout` a restarted master asks like any other server, and its clients do not wait for that. */
+  #start(step: Step): void {
+    const { electionTimeoutMs, acknowledgements, master } = step.facts;
+    if (electionTimeoutMs === 0 || acknowledgements === 0 || this.member.record === null)
+      return this.#followSetting(step);
+    this.#isEnabled = true;
+    if (master === null) this.#becomeDeposed(step, 0);
+    else this.lookout.lookAtMs = step.nowMs;
   }
 
-  /** The event `look` comes each second, which is often enough for this. */
-  #lookForMaster({ nowMs, facts }: Step): void {
-    const { member } = this;
-    if (!this.#isEnabled || member.record === null || this.#role !== FOLLOWER || !isAdrift(facts)) {
-      this.#lookAtMs = Infinity;
-    } else if (this.#lookAtMs === Infinity || this.#candidacy !== null) {
-      this.#lookAtMs = nowMs + RETRY_MS;
-    } else if (nowMs >= this.#lookAtMs) {
-      this.#candidacy = new Candidacy(member, this.#poller, this.random, 'leaderless', member.record);
+  #lookForMaster(step: Step, isInsideLink: boolean): void {
+    const { member, lookout } = this;
+    if (!this.#isEnabled || member.record === null || step.facts.master === null) {
+      lookout.lookAtMs = Infinity;
+      return;
     }
+    lookout.watch(step);
+    if (!isInsideLink && this.#candidacy === null && step.nowMs >= lookout.lookAtMs)
+      this.#campaign('leaderless', member.record);
+  }
+
+  /**
+   * A master that cannot acknowledge writes steps down after the timeout if the others can go on. Its replicas may still hear it, and
+   * would not replace it otherwise.
+   */
+  #watchOwnHealth(step: Step): void {
+    const { nowMs, facts } = step;
+    const { leader, member } = this;
+    const needsFile =
+      leader?.needsNewMembers === true || leader?.isEstablished === false || !member.claims.isSettled;
+    const isUnable =
+      leader?.isReplaceable === true &&
+      (leader.isIsolated ||
+        facts.isLogStalled ||
+        facts.log.isFailing ||
+        (member.saves.isFailing && needsFile));
+    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, nowMs) : Infinity;
+    const hasSuccessor = facts.replicas.some(({ introduction }) => introduction.cannotSave !== true);
+    if (
+      facts.electionTimeoutMs === 0 ||
+      !hasSuccessor ||
+      nowMs < this.#unableSinceMs + facts.electionTimeoutMs
+    )
+      return;
+    step.actions.push({
+      do: 'log',
+      level: 'warning',
+      text: 'This master cannot acknowledge writes, and steps down.',
+    });
+    this.#becomeDeposed(step);
+  }
+
+  /** With `durable-election-timeout` every server follows the leading master with the greatest term. */
+  #noteLeader(step: Step, record: GroupRecord): void {
+    const { electionTimeoutMs, mayAppend, isLinkUp, masterSilentMs } = step.facts;
+    const { member, follower } = this;
+    if (!this.#isEnabled || electionTimeoutMs === 0 || !mayAppend || record.master === member.id) return;
+    const isOwnGroup =
+      member.record === null ? step.facts.master !== null : member.record.group === record.group;
+    const master = allMembers(record).find(({ id }) => id === record.master);
+    if (
+      !isOwnGroup ||
+      compareTerms(record.term, member.promised) < 0 ||
+      master === undefined ||
+      master.host === ''
+    )
+      return;
+    if (isLinkUp && follower.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
+    if (step.facts.master === null || !isSameAddress(master, step.facts.master)) this.#follow(step, master);
+    // The master's machine may have restarted, and the connection to its former process may look open.
+    else step.actions.push({ do: isLinkUp ? 'reconnect' : 'hurry' });
   }
 
   /**
@@ -267,33 +327,62 @@ export class GroupMachine {
   #stayReplica(step: Step, { why, master }: Defeat): void {
     this.#endCandidacy(step);
     const { facts } = step;
-    if (why.kind !== 'outbid' || !why.isMaster || master === null) return;
-    if (facts.master === null || isSameAddress(master, facts.master)) return;
+    const isWorking = why.kind === 'outbid' && why.isMaster;
+    this.lookout.noteLook(step, isWorking);
+    if (facts.electionTimeoutMs > 0) {
+      this.refusal = lacksAnswers(why) ? describeSuccessionRefusal(why) : '';
+      if (master?.answer.record == null) return;
+      if (master.answer.rules === 2 || !facts.isLinkUp) this.#noteLeader(step, master.answer.record);
+      return;
+    }
+    if (!isWorking || master === null || facts.master === null || isSameAddress(master.address, facts.master))
+      return;
     const { refusal, masterId } = this.follower;
     // The link is also down during a full synchronisation with the right master.
-    const isLost = masterId !== why.by.owner && hasMissedNewMaster(this.answer(facts), facts.master, master);
-    if (refusal !== 'not-leading' && !isLost) return;
-    const reason = `The master of this durable group is ${formatAddress(master)}. Following it.`;
-    step.actions.push({ do: 'follow', master, reason });
+    const isLost =
+      masterId !== why.by.owner && hasMissedNewMaster(this.answer(step), facts.master, master.address);
+    if (refusal === 'not-leading' || isLost) this.#follow(step, master.address);
+  }
+
+  #follow({ actions }: Step, { host, port }: MemberAddress): void {
+    const reason = `The master of this durable group is ${formatAddress({ host, port })}. Following it.`;
+    actions.push({ do: 'follow', master: { host, port }, reason });
+  }
+
+  #campaign(cause: CampaignCause, record: GroupRecord, visitorsPromise?: Term, isQuiet?: boolean): void {
+    const { member, lookout, random } = this;
+    this.#candidacy = new Candidacy(
+      member,
+      this.#poller,
+      lookout,
+      random,
+      cause,
+      record,
+      visitorsPromise,
+      isQuiet,
+    );
   }
 
   #advanceCandidacy(step: Step): void {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
-    if (outcome.kind === 'lost' && candidacy.cause === 'leaderless') return this.#stayReplica(step, outcome);
+    if (outcome.kind === 'lost' && candidacy.cause === 'leaderless' && step.facts.master !== null)
+      return this.#stayReplica(step, outcome);
     const isBehind =
       outcome.kind === 'lost' && outcome.why.kind === 'behind' && candidacy.cause === 'ordered';
     this.#behindAtMs = isBehind ? step.nowMs : null;
+    const refusalBefore = this.refusal;
     this.refusal = outcome.kind === 'won' ? '' : describeSuccessionRefusal(outcome.why);
     this.#endCandidacy(step, outcome.kind === 'won' ? null : this.refusal);
     if (outcome.kind === 'won') {
-      this.voter.noteOwnVictory();
+      // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
+      this.lookout.promisedAtMs = -Infinity;
       this.#setRole(step, { kind: 'elected', victory: outcome, isForced: false });
       if (step.facts.master === null) this.#lead(step);
       else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });
     } else if (step.facts.master === null) {
-      this.#yield(step, outcome);
+      this.#yield(step, outcome, this.refusal !== refusalBefore);
     }
   }
 
@@ -301,7 +390,7 @@ export class GroupMachine {
     const { record } = this.member;
     if (this.#isEnabled && record !== null) {
       this.#requests.push(request);
-      this.#candidacy = new Candidacy(this.member, this.#poller, this.random, cause, record);
+      this.#campaign(cause, record);
       return;
     }
     // A replica whose master has a group may lack its writes. Any other server begins a group of its own.
@@ -322,7 +411,7 @@ export class GroupMachine {
     const { member } = this;
     this.#endCandidacy(step);
     if (!this.#isEnabled) return;
-    const term = termAfter(member.presentId, [member.promised]);
+    const term = termAfter(member.id, [member.promised, member.history(step.facts).term]);
     member.promise(term);
     const victory: Victory = {
       kind: 'won',
@@ -343,7 +432,8 @@ export class GroupMachine {
 
   #noteDemoted(step: Step): void {
     if (this.leader !== null || this.isCampaigning) step.actions.push({ do: 'announce' });
-    this.#lookAtMs = Infinity;
+    this.lookout.noteMaster(step.nowMs);
+    this.lookout.lookAtMs = Infinity;
     this.follower.noteNewMaster();
     this.#becomeFollower(step);
   }
@@ -352,65 +442,69 @@ export class GroupMachine {
   #lead(step: Step): void {
     const { member } = this;
     const role = this.#role;
-    member.freezeOffset(step.facts.offset);
+    member.freeze(step.facts);
     // A cluster node can have begun another candidacy before its promotion. That term would end this one.
     this.#endCandidacy(step);
     if (role.kind !== 'elected' || !this.#isPromised(role.victory.term)) {
       this.#setRole(step, DEPOSED);
-      this.#campaignAsMaster(step);
+      this.#campaignAsMaster(step, false);
       return;
     }
     const record = successorRecord(member, step.facts, role.victory);
     const { isForced } = role;
-    if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced);
+    const { voters } = role.victory;
+    if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced, voters);
     else
       this.#setRole(step, {
         kind: 'saving',
         record,
-        revision: member.adopt(record, step.facts),
+        revision: member.adopt(record, step.facts.offset),
+        voters,
         isForced,
       });
   }
 
-  #campaignAsMaster(step: Step): void {
-    const { member, random } = this;
+  #campaignAsMaster(step: Step, isRepeated: boolean): void {
+    const { member } = this;
     const { record } = member;
     this.#campaignAtMs = Infinity;
-    this.#arrivals.noteCampaign();
-    if (record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false);
-    else
-      this.#candidacy = new Candidacy(
-        member,
-        this.#poller,
-        random,
-        'incumbent',
-        record,
-        this.#visitorsPromise,
-      );
+    const cause = isRepeated && step.facts.electionTimeoutMs > 0 ? 'leaderless' : 'incumbent';
+    if (record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false, []);
+    else this.#campaign(cause, record, this.#visitorsPromise, isRepeated);
   }
 
   /** This master has lost its election. */
-  #yield(step: Step, { why, master }: Defeat): void {
+  #yield(step: Step, { why, master }: Defeat, isNewRefusal: boolean): void {
     this.#becomeDeposed(step);
-    if (why.kind === 'too-few-answers') this.#arrivals.noteTooFewAnswers();
-    if (why.kind === 'outbid' && why.isMaster && master !== null && !step.facts.isClusterNode) {
-      const reason = `This server was replaced as master by ${formatAddress(master)}, and follows it.`;
-      step.actions.push({ do: 'follow', master, reason });
-    } else {
+    this.#lacksAnswers = lacksAnswers(why);
+    const { electionTimeoutMs, isClusterNode } = step.facts;
+    if (electionTimeoutMs > 0 && master?.answer.record != null) this.#noteLeader(step, master.answer.record);
+    else if (why.kind === 'outbid' && why.isMaster && master !== null && !isClusterNode) {
+      const reason = `This server was replaced as master by ${formatAddress(master.address)}, and follows it.`;
+      step.actions.push({ do: 'follow', master: master.address, reason });
+    } else if (isNewRefusal) {
       const text = `This server does not lead its durable group: ${this.refusal}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
     }
   }
 
-  #becomeLeader(step: Step, record: GroupRecord, isForced: boolean): void {
+  #becomeLeader(step: Step, record: GroupRecord, isForced: boolean, voters: readonly MemberId[]): void {
+    const { member } = this;
+    if (step.facts.master !== null || record.master !== member.id)
+      throw new Error('durable group: only a master can lead, and only under its own record');
+    if (member.record?.group === record.group && compareTerms(record.term, member.promised) < 0)
+      throw new Error('durable group: a server would lead in a term that it has promised to ignore');
     this.#setRole(step, DEPOSED);
-    this.#role = { kind: 'leader', leader: new Leader(this.member, this.#poller, step, record), isForced };
+    this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
     this.refusal = '';
     const text = `This server leads its durable group in term ${record.term.number}.`;
     step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
   }
 
-  #becomeDeposed(step: Step, waitMs = this.#retryMs()): void {
+  /** With `durable-election-timeout` the replicas must not take a silent master for a working one. */
+  #becomeDeposed(step: Step, waitMs = this.#retryMs(step.facts)): void {
+    if (this.leader !== null && step.facts.electionTimeoutMs > 0 && step.facts.mayAppend)
+      for (const { link } of step.facts.replicas) step.actions.push({ do: 'disconnect', link });
     this.#setRole(step, DEPOSED);
     this.#campaignAtMs = step.nowMs + waitMs;
   }
@@ -425,15 +519,15 @@ export class GroupMachine {
     if (this.#candidacy === null) this.#poller.end(step);
     this.member.proposal = null;
     this.#campaignAtMs = Infinity;
-    if (role !== DEPOSED) this.#arrivals = new Arrivals();
+    this.#lacksAnswers = false;
+    this.#unableSinceMs = Infinity;
     this.#role = role;
   }
 
   #noteReplica(step: Step, replica: GroupAnswer): void {
     const { member, leader } = this;
     if (leader === null && !step.facts.isLinkUp) member.noteVisitor(replica);
-    if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step.facts), replica))
-      return;
+    if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
     const own = member.record;
     const other = replica.record?.group === own?.group ? null : replica.record;
     // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
@@ -446,11 +540,11 @@ export class GroupMachine {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
-      if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs();
+      if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs(step.facts);
       this.#visitorsPromise = replica.promised;
-    } else if (leader === null && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
+    } else if (this.#lacksAnswers && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
       // A later promise means that another candidate is at work.
-      this.#arrivals.noteVisit(replica.id);
+      this.#campaignAtMs = Math.min(this.#campaignAtMs, step.nowMs);
     }
   }
 
@@ -466,7 +560,6 @@ export class GroupMachine {
     }
     this.#endCandidacy(step);
     if (this.member.record !== null) this.member.leaveGroup();
-    this.#arrivals = new Arrivals();
     this.#becomeDeposed(step, STAND_ASIDE_MS);
   }
 
@@ -489,7 +582,7 @@ export class GroupMachine {
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
     this.#leave(step);
-    this.member.thawOffset();
+    this.member.thaw();
   }
 
   #leave(step: Step): void {
@@ -518,7 +611,7 @@ export class GroupMachine {
     return compareTerms(term, this.member.promised) === 0;
   }
 
-  #retryMs(): number {
-    return RETRY_MS + this.random.integer(RETRY_MS);
+  #retryMs(facts: ServerFacts): number {
+    return facts.electionTimeoutMs > 0 ? intervalMs(facts) : RETRY_MS + this.random.integer(RETRY_MS);
   }
 }

@@ -1,14 +1,23 @@
 /**
- * The record of a durable group: the term of its master, its members, and how many replicas must have a write before the
- * master acknowledges it. Raft calls this a configuration.
+ * The record of a durable group: the term of its master, its voters, which of their copies count, and how many replicas must
+ * have a write before the master acknowledges it. Raft calls this a configuration.
  *
  * The master appends each record to the replication stream. So a replica that has a write also has all earlier records.
  *
  * Members change in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every
  * decision needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
+import { readHistory, writtenHistory, type HistoryPosition } from './history.js';
 import { isObject, parseJsonObject } from './json-object.js';
-import { compareTerms, formatTerm, parseMemberId, parseTerm, type MemberId, type Term } from './term.js';
+import {
+  compareTerms,
+  formatTerm,
+  parseMemberId,
+  parseMemberIds,
+  parseTerm,
+  type MemberId,
+  type Term,
+} from './term.js';
 
 export interface MemberAddress {
   readonly host: string;
@@ -16,7 +25,7 @@ export interface MemberAddress {
 }
 
 /**
- * A server whose copy of the data counts. Only the id identifies it, because servers behind a proxy or NAT share an
+ * A voter. Only the id identifies it, because servers behind a proxy or NAT share an
  * address. The address is the one that the master sees. The host is empty for a master that has had no replica yet.
  */
 export interface GroupMember extends MemberAddress {
@@ -28,7 +37,7 @@ export interface GroupMember extends MemberAddress {
 export interface Membership {
   /** How many replicas must have a write before it is acknowledged. */
   readonly acknowledgements: number;
-  /** The master and its replicas. */
+  /** The master, its replicas and a witness. */
   readonly members: readonly GroupMember[];
 }
 
@@ -42,6 +51,14 @@ export interface GroupRecord extends Membership {
   readonly master: MemberId;
   /** The members before a change that is not complete yet; null at other times. */
   readonly former: Membership | null;
+  /** 1 while a member may run an older release, which reads none of the following fields. */
+  readonly rules: 1 | 2;
+  /** The members without data. */
+  readonly witnesses: readonly MemberId[];
+  /** The members whose acknowledgements do not count. They still vote. */
+  readonly away: readonly MemberId[];
+  /** Other copies may have acknowledged the writes up to this place. Null if all members have data that count. */
+  readonly since: HistoryPosition | null;
 }
 
 /** Negative if `a` is older than `b`. Only records of one group are comparable. */
@@ -70,7 +87,7 @@ interface WrittenMembership {
 }
 
 export function formatRecord(record: GroupRecord): string {
-  const { group, term, version, master, former } = record;
+  const { group, term, version, master, former, rules, witnesses, away, since } = record;
   return JSON.stringify({
     group,
     term: formatTerm(term),
@@ -78,6 +95,8 @@ export function formatRecord(record: GroupRecord): string {
     master,
     ...written(record),
     ...(former === null ? {} : { former: written(former) }),
+    ...(rules === 1 ? {} : { rules }),
+    ...(since === null ? {} : { witnesses, away, since: writtenHistory(since) }),
   });
 }
 
@@ -99,6 +118,10 @@ export function parseRecord(text: string): GroupRecord | null {
     master: ids.master,
     ...membership,
     former: formerMembership,
+    rules: fields.rules === 2 ? 2 : 1,
+    witnesses: parseMemberIds(fields.witnesses),
+    away: parseMemberIds(fields.away),
+    since: readHistory(fields.since),
   };
 }
 

@@ -2,7 +2,8 @@
  * The master of a durable group during one term: it decides about the members, and appends their records to the stream.
  *
  * A change of members is on this server's disk before it is in the stream. Otherwise the master could restart with an
- * older record, and lead without asking the members that have the acknowledged writes.
+ * older record, and lead without asking the members that have the acknowledged writes. Nothing is acknowledged before a record of this
+ * term is committed, and until a later one is, each write must satisfy both.
  */
 import { haveOwnAddresses, isSameAddress } from './addresses.js';
 import { formerIdsOf } from './answer.js';
@@ -11,11 +12,12 @@ import type { MemberState } from './member-state.js';
 import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
-  acknowledgementsNeeded,
   hasQuorum,
   isCommitted,
   membersNeeded,
+  requirementsOf,
   type Confirmations,
+  type Requirement,
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
@@ -35,16 +37,17 @@ const IN_CONTACT: GroupAction = {
   text: 'This master reaches enough members of its durable group again.',
 };
 
+/** The first replica of a new group waits this long for the other listed servers, because a group of two survives no failure. */
+const GATHERING_MS = 3000;
+
 export class Leader {
-  /** The offset of the stream when this term began. */
-  readonly startOffset: number;
-  /** The position of the append-only log at that time. */
-  readonly startLogPosition: number;
+  /** The conditions for the acknowledgement of a write. It is another array after each change. */
+  requirements: readonly Requirement[] = [];
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
   /** The next acknowledgement can change something. Otherwise the driver need not report it. */
   awaitsAcknowledgement = true;
-  /** Too few members are present to acknowledge a write, and other replicas wait to become members. */
+  /** Too few members are present to acknowledge a write, and other replicas wait to count. */
   needsNewMembers = false;
   readonly #replicas = new ReplicaTracker();
   readonly #quorumCheck: QuorumCheck;
@@ -53,7 +56,9 @@ export class Leader {
   #recordOffset = Infinity;
   /** The revision of the persistent state that has the proposal, or else the present record. */
   #revision: number;
-  #isCommitted = false;
+  /** The last record of this term that is committed. */
+  #committed: GroupRecord | null = null;
+  #gatheringSinceMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
   /** Ids of the record that no server will use again. */
   #retired = new Set<MemberId>();
@@ -66,20 +71,36 @@ export class Leader {
     poller: Poller,
     step: Step,
     private readonly firstRecord: GroupRecord,
+    /** The voters of its election that have not connected yet. */
+    private expected: readonly MemberId[],
   ) {
     const { facts, actions } = step;
-    this.startOffset = facts.offset;
-    this.startLogPosition = facts.logPosition;
     this.#quorumCheck = new QuorumCheck(member, poller);
     this.#record = firstRecord;
-    this.#revision = member.adopt(firstRecord, facts);
-    member.thawOffset();
+    this.#revision = member.adopt(firstRecord, facts.offset);
+    member.noteWhole();
+    member.thaw();
+    this.#setRequirements();
     for (const { link } of facts.replicas) actions.push({ do: 'count', link, id: null });
     actions.push({ do: 'append', record: firstRecord });
   }
 
   get record(): GroupRecord {
     return this.#record;
+  }
+
+  /** A record of this term is committed. */
+  get isEstablished(): boolean {
+    return this.#committed !== null;
+  }
+
+  /** The witness is about to let this master go on without a missing replica. */
+  get awaitsWitness(): boolean {
+    return this.#record.witnesses.some((id) => id === this.#quorumCheck.witnessOf(this.#record)?.id);
+  }
+
+  get #isCommitted(): boolean {
+    return this.#committed === this.#record;
   }
 
   get isIsolated(): boolean {
@@ -106,12 +127,15 @@ export class Leader {
     if (!isSettled || record.acknowledgements !== facts.acknowledgements || !haveOwnAddresses(record))
       return false;
     const working = this.#present(facts.replicas, nowMs).filter(
-      ({ introduction, ackOffset }) =>
+      ({ introduction, countedOffset, hasSavedRecords }) =>
         hasMember(record, introduction.id) &&
-        ackOffset >= this.#recordOffset &&
+        !record.away.includes(introduction.id) &&
+        countedOffset >= this.#recordOffset &&
+        hasSavedRecords &&
         introduction.cannotSave !== true,
     );
-    return working.length >= membersNeeded(record) && !this.member.cannotSave(facts);
+    const witnesses = this.#quorumCheck.informedOf(record).filter((id) => hasMember(record, id));
+    return working.length + witnesses.length >= membersNeeded(record) && !this.member.cannotSave(facts);
   }
 
   noteAppended(offset: number): void {
@@ -125,62 +149,104 @@ export class Leader {
     const responsive = this.#replicas.responsive(facts.replicas, nowMs);
     if (hasJoined) this.#quorumCheck.hurry();
     const wasIsolated = this.isIsolated;
-    this.#quorumCheck.advance(step, this.#record, responsive);
+    this.#quorumCheck.advance(step, this.#record, responsive, this.#writesAlone);
     if (this.isIsolated !== wasIsolated) step.actions.push(this.isIsolated ? ISOLATED : IN_CONTACT);
     this.#noteRetired(facts, responsive);
     const present = this.#present(facts.replicas, nowMs);
     this.#noteAbsent(present, nowMs);
+    this.expected = this.expected.filter((id) => this.#absentSinceMs.has(id));
     this.#heirs = heirsAmong(present);
+    this.#noteCommitted(facts);
     if (this.#recordOffset !== Infinity && facts.mayAppend) {
       this.#changeMembers(step, present);
       if (this.#replicas.needsRecord) this.#append(step);
     }
-    this.mustCampaign = this.#quorumCheck.hasFoundLaterMaster(this.#record) || this.#isStranded(present);
+    this.mustCampaign = this.#quorumCheck.hasFoundLaterTerm(this.#record) || this.#isStranded(present);
     const hasNewcomer = present.some(({ introduction }) => !hasMember(this.#record, introduction.id));
-    this.needsNewMembers = hasNewcomer && !this.#canAcknowledge(idsOf(present));
+    const hasReturned = present.some(({ introduction }) => this.#record.away.includes(introduction.id));
+    this.needsNewMembers = (hasNewcomer || hasReturned) && !this.#canAcknowledge(idsOf(present));
     this.awaitsAcknowledgement =
       !this.#isCommitted ||
       this.member.proposal !== null ||
       this.#replicas.hasUncounted ||
       hasNewcomer ||
+      hasReturned ||
       this.#quorumCheck.isShort;
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
+      this.#gatheringSinceMs + GATHERING_MS,
     ];
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
+  }
+
+  get #writesAlone(): boolean {
+    return this.isEstablished && this.requirements.every(({ needed }) => needed === 0);
+  }
+
+  #noteCommitted(facts: ServerFacts): void {
+    const record = this.#record;
+    if (this.#isCommitted || this.#recordOffset === Infinity || !this.member.saves.hasSaved(this.#revision))
+      return;
+    const replicas = this.#replicas.informed(facts.replicas, this.#recordOffset);
+    const informed = new Set([...replicas, ...this.#quorumCheck.informedOf(record)]);
+    if (!isCommitted(record, this.#confirmations(informed))) return;
+    this.#committed = record;
+    this.#setRequirements();
   }
 
   #changeMembers(step: Step, present: readonly ReplicaLink[]): void {
     const { member } = this;
     if (!member.saves.hasSaved(this.#revision)) return;
-    if (member.proposal !== null) {
+    if (member.proposal === null) {
+      const next = this.#nextRecord(step, present);
+      if (next === null) return;
+      this.#revision = member.propose(next, step.facts.offset);
+    } else {
       this.#record = member.record = member.proposal;
       member.proposal = null;
       this.#recordOffset = Infinity;
-      this.#isCommitted = false;
       this.#append(step);
-      return;
     }
-    const informed = this.#replicas.informed(step.facts.replicas, this.#recordOffset);
-    this.#isCommitted ||= isCommitted(this.#record, this.#confirmations(informed));
-    const next = this.#nextRecord(step, present);
-    if (next !== null) this.#revision = member.propose(next, step.facts);
+    this.#setRequirements();
+  }
+
+  /** A proposal names the place from which its copies count, so they count at once. */
+  #setRequirements(): void {
+    const { proposal, formerIds } = this.member;
+    const record = this.#record;
+    const proposed = proposal === null ? null : { ...record, away: proposal.away };
+    this.requirements = [...new Set([record, this.#committed, proposed])].flatMap((each) =>
+      each === null ? [] : requirementsOf(each, formerIds),
+    );
   }
 
   /** A change that the present replicas cannot commit would block all later changes. */
   #nextRecord(step: Step, present: readonly ReplicaLink[]): GroupRecord | null {
     const record = this.#record;
     const facts = this.#membershipFacts(step, present);
-    const confirmations = this.#confirmations(idsOf(present));
+    const confirmations = this.#confirmations(this.#withWitness(present));
     const couldCommit = hasQuorum(record, record, confirmations);
     if (!this.#isCommitted)
       return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
     if (record.former !== null) return nextRecord(record, facts);
-    const next = couldCommit ? nextRecord(record, facts) : null;
+    const next = couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts) : null;
     // A new setting takes effect in any case, because the operator wants no write with fewer copies.
     if (next?.acknowledgements !== record.acknowledgements) return next;
     return hasQuorum(next, next, confirmations) ? next : null;
+  }
+
+  #isGathering({ nowMs }: Step, { replicas, witness, listedCount }: MembershipFacts): boolean {
+    const count = replicas.length + (witness === null ? 1 : 2);
+    const isPartial = this.#record.members.length === 1 && count > 1 && count < listedCount;
+    this.#gatheringSinceMs =
+      isPartial && listedCount < Infinity ? Math.min(this.#gatheringSinceMs, nowMs) : Infinity;
+    return this.#gatheringSinceMs !== Infinity && nowMs < this.#gatheringSinceMs + GATHERING_MS;
+  }
+
+  #withWitness(present: readonly ReplicaLink[]): Set<MemberId> {
+    const witness = this.#quorumCheck.witnessOf(this.#record);
+    return witness === null ? idsOf(present) : idsOf(present).add(witness.id);
   }
 
   #append({ actions }: Step): void {
@@ -209,7 +275,7 @@ export class Leader {
   }
 
   #noteAbsent(present: readonly ReplicaLink[], nowMs: number): void {
-    const presentIds = idsOf(present);
+    const presentIds = this.#withWitness(present);
     const absent = allMembers(this.#record).filter(({ id }) => id !== this.member.id && !presentIds.has(id));
     const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs);
     this.#absentSinceMs.clear();
@@ -217,17 +283,14 @@ export class Leader {
   }
 
   #canAcknowledge(presentIds: ReadonlySet<MemberId>): boolean {
-    const record = this.#record;
-    return membershipsOf(record).every(
-      (membership) =>
-        membership.members.filter(({ id }) => presentIds.has(id)).length >=
-        acknowledgementsNeeded(record, membership, this.member.formerIds),
+    return this.requirements.every(
+      ({ replicas, needed }) => replicas.filter((id) => presentIds.has(id)).length >= needed,
     );
   }
 
   /** All members are back, but too many of them under new ids. Only an election can begin a group of the new ids. */
   #isStranded(present: readonly ReplicaLink[]): boolean {
-    const informed = idsOf(present);
+    const informed = this.#withWitness(present);
     const back = new Set(present.flatMap(({ introduction }) => formerIdsOf(introduction)));
     const isBack = ({ id }: GroupMember): boolean =>
       this.member.isOwn(id) || informed.has(id) || back.has(id);
@@ -241,13 +304,19 @@ export class Leader {
   }
 
   #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
-    // A restarted replica replaces its former id in one change, when it has the data again.
+    // A replica with a new id replaces its former one in one change, when it has the data again.
     const returning = facts.replicas
       .filter((replica) => !this.#replicas.isCounted(replica))
       .flatMap(({ introduction }) => formerIdsOf(introduction));
     return {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
+      witness: this.#quorumCheck.witnessOf(this.#record),
+      expected: this.expected,
+      listedCount:
+        facts.peers.length === 0 ? Infinity : facts.peers.length + (facts.witness === null ? 1 : 2),
+      hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
+      acknowledgedOffset: facts.acknowledgedOffset,
       absentMs: new Map([...this.#absentSinceMs].map(([id, sinceMs]) => [id, nowMs - sinceMs])),
       retired: new Set([...this.#retired].filter((id) => !returning.includes(id))),
       acknowledgements: facts.acknowledgements,

@@ -1,4 +1,4 @@
-/** This server as a member of a durable group, in any role: its ids, its promise, and the last record in its history. */
+/** This server as a member of a durable group, in any role: its vote, the latest record, and the state of its copy. */
 import { isSameAddress } from './addresses.js';
 import { MOST_VISITORS, type GroupAnswer } from './answer.js';
 import {
@@ -8,115 +8,123 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
+import { NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
+import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
+import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
 import { mainFormerId, type PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
-import type { GroupRandom, LoadedDataset, ServerFacts } from './steps.js';
+import type { GroupRandom, ServerFacts, Start } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
-import {
-  termAt,
-  withStart,
-  type DatasetPosition,
-  type HistoryPosition,
-  type TermStart,
-} from './term-starts.js';
 
 /** So many former ids are kept besides those that the record names. A later record of the master may name them. */
 const KEPT_FORMER_IDS = 8;
 
 export class MemberState {
   readonly saves = new SaveProgress();
+  readonly claims = new LogClaims(this.saves);
   id: MemberId;
   /** The latest first. */
   formerIds: readonly MemberId[] = [];
   /** This server ignores masters of earlier terms. */
   promised: Term = NO_TERM;
-  /** Null if this server is in no group. */
+  /** The latest one that this server knows; null if it is in no group. The dataset may be older. */
   record: GroupRecord | null = null;
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
   /** As in {@link GroupAnswer}, the latest first. */
   visitors: readonly MemberAddress[] = [];
 
-  #recordOffset = 0;
-  #termStarts: readonly TermStart[] = [];
-  /** The place of a loaded dataset that is older than the record. */
-  #olderHistory: HistoryPosition | undefined = undefined;
   #inheritedIds: readonly MemberId[] = [];
-  /** The id while the dataset is discarded and its replacement is not complete; null at other times. */
-  #temporaryId: MemberId | null = null;
+  #folder: string | undefined = undefined;
+  #older = olderStateAt(0);
+  #promiseRevision = 0;
+  #recordRevision = 0;
+  /** The dataset may lack writes that this server has acknowledged. */
+  #isRecovering = false;
+  /** The dataset is discarded, and its replacement is not complete. */
+  #isDiscarded = false;
+  #isRestored = false;
   /**
-   * The offset that this server reports while its stream is not the group's; null at other times. A master executes
+   * The place that this server reports while its stream is not the group's; null at other times. A master executes
    * writes during its campaign, and these must not make its history look longer.
    */
-  #frozenOffset: number | null = null;
-  #isRestored = false;
-  #loggedFromOffset: number | null = null;
-  /** The revision that has changed `loggedFromOffset` in the file. */
-  #loggedRevision = 0;
+  #frozenHistory: HistoryPosition | null = null;
 
   constructor(private readonly random: GroupRandom) {
     this.id = this.newId();
   }
 
-  /** The id in this server's answers. */
-  get presentId(): MemberId {
-    return this.#temporaryId ?? this.id;
+  /** This server has all writes that it has acknowledged. */
+  get isWhole(): boolean {
+    return !this.#isRecovering && !this.#isDiscarded;
   }
 
-  /** The record names this server, and it has all writes that it has acknowledged. */
+  /** The record names this server, and it is whole. */
   get isMember(): boolean {
-    return this.record !== null && hasMember(this.record, this.presentId);
+    return this.record !== null && hasMember(this.record, this.id) && this.isWhole;
+  }
+
+  get isDiscarded(): boolean {
+    return this.#isDiscarded;
   }
 
   /** The dataset may have writes that the group does not have at the same offsets. */
   get mayHaveDiverged(): boolean {
-    return this.#frozenOffset !== null;
+    return this.#frozenHistory !== null;
   }
 
-  /** False while the file may claim that the log has all acknowledged writes, although the next one would not be in it. */
-  get mayAcknowledge(): boolean {
-    return this.#loggedFromOffset !== null || this.saves.hasSaved(this.#loggedRevision);
-  }
-
-  /** The file says that the log has all acknowledged writes. */
-  get isLogRecorded(): boolean {
-    return this.#loggedFromOffset !== null && this.saves.hasSaved(this.#loggedRevision);
+  get hasSavedRecord(): boolean {
+    return this.saves.hasSaved(this.#recordRevision);
   }
 
   get persistent(): PersistentState {
     const { id, formerIds, promised } = this;
-    const record = this.proposal ?? this.record;
-    const [recordOffset, loggedFromOffset] = [this.#recordOffset, this.#loggedFromOffset];
     return {
       id,
       formerIds,
       inheritedIds: this.#inheritedIds,
       promised,
-      record,
-      recordOffset,
-      loggedFromOffset,
-      termStarts: this.#termStarts,
+      record: this.proposal ?? this.record,
+      folder: this.#folder,
+      claim: this.claims.current,
+      older: this.#older,
     };
+  }
+
+  /** The offset up to which this server may acknowledge. Without its promise on disk it could catch up with an earlier master. */
+  limitOffset(log: LogOffsets): number {
+    return this.saves.hasSaved(this.#promiseRevision) ? this.claims.limitOffset(log) : 0;
+  }
+
+  history({ term, offset }: ServerFacts): HistoryPosition {
+    if (this.record === null || this.#isDiscarded) return NO_HISTORY;
+    return (
+      this.#frozenHistory ??
+      (offset === 0 ? NO_HISTORY : { term: parseStoredTerm(term, this.record.group), offset })
+    );
   }
 
   /** The part of this server's answer that does not depend on its role. */
   describe(facts: ServerFacts): Omit<GroupAnswer, 'isMaster'> {
-    const { promised, record } = this;
-    const formerIds = this.#temporaryId === null ? this.formerIds : [this.id, ...this.formerIds];
+    const { id, formerIds, promised, record } = this;
     return {
-      id: this.presentId,
+      rules: 2,
+      id,
       formerId: mainFormerId(formerIds, record),
       promised,
       isFollowing: facts.isLinkUp,
       record,
-      offset: this.#frozenOffset ?? facts.offset,
-      olderHistory: this.#olderHistory,
+      history: this.history(facts),
       boundForMs: facts.boundForMs,
+      leaseMs: facts.leaseMs,
+      priority: facts.priority,
       formerIds,
-      inheritedIds: this.#temporaryId === null ? this.#inheritedIds : [this.id, ...this.#inheritedIds],
+      inheritedIds: this.#inheritedIds,
+      isRecovering: !this.isWhole,
       isRestored: this.#isRestored,
+      isLoading: this.#isDiscarded && facts.isSynchronising,
+      isIncumbent: facts.master === null,
       cannotSave: this.cannotSave(facts),
-      hasLostMaster: facts.hasLostMaster,
       visitors: this.visitors.length === 0 ? undefined : this.visitors,
     };
   }
@@ -126,7 +134,7 @@ export class MemberState {
   }
 
   isOwn(id: MemberId): boolean {
-    return id === this.id || id === this.#temporaryId || this.formerIds.includes(id);
+    return id === this.id || this.formerIds.includes(id);
   }
 
   newId(): MemberId {
@@ -134,37 +142,43 @@ export class MemberState {
   }
 
   /**
-   * Takes the state of the file after a restart. The loaded dataset may lack acknowledged writes, so this server gets a
-   * new id. Only a master that has logged every write, and has loaded that log, keeps its id.
+   * Takes the state of the file after a restart. A file that was not written in this folder may be an old copy, or that of a server
+   * which still runs. So it does not give this server its id.
    */
-  restore(saved: PersistentState, dataset: LoadedDataset | null, logsEveryWrite: boolean): void {
-    const { loggedFromOffset, recordOffset } = saved;
+  restore({ saved, dataset, folder, isFileCopied }: Start, { log }: ServerFacts): void {
+    this.#folder = folder;
+    if (saved === null) return;
+    const { record, older, claim } = saved;
     this.promised = saved.promised;
-    this.record = saved.record;
+    this.record = record;
     this.formerIds = saved.formerIds;
     this.#inheritedIds = saved.inheritedIds;
-    this.#recordOffset = recordOffset;
-    this.#loggedFromOffset = loggedFromOffset;
-    this.#termStarts = saved.termStarts ?? [];
-    if (loggedFromOffset !== null && logsEveryWrite && dataset?.isExact === true && dataset.offset > 0) {
-      this.id = saved.id;
-      this.#isRestored = true;
-      // The log has the offset of the last write, which may be from before the term.
-      this.#frozenOffset = Math.max(dataset.offset, loggedFromOffset);
-    } else {
-      this.#retire(saved.id);
-      this.#frozenOffset = 0;
-      if (dataset !== null) this.#place(dataset);
-    }
+    this.#older = { ...older, loggedFromOffset: null };
+    this.claims.current = claim;
+    let history = NO_HISTORY;
+    if (dataset?.term !== undefined)
+      history = { term: parseStoredTerm(dataset.term, record?.group), offset: dataset.offset };
+    else if (dataset !== null) history = placeWithoutTerm(older, record, dataset);
+    this.#frozenHistory = history;
+    this.#isRestored = true;
+    const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
+    if (isOlderMaster || (saved.folder === folder && !isFileCopied)) this.id = saved.id;
+    else this.#retire(saved.id);
+    const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, dataset, history));
+    this.#isRecovering = record !== null && !isWhole;
+    if (saved.folder !== folder || isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
-  /** Finds the place of a loaded dataset in the group's history. */
-  #place(dataset: LoadedDataset): void {
-    const { offset } = dataset;
-    const recordTerm = this.record?.term ?? NO_TERM;
-    const term = termAt(this.#termStarts, dataset) ?? (offset < this.#recordOffset ? NO_TERM : recordTerm);
-    if (compareTerms(term, recordTerm) === 0) this.#frozenOffset = offset;
-    else if (offset > 0) this.#olderHistory = { term, offset };
+  /** Keeps the claim in the file as strong as the copy allows. */
+  followLog(facts: ServerFacts): void {
+    // The old files stay until those of the new dataset are complete. The replica acknowledges nothing meanwhile.
+    const isReplacing = this.#isDiscarded || (facts.log.isBeingBuilt && facts.master !== null);
+    if (isReplacing && !this.#isRecovering && this.claims.current?.kind !== 'stopped') return;
+    const mayClaim = this.isWhole && this.promised.number > 0;
+    this.claims.follow(
+      mayClaim ? facts.log : null,
+      mayClaim && facts.isStopping ? this.history(facts) : null,
+    );
   }
 
   /** A replica has introduced itself. It may have come back at another address than the recorded one. */
@@ -180,41 +194,34 @@ export class MemberState {
   promise(term: Term): number {
     if (compareTerms(term, this.promised) <= 0) return this.saves.revision;
     this.promised = term;
-    return this.saves.noteChange();
+    return (this.#promiseRevision = this.saves.noteChange());
   }
 
-  /** The record is the last one in this server's history. Returns the revision that has it. */
-  adopt(record: GroupRecord, { replicationId, offset }: DatasetPosition): number {
+  /** Takes a record unless a later one is known. A restarted replica gets old records again. Returns the revision that has it. */
+  adopt(record: GroupRecord, offset: number): number {
+    const known = this.record?.group === record.group ? this.record : null;
+    if (known !== null && compareRecords(record, known) <= 0) return this.#recordRevision;
     this.record = record;
-    this.#termStarts = withStart(this.#termStarts, { term: record.term, replicationId, offset });
-    this.#recordOffset = offset;
+    this.#older = olderStateAt(offset);
     this.promise(record.term);
-    return this.saves.noteChange();
+    return (this.#recordRevision = this.saves.noteChange());
   }
 
   /** Saves the master's next record before it is sent. Returns the revision that has it. */
-  propose(record: GroupRecord, { replicationId, offset }: DatasetPosition): number {
+  propose(record: GroupRecord, offset: number): number {
     this.proposal = record;
-    // A master without a backlog gets another replication id when its first replica comes.
-    this.#termStarts = withStart(this.#termStarts, { term: record.term, replicationId, offset });
-    this.#recordOffset = offset;
+    this.#older = olderStateAt(offset);
     return this.saves.noteChange();
-  }
-
-  /** As {@link PersistentState.loggedFromOffset}. */
-  setLoggedFrom(offset: number | null): void {
-    if (offset === this.#loggedFromOffset) return;
-    this.#loggedFromOffset = offset;
-    this.#loggedRevision = this.saves.noteChange();
   }
 
   /** Forgets a group that has ended, or in which this server has acknowledged nothing. */
   forgetGroup(): void {
     this.record = null;
     this.promised = NO_TERM;
-    this.#termStarts = [];
-    this.#olderHistory = undefined;
+    this.#older = olderStateAt(0);
     this.#inheritedIds = [];
+    this.#isRecovering = false;
+    if (this.#frozenHistory !== null) this.#frozenHistory = NO_HISTORY;
     this.saves.noteChange();
   }
 
@@ -227,53 +234,34 @@ export class MemberState {
   }
 
   noteDatasetDiscarded(): void {
-    this.#temporaryId ??= this.newId();
-    if (this.#frozenOffset !== null) this.#frozenOffset = 0;
-    this.#olderHistory = undefined;
+    this.#isDiscarded = true;
     this.#isRestored = false;
   }
 
-  /**
-   * The dataset is that of the master.
-   * @param introducedId the id that the master was told
-   * @param masterRecord the master's record during the handshake. A snapshot includes it.
-   */
-  noteSynchronised(
-    introducedId: MemberId | null,
-    masterRecord: GroupRecord | null,
-    { replicationId, offset }: DatasetPosition,
-  ): void {
-    this.thawOffset();
-    if (this.#temporaryId === null) return;
-    // After a failed attempt the master was told the temporary id, and treats the id before it as retired.
-    if (introducedId === this.#temporaryId) this.#keepTemporaryId();
-    this.#temporaryId = null;
-    if (masterRecord === null) return;
-    if (this.record === null || compareRecords(masterRecord, this.record) > 0) this.record = masterRecord;
-    // The next record comes later in the stream, and the snapshot may be all that this server has after a restart.
-    this.#termStarts = withStart(this.#termStarts, { term: masterRecord.term, replicationId, offset });
+  /** The dataset is a part of the master's history. A snapshot may be older than the dataset that it has replaced. */
+  noteSynchronised(): void {
+    this.#isRecovering ||= this.#isDiscarded && this.record !== null;
+    this.#isDiscarded = false;
+    this.thaw();
+  }
+
+  /** This server has won an election, or has caught up with a leading master. Either way it has all acknowledged writes. */
+  noteWhole(): void {
+    this.#isRecovering = false;
   }
 
   /** This server has become a master, and does not lead yet. */
-  freezeOffset(offset: number): void {
-    this.#frozenOffset = this.#temporaryId === null ? (this.#frozenOffset ?? offset) : 0;
-    this.#keepTemporaryId();
+  freeze(facts: ServerFacts): void {
+    this.#frozenHistory = this.history(facts);
+    this.#isRecovering ||= this.#isDiscarded;
+    this.#isDiscarded = false;
   }
 
   /** This server's stream is the group's again. */
-  thawOffset(): void {
+  thaw(): void {
     this.visitors = [];
-    this.#frozenOffset = null;
-    this.#olderHistory = undefined;
+    this.#frozenHistory = null;
     this.#isRestored = false;
-  }
-
-  #keepTemporaryId(): void {
-    if (this.#temporaryId === null) return;
-    this.#retire(this.id);
-    this.id = this.#temporaryId;
-    this.#temporaryId = null;
-    this.saves.noteChange();
   }
 
   #retire(id: MemberId): void {

@@ -1,14 +1,22 @@
-/** Which servers the master of a durable group wants as members, and the record that comes next. */
+/** Which servers the master of a durable group wants as voters, which of their copies count, and the record that comes next. */
 import { countSameAddresses, isSameLocation } from './addresses.js';
-import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
+import {
+  allMembers,
+  hasMember,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+  type Membership,
+} from './group-record.js';
+import { hasWitness } from './quorum.js';
 import type { MemberId } from './term.js';
 
 /**
- * After this time an absent member is removed if the group survives as many failures without it. A member that a new one
- * replaces is removed at once.
+ * After this time an absent member's copy does not count, and the member is removed if the group survives as many failures without
+ * it. A member that a new one replaces is removed at once.
  */
 export const SHORT_ABSENCE_MS = 1000;
-/** After this time an absent member is removed if the connected replicas are enough to acknowledge writes. */
+/** After this time an absent member is removed if the group has more voters than the operator wants. */
 export const LONG_ABSENCE_MS = 60_000;
 
 export interface MembershipFacts {
@@ -16,27 +24,68 @@ export interface MembershipFacts {
   readonly self: GroupMember;
   /** The replicas that have a record of this term and respond. */
   readonly replicas: readonly GroupMember[];
+  /** The configured witness, if it responds. */
+  readonly witness: GroupMember | null;
   /** For how long each other member has been away. */
   readonly absentMs: ReadonlyMap<MemberId, number>;
+  /** The absent members that have just elected this master, and are about to connect. */
+  readonly expected: readonly MemberId[];
   /** Ids that no server will use again. */
   readonly retired: ReadonlySet<MemberId>;
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
+  /** How many voters the operator has listed; Infinity without a list. */
+  readonly listedCount: number;
+  /** One of the replicas runs an older release. */
+  readonly hasOlderReplica: boolean;
+  /** No write beyond this offset has been acknowledged. */
+  readonly acknowledgedOffset: number;
 }
 
 /** The record after a committed one; null if nothing has to change. */
 export function nextRecord(record: GroupRecord, facts: MembershipFacts): GroupRecord | null {
-  const version = record.version + 1;
-  if (record.former !== null) return { ...record, version, former: null };
+  const changed = withNextMembers(record, facts);
+  const next = withCounting(record, changed ?? record, facts);
+  const isSame = changed === null && next.rules === record.rules && next.away.join() === record.away.join();
+  return isSame ? null : { ...next, version: record.version + 1 };
+}
+
+function withNextMembers(record: GroupRecord, facts: MembershipFacts): GroupRecord | null {
+  if (record.former !== null) return { ...record, former: null };
   const wanted = wantedMembership(record, facts);
   if (!isSameMembership(wanted, record)) {
     const former = { acknowledgements: record.acknowledgements, members: record.members };
-    return { ...record, ...wanted, version, former };
+    return { ...record, ...wanted, former };
   }
   // A new address changes no quorum, so it needs no joint record.
   const hasMoved = (member: GroupMember): boolean =>
     record.members.some((old) => old.id === member.id && !isSameLocation(old, member));
-  return wanted.members.some(hasMoved) ? { ...record, ...wanted, version } : null;
+  return wanted.members.some(hasMoved) ? { ...record, ...wanted } : null;
+}
+
+/** An absent copy stops counting only while writes can go on without it. Until then the next failure would need its answer. */
+function withCounting(before: GroupRecord, members: GroupRecord, facts: MembershipFacts): GroupRecord {
+  const ids = allMembers(members).map(({ id }) => id);
+  const witnesses = ids.filter((id) => before.witnesses.includes(id) || id === facts.witness?.id);
+  const record = { ...members, witnesses };
+  const isPresent = (id: MemberId): boolean => [facts.self, ...facts.replicas].some((each) => each.id === id);
+  const absent = ids.filter((id) => !isPresent(id) && !witnesses.includes(id)).sort();
+  const rules = facts.hasOlderReplica ? 1 : absent.length === 0 ? 2 : before.rules;
+  const short = membershipsOf(record).filter(
+    (each) => facts.replicas.filter(({ id }) => hasMember(each, id)).length < each.acknowledgements,
+  );
+  const maySpare = rules === 2 && short.every((membership) => hasWitness(record, membership));
+  const isAway = (id: MemberId): boolean => {
+    const patienceMs = short.length > 0 && !facts.expected.includes(id) ? 0 : SHORT_ABSENCE_MS;
+    return before.away.includes(id) || (maySpare && (facts.absentMs.get(id) ?? 0) >= patienceMs);
+  };
+  const away = absent.filter(isAway);
+  const isSameCounting = away.join() === before.away.join() && before.former === null;
+  const since = (isSameCounting ? before.since : null) ?? {
+    term: record.term,
+    offset: facts.acknowledgedOffset,
+  };
+  return { ...record, rules, away, since: away.length + witnesses.length === 0 ? null : since };
 }
 
 /**
@@ -47,15 +96,17 @@ export function nextRecord(record: GroupRecord, facts: MembershipFacts): GroupRe
 export function revertedRecord(joint: GroupRecord, facts: MembershipFacts): GroupRecord | null {
   const { former } = joint;
   if (former === null || isSameMembership(wantedMembership(former, facts), joint)) return null;
-  return { ...joint, ...former, version: joint.version + 1, former: null };
+  const isKept = (id: MemberId): boolean => hasMember(former, id);
+  const [witnesses, away] = [joint.witnesses.filter(isKept), joint.away.filter(isKept)];
+  return { ...joint, ...former, version: joint.version + 1, former: null, witnesses, away };
 }
 
-/** Each absent member raises the number of answers that a candidate needs, so it is removed as soon as it can be spared. */
+/** Each absent member raises the number of answers that a candidate needs, so it is removed if it can be spared. */
 function wantedMembership(present: Membership, facts: MembershipFacts): Membership {
   const { replicas, retired, acknowledgements } = facts;
   const recordedSelf = present.members.find(({ id }) => id === facts.self.id);
   const self = facts.self.host === '' ? (recordedSelf ?? facts.self) : facts.self;
-  const connected = [self, ...replicas];
+  const connected = [self, ...replicas, ...(facts.witness === null ? [] : [facts.witness])];
   const absentMs = ({ id }: GroupMember): number => facts.absentMs.get(id) ?? 0;
   // The address only chooses which absent member goes first. The change needs the same quorums as any other.
   const isVacated = (member: GroupMember): boolean =>
@@ -73,7 +124,7 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     .filter(({ id }) => !connected.some((server) => server.id === id))
     .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
   const hasNewcomer = connected.some(({ id }) => !hasMember(present, id));
-  const canAcknowledge = replicas.length >= acknowledgements;
+  const canAcknowledge = connected.length > acknowledgements;
   // A raised setting is no reason to keep a retired id, because the group has not shrunk.
   const leastSize = Math.min(acknowledgements + 1, present.members.length);
   const kept: GroupMember[] = [];
@@ -81,7 +132,7 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   for (const member of absent) {
     const isSurplus = size > 2 * acknowledgements + 1;
     const surplusLimitMs = hasNewcomer || isVacated(member) ? 0 : SHORT_ABSENCE_MS;
-    const limitMs = isSurplus ? surplusLimitMs : LONG_ABSENCE_MS;
+    const limitMs = isSurplus ? surplusLimitMs : size > facts.listedCount ? LONG_ABSENCE_MS : Infinity;
     const isSpared = retired.has(member.id)
       ? size > leastSize || isVacated(member)
       : canAcknowledge && absentMs(member) >= limitMs;

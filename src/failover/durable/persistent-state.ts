@@ -1,6 +1,8 @@
-/** The state that a member of a durable group keeps over a restart, and its text in `durable-group-file`. */
+/** The state that a voter of a durable group keeps over a restart, and its text in `durable-group-file`. */
 import { allMembers, formatRecord, parseRecord, type GroupRecord } from './group-record.js';
-import { isObject, parseJsonObject } from './json-object.js';
+import { parseJsonObject } from './json-object.js';
+import { readClaim, writtenClaim, type LogClaim } from './log-claim.js';
+import { readOlderState, writtenOlderState, type OlderState } from './older-releases/files.js';
 import {
   formatTerm,
   NO_TERM,
@@ -10,7 +12,6 @@ import {
   type MemberId,
   type Term,
 } from './term.js';
-import type { TermStart } from './term-starts.js';
 
 export interface PersistentState {
   readonly id: MemberId;
@@ -20,15 +21,10 @@ export interface PersistentState {
   readonly inheritedIds: readonly MemberId[];
   readonly promised: Term;
   readonly record: GroupRecord | null;
-  /** The offset of the record in the stream. A dataset with a lower offset may be from another history. */
-  readonly recordOffset: number;
-  /**
-   * Set while the server leads with `appendfsync always`: the offset at which its term began. Its log then has every write
-   * that it has acknowledged.
-   */
-  readonly loggedFromOffset: number | null;
-  /** Absent in the files of older releases. */
-  readonly termStarts?: readonly TermStart[];
+  /** The identity of the folder in which the file was written. */
+  readonly folder?: string;
+  readonly claim: LogClaim | null;
+  readonly older: OlderState;
 }
 
 /** Older releases know one former id. They need the one that the record names. */
@@ -38,7 +34,7 @@ export function mainFormerId(formerIds: readonly MemberId[], record: GroupRecord
 }
 
 export function formatState(state: PersistentState): string {
-  const { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset } = state;
+  const { id, formerIds, inheritedIds, promised, record, folder, claim, older } = state;
   const fields = {
     format: 1,
     member: id,
@@ -47,9 +43,9 @@ export function formatState(state: PersistentState): string {
     inheritedMembers: inheritedIds,
     promised: formatTerm(promised),
     record: record === null ? null : (JSON.parse(formatRecord(record)) as unknown),
-    recordOffset,
-    loggedFromOffset,
-    termStarts: state.termStarts?.map((start) => ({ ...start, term: formatTerm(start.term) })),
+    folder,
+    claim: writtenClaim(claim),
+    ...writtenOlderState(older),
   };
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
@@ -61,22 +57,17 @@ export function parseState(text: string): PersistentState | null {
   const id = parseMemberId(fields.member);
   const promised = typeof fields.promised === 'string' ? parseTerm(fields.promised) : NO_TERM;
   const record = parseRecord(JSON.stringify(fields.record ?? null));
-  const recordOffset = parseOffset(fields.recordOffset);
-  if (id === null || promised === null || recordOffset === null) return null;
+  const older = readOlderState(fields);
+  if (id === null || promised === null || older === null) return null;
   if (record === null && fields.record !== null) return null;
-  const formerIds = parseMemberIds(fields.formerMembers ?? [fields.formerMember]);
-  const loggedFromOffset = parseOffset(fields.loggedFromOffset);
-  const inheritedIds = parseMemberIds(fields.inheritedMembers);
-  const termStarts = Array.isArray(fields.termStarts) ? fields.termStarts.flatMap(parseTermStart) : undefined;
-  return { id, formerIds, inheritedIds, promised, record, recordOffset, loggedFromOffset, termStarts };
-}
-
-function parseTermStart(value: unknown): TermStart[] {
-  if (!isObject(value) || typeof value.replicationId !== 'string') return [];
-  const [term, offset] = [parseTerm(value.term), parseOffset(value.offset)];
-  return term === null || offset === null ? [] : [{ term, replicationId: value.replicationId, offset }];
-}
-
-function parseOffset(value: unknown): number | null {
-  return Number.isSafeInteger(value) ? (value as number) : null;
+  return {
+    id,
+    formerIds: parseMemberIds(fields.formerMembers ?? [fields.formerMember]),
+    inheritedIds: parseMemberIds(fields.inheritedMembers),
+    promised,
+    record,
+    folder: typeof fields.folder === 'string' ? fields.folder : undefined,
+    claim: readClaim(fields.claim),
+    older,
+  };
 }

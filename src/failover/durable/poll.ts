@@ -1,6 +1,6 @@
 /** One question to several members of a durable group, and their answers. */
 import type { GroupAnswer } from './answer.js';
-import { formatAddress, type MemberAddress } from './group-record.js';
+import { formatAddress, type GroupRecord, type MemberAddress } from './group-record.js';
 import type { AskResult, Step } from './steps.js';
 import type { Term } from './term.js';
 import { STALL_MS } from './save-progress.js';
@@ -40,6 +40,10 @@ export class Poll {
     return this.#awaited.size === 0;
   }
 
+  isAwaiting(address: MemberAddress): boolean {
+    return this.#awaited.has(formatAddress(address));
+  }
+
   get wakeAtMs(): number {
     return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), Infinity);
   }
@@ -68,19 +72,22 @@ export class Poller {
 
   /**
    * Uses the connections of the poll before it.
-   * @param saving the addresses that have answered the pre-vote
+   * @param saving the addresses that have answered the pre-vote, or that get a record to save
+   * @param leading the record of a master that asks
    */
   begin(
     { nowMs, actions }: Step,
     addresses: readonly MemberAddress[],
     term: Term,
     saving: readonly MemberAddress[] = [],
+    leading: GroupRecord | null = null,
   ): Poll {
     this.#current?.expire();
     const poll = new Poll(++this.#lastId, addresses, nowMs, saving);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
-    for (const address of distinct.values()) actions.push({ do: 'ask', poll: poll.id, address, term });
+    for (const address of distinct.values())
+      actions.push({ do: 'ask', poll: poll.id, address, term, leading });
     return poll;
   }
 

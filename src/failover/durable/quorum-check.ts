@@ -1,5 +1,6 @@
 /**
- * A master that has too few replicas asks the missing members at their addresses, to find out why they are missing.
+ * A master asks the voters that are not its replicas. So a witness gets its record, and with `durable-election-timeout` the others
+ * learn whom to follow. A master that has too few replicas also finds out why they are missing:
  *
  * - Members that do not answer, or that try in vain to follow this master, may be cut off from it. The master is then
  *   isolated, and must be replaced if the others can go on.
@@ -10,7 +11,14 @@
  */
 import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor } from './answer.js';
-import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
+import {
+  allMembers,
+  compareRecords,
+  hasMember,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+} from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, isFormed } from './quorum.js';
@@ -21,19 +29,19 @@ import { compareTerms, NO_TERM, type MemberId } from './term.js';
 const PATIENCE_MS = 500;
 const INTERVAL_MS = 1000;
 
-/** The time in which the master has too few replicas. */
-interface Shortage {
-  readonly sinceMs: number;
-  nextPollMs: number;
-  poll: Poll | null;
-  /** The last poll that has ended. */
-  lastPoll: Poll | null;
-}
-
 export class QuorumCheck {
   /** The master cannot reach enough members to acknowledge anything. */
   isIsolated = false;
-  #shortage: Shortage | null = null;
+  /** The witness's last answer; null if it has not answered the last poll. */
+  #witness: AddressedAnswer | null = null;
+  /** Since when the master has had too few replicas. */
+  #shortSinceMs: number | null = null;
+  #nextPollMs = Infinity;
+  #poll: Poll | null = null;
+  /** The last poll that has ended. */
+  #lastPoll: Poll | null = null;
+  /** The last record that was sent to those that must learn it at once. */
+  #announced: GroupRecord | null = null;
 
   constructor(
     private readonly member: MemberState,
@@ -41,58 +49,108 @@ export class QuorumCheck {
   ) {}
 
   get isShort(): boolean {
-    return this.#shortage !== null;
+    return this.#shortSinceMs !== null;
   }
 
   get wakeAtMs(): number {
-    const shortage = this.#shortage;
-    return shortage === null || shortage.poll !== null ? Infinity : shortage.nextPollMs;
+    return this.#poll === null ? this.#nextPollMs : Infinity;
+  }
+
+  /** The witness, if it responds and follows this master. */
+  witnessOf({ group, term }: GroupRecord): GroupMember | null {
+    if (this.#witness === null) return null;
+    const { address, answer } = this.#witness;
+    const follows = answer.record?.group === group && compareTerms(answer.promised, term) === 0;
+    return follows ? { id: answer.id, ...address } : null;
+  }
+
+  /** The id of the witness, if it has saved this record. */
+  informedOf(record: GroupRecord): MemberId[] {
+    const saved = this.#witness?.answer.record ?? null;
+    const id = this.witnessOf(record)?.id;
+    return id !== undefined && saved !== null && compareRecords(saved, record) === 0 ? [id] : [];
   }
 
   /** Asks again at once, because a new replica may have replaced a missing member. */
   hurry(): void {
-    if (this.#shortage !== null) this.#shortage.nextPollMs = -Infinity;
+    if (this.isShort) this.#nextPollMs = -Infinity;
   }
 
-  /** @param responsive the replicas that are in contact with the master */
-  advance(step: Step, record: GroupRecord, responsive: readonly ReplicaLink[]): void {
-    const { nowMs } = step;
+  /**
+   * @param responsive the replicas that are in contact with the master
+   * @param writesAlone the master needs no replica
+   */
+  advance(step: Step, record: GroupRecord, responsive: readonly ReplicaLink[], writesAlone: boolean): void {
+    const { nowMs, facts } = step;
+    this.#takeAnswers(step);
+    const witnessId = this.witnessOf(record)?.id;
     const isConnected = ({ id }: GroupMember): boolean =>
-      responsive.some(({ introduction }) => answersFor(introduction, id));
-    const isMissing = (each: GroupMember): boolean => !isConnected(each) && !this.member.isOwn(each.id);
+      id === witnessId || responsive.some(({ introduction }) => answersFor(introduction, id));
+    const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
     // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
-    const cannotGrow = !membershipsOf(record).some(isFormed) && allMembers(record).some(isMissing);
-    if (!cannotGrow && !this.#lacksQuorum(record, isConnected)) {
-      if (this.#shortage !== null) this.poller.end(step);
-      this.#shortage = null;
-      this.isIsolated = false;
-      return;
+    const cannotGrow = !membershipsOf(record).some(isFormed) && missing.length > 0;
+    const isShort = cannotGrow || (!writesAlone && this.#lacksQuorum(record, isConnected));
+    if (isShort && !this.isShort) {
+      this.#lastPoll = null;
+      this.#nextPollMs = Math.min(this.#nextPollMs, nowMs + PATIENCE_MS);
     }
-    this.#shortage ??= { sinceMs: nowMs, nextPollMs: nowMs + PATIENCE_MS, poll: null, lastPoll: null };
-    const shortage = this.#shortage;
-    if (shortage.poll === null && nowMs >= shortage.nextPollMs) {
-      const missing = allMembers(record).filter(isMissing);
-      const addresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
-      shortage.poll = this.poller.begin(step, addresses, NO_TERM);
-      shortage.nextPollMs = nowMs + INTERVAL_MS;
-    }
-    if (shortage.poll?.isComplete === true) {
-      shortage.lastPoll = shortage.poll;
-      shortage.poll = null;
+    this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : null;
+
+    const announces = facts.electionTimeoutMs > 0;
+    const witnesses = facts.witness === null ? [] : [facts.witness];
+    const strays = facts.peers.filter(
+      (peer) => !responsive.some(({ address }) => isSameAddress(address, peer)),
+    );
+    const members =
+      isShort || announces ? [...addressesOf(record, missing, null), ...localAddressesOf(missing)] : [];
+    const addresses = [...witnesses, ...members, ...(announces ? strays : [])];
+    const isNews =
+      this.#announced !== record && (facts.witness !== null || (announces && this.#announced === null));
+    this.#announced = record;
+    if (addresses.length === 0) {
       this.poller.end(step);
+      this.#poll = this.#lastPoll = this.#witness = null;
+      this.#nextPollMs = isShort ? nowMs + INTERVAL_MS : Infinity;
+    } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
+      this.#poll = this.poller.begin(
+        step,
+        addresses,
+        NO_TERM,
+        this.#witness === null ? [] : witnesses,
+        record,
+      );
+      this.#nextPollMs = nowMs + INTERVAL_MS;
+    } else if (this.#nextPollMs === Infinity) {
+      this.#nextPollMs = nowMs + PATIENCE_MS;
     }
     this.isIsolated =
-      shortage.lastPoll !== null &&
-      nowMs >= shortage.sinceMs + PATIENCE_MS &&
+      this.#lastPoll !== null &&
+      nowMs >= (this.#shortSinceMs ?? Infinity) + PATIENCE_MS &&
       this.#lacksQuorum(record, (each) => isConnected(each) || this.#isWithinReach(each));
   }
 
-  /** Whether a member has answered that it leads the group in a later term. */
-  hasFoundLaterMaster({ group, term }: GroupRecord): boolean {
-    return this.#answers.some(
+  /** Whether another member leads the group in a later term, or the witness ignores this master. */
+  hasFoundLaterTerm({ group, term }: GroupRecord): boolean {
+    return [...this.#answers, ...(this.#poll?.answers ?? [])].some(
       ({ answer }) =>
-        answer.isMaster && answer.record?.group === group && compareTerms(answer.promised, term) > 0,
+        (answer.isMaster || answer.isWitness === true) &&
+        (answer.record ?? { group }).group === group &&
+        compareTerms(answer.promised, term) > 0,
     );
+  }
+
+  /** The witness's answer is taken at once, because writes may wait for it. Its connection stays open. */
+  #takeAnswers(step: Step): void {
+    const poll = this.#poll;
+    if (poll === null) return;
+    const { witness } = step.facts;
+    if (witness === null || !poll.isAwaiting(witness))
+      this.#witness =
+        poll.answers.find(({ answer }) => witness !== null && answer.isWitness === true) ?? null;
+    if (!poll.isComplete) return;
+    this.#lastPoll = poll;
+    this.#poll = null;
+    if (this.#witness === null) this.poller.end(step);
   }
 
   /** The members whose machines were replaced by one of these servers, which have no file that names the old id. */
@@ -114,12 +172,11 @@ export class QuorumCheck {
   }
 
   get #answers(): readonly AddressedAnswer[] {
-    return this.#shortage?.lastPoll?.answers ?? [];
+    return this.#lastPoll?.answers ?? [];
   }
 
   #isWithinReach(missing: GroupMember): boolean {
-    if (this.#shortage?.lastPoll?.refusing.some((address) => isSameAddress(address, missing)) === true)
-      return true;
+    if (this.#lastPoll?.refusing.some((address) => isSameAddress(address, missing)) === true) return true;
     return this.#answers.some(({ address, answer }) => {
       if (this.member.isOwn(answer.id) || answer.masterId === this.member.id) return false;
       return answersFor(answer, missing.id) || isSameAddress(address, missing);

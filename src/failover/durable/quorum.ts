@@ -6,11 +6,12 @@ import {
   type GroupRecord,
   type Membership,
 } from './group-record.js';
+import { compareHistories, type HistoryPosition } from './history.js';
 import type { MemberId } from './term.js';
 
 /** The state of the members when the master counts them. */
 export interface Confirmations {
-  /** The replicas that have the record. */
+  /** The replicas and witnesses that have the record on disk. */
   readonly informed: ReadonlySet<MemberId>;
   /** For a retired id, the id of the replica that has inherited its promises and follows this master. */
   readonly heirs?: ReadonlyMap<MemberId, MemberId>;
@@ -20,12 +21,25 @@ export interface Confirmations {
   readonly formerIds: readonly MemberId[];
 }
 
+/** The condition for the acknowledgement of a write: so many of these replicas have it. */
+export interface Requirement {
+  readonly replicas: readonly MemberId[];
+  readonly needed: number;
+}
+
+/** Any `size` of these copies may be the only ones with an acknowledged write. */
+export interface WriteSets {
+  readonly membership: Membership;
+  readonly copies: readonly GroupMember[];
+  readonly size: number;
+}
+
 /** Whether there are enough members to acknowledge a write. */
 export function isFormed({ members, acknowledgements }: Membership): boolean {
   return members.length > acknowledgements;
 }
 
-/** How many members must support a candidate. Any set of this size includes a member with each acknowledged write. */
+/** How many members must vote for a candidate. Any set of this size includes a member with each committed record. */
 export function answersNeeded({ members, acknowledgements }: Membership): number {
   return Math.max(1, members.length - acknowledgements);
 }
@@ -46,6 +60,40 @@ export function acknowledgementsNeeded(
 ): number {
   const namesMaster = [master, ...formerIds].some((id) => hasMember(membership, id));
   return membership.acknowledgements + (namesMaster || !isFormed(membership) ? 0 : 1);
+}
+
+/** The members with data whose acknowledgements count. */
+export function countedCopies({ witnesses, away }: GroupRecord, { members }: Membership): GroupMember[] {
+  return members.filter(({ id }) => !witnesses.includes(id) && !away.includes(id));
+}
+
+export function hasWitness({ witnesses }: GroupRecord, membership: Membership): boolean {
+  return witnesses.some((id) => hasMember(membership, id));
+}
+
+/** With a witness the master needs no more replicas than count, because no other copy can be elected without it. */
+export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId[]): Requirement[] {
+  return membershipsOf(record).map((membership) => {
+    const replicas = countedCopies(record, membership).flatMap(({ id }) =>
+      id === record.master ? [] : [id],
+    );
+    const needed = acknowledgementsNeeded(record, membership, formerIds);
+    return { replicas, needed: hasWitness(record, membership) ? Math.min(needed, replicas.length) : needed };
+  });
+}
+
+/** Where the acknowledged writes can be that a history may lack. The record can be ahead of the data. */
+export function writeSets(record: GroupRecord, history: HistoryPosition): WriteSets[] {
+  const lacksEarlier = record.since !== null && compareHistories(history, record.since) < 0;
+  return membershipsOf(record).flatMap((membership) => {
+    const setsOf = (copies: readonly GroupMember[], size: number): WriteSets => {
+      return { membership, copies, size: Math.max(1, Math.min(size, copies.length)) };
+    };
+    const size = membership.acknowledgements + 1;
+    const all = countedCopies({ ...record, away: [] }, membership);
+    const earlier = lacksEarlier ? [setsOf(all, hasWitness(record, membership) ? 1 : size)] : [];
+    return [setsOf(countedCopies(record, membership), size), ...earlier];
+  });
 }
 
 /** Whether the record is committed: every later master will have it. */

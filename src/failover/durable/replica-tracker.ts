@@ -52,7 +52,7 @@ export class ReplicaTracker {
       progress.ackOffset = ackOffset;
       // After a failover the replicas find the record in the backlog. Another record would delay the first write.
       if ((replica.resumedOffset ?? Infinity) < recordOffset) progress.joinOffset ??= recordOffset;
-      if (progress.isCounted || ackOffset < (progress.joinOffset ?? Infinity)) continue;
+      if (progress.isCounted || replica.countedOffset < (progress.joinOffset ?? Infinity)) continue;
       progress.isCounted = hasJoined = true;
       actions.push({ do: 'count', link, id: replica.introduction.id });
     }
@@ -82,9 +82,11 @@ export class ReplicaTracker {
     }
   }
 
-  /** The counted replicas that have reached an offset. */
+  /** The counted replicas that have reached an offset, and have saved its record. */
   informed(replicas: readonly ReplicaLink[], offset: number): Set<MemberId> {
-    const informed = replicas.filter((replica) => this.isCounted(replica) && replica.ackOffset >= offset);
+    const informed = replicas.filter(
+      (replica) => this.isCounted(replica) && replica.countedOffset >= offset && replica.hasSavedRecords,
+    );
     return new Set(informed.map(({ introduction }) => introduction.id));
   }
 

@@ -3,7 +3,6 @@ import type { GroupAnswer } from './answer.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { PersistentState } from './persistent-state.js';
 import type { MemberId, Term } from './term.js';
-import type { DatasetPosition } from './term-starts.js';
 
 /**
  * Why a server campaigns for the role of master.
@@ -12,7 +11,7 @@ import type { DatasetPosition } from './term-starts.js';
  * - `master-failed`: the cluster replaces its master. It yields to another candidate.
  * - `master-lost`: the same, but only this replica says that the master is gone. Enough other members must say so too.
  * - `incumbent`: it is a master that does not know whether it leads. It yields to a master of the same or a later term.
- * - `leaderless`: it is a replica without a link, and looks whether the group needs it as master (leaderless.ts).
+ * - `leaderless`: it has no working master, and looks whether the group needs it as one (lookout.ts).
  */
 export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent' | 'leaderless';
 
@@ -32,9 +31,29 @@ export interface ReplicaLink {
   readonly isOnline: boolean;
   /** -1 before the first acknowledgement. */
   readonly ackOffset: number;
+  /** The part of that on which the group may count. */
+  readonly countedOffset: number;
+  /** The records up to `ackOffset` are on the replica's disk. */
+  readonly hasSavedRecords: boolean;
   /** The replica's offset at a partial resynchronisation; null after a snapshot. */
   readonly resumedOffset: number | null;
   readonly silentMs: number;
+}
+
+/** The append-only log. */
+export interface LogFacts {
+  /** What a restart would find of each write that is acknowledged now. */
+  readonly keeps: 'synced' | 'written' | 'nothing';
+  /** The log is wanted, and its first base is not complete. */
+  readonly isBeingBuilt: boolean;
+  /** Writes are refused, because the log cannot be written. */
+  readonly isFailing: boolean;
+  /** The identities of its folder and of the kernel's cache; null if they are unknown. */
+  readonly id: string | null;
+  readonly cacheId: string | null;
+  /** Its bytes since the start of the process, and how many of them are on disk. */
+  readonly position: number;
+  readonly syncedPosition: number;
 }
 
 /** The state of the server at the time of an event. */
@@ -44,9 +63,15 @@ export interface ServerFacts {
   /** The master that this server follows; null for a master. */
   readonly master: MemberAddress | null;
   readonly isLinkUp: boolean;
-  /** The offset of this server's dataset in the replication stream. */
+  /** This replica receives or loads a snapshot. */
+  readonly isSynchronising: boolean;
+  /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */
+  readonly masterSilentMs: number;
+  /** The offset of this server's dataset in the replication stream, and its stored term (history.ts). */
   readonly offset: number;
-  readonly replicationId: string;
+  readonly term: string | undefined;
+  /** This master has acknowledged nothing beyond this offset. */
+  readonly acknowledgedOffset: number;
   /** The dataset has no keys. */
   readonly isEmpty: boolean;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
@@ -59,35 +84,46 @@ export interface ServerFacts {
   readonly isClusterNode: boolean;
   /** The addresses of the other nodes of this shard, as the cluster knows them. */
   readonly shardAddresses: readonly MemberAddress[];
+  /** `durable-election-timeout`, `durable-lease`, `durable-peers` and `durable-witness` */
+  readonly electionTimeoutMs: number;
+  readonly leaseMs: number;
+  readonly peers: readonly MemberAddress[];
+  readonly witness: MemberAddress | null;
+  /** The server does the final work of a shutdown. */
+  readonly isStopping: boolean;
   /** False during a hand-over, in which the new master must reach the end of the stream. */
   readonly mayAppend: boolean;
-  /** Every reply waits until the append-only log is on disk. */
-  readonly logsEveryWrite: boolean;
-  /** The bytes of the append-only log since the start of the process, and how many of them are on disk. */
-  readonly logPosition: number;
-  readonly syncedLogPosition: number;
+  readonly log: LogFacts;
   /** Replies wait for an fsync of the log that does not end. */
   readonly isLogStalled: boolean;
-  /** Neither `replica-priority` nor a defect of the dataset forbids a promotion. */
-  readonly isPromotable: boolean;
   /** As in {@link GroupAnswer}. */
+  readonly priority: number;
   readonly boundForMs: number;
   readonly hasLostMaster: boolean;
 }
 
 /** The last known place of a dataset that was loaded at the start. */
-export interface LoadedDataset extends DatasetPosition {
-  /** False if the dataset has further writes, for example the first part of a write to the log that was torn. */
-  readonly isExact: boolean;
+export interface LoadedDataset {
+  readonly replicationId: string;
+  readonly offset: number;
+  readonly term: string | undefined;
+  /** What the log has after that place: nothing, a part of one write, or complete writes. */
+  readonly ending: 'mark' | 'cut' | 'unplaced';
+}
+
+/** What the process has found on its disk. */
+export interface Start {
+  readonly saved: PersistentState | null;
+  readonly dataset: LoadedDataset | null;
+  /** The identity of the folder of the group file. */
+  readonly folder: string | undefined;
+  /** Another program has put the group file there. */
+  readonly isFileCopied: boolean;
 }
 
 export type GroupEvent =
   /** The process has loaded its dataset. */
-  | {
-      readonly kind: 'started';
-      readonly saved: PersistentState | null;
-      readonly dataset: LoadedDataset | null;
-    }
+  | ({ readonly kind: 'started' } & Start)
   /** Time has passed, a setting has changed, or replicas have connected, acknowledged or disconnected. */
   | { readonly kind: 'look' }
   /** The write of {@link GroupOutput.persist} has ended. `error` is null after a success. */
@@ -102,6 +138,8 @@ export type GroupEvent =
   | { readonly kind: 'left' }
   /** REPLCONF PREPARE. The action `vote` replies. */
   | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
+  /** A master has asked for this server's answer, and has sent its record along. */
+  | { readonly kind: 'leader-announced'; readonly record: GroupRecord }
   /** The result of the action `ask`. */
   | {
       readonly kind: 'answered';
@@ -126,8 +164,14 @@ export type GroupEvent =
   | { readonly kind: 'dataset-discarded' | 'synchronised' };
 
 export type GroupAction =
-  /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. */
-  | { readonly do: 'ask'; readonly poll: number; readonly address: MemberAddress; readonly term: Term }
+  /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. A master adds its record. */
+  | {
+      readonly do: 'ask';
+      readonly poll: number;
+      readonly address: MemberAddress;
+      readonly term: Term;
+      readonly leading: GroupRecord | null;
+    }
   /** Closes the connections of `ask`. */
   | { readonly do: 'hang-up' }
   /** Replies to REPLCONF PREPARE. `answer` is null if the promise cannot be saved. */
@@ -144,6 +188,8 @@ export type GroupAction =
   | { readonly do: 'fence' }
   /** Repeats the handshake with the master after this turn. */
   | { readonly do: 'reconnect' }
+  /** Ends the pause between two attempts to connect to the master. */
+  | { readonly do: 'hurry' }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }
   /** Makes this replica a master after this turn. It has won an election that it was not ordered to. */

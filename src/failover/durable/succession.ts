@@ -1,34 +1,39 @@
 /**
- * The rule of elections in a durable group: a candidate becomes master only if it has every acknowledged write.
+ * The rule of elections in a durable group. A candidate needs two things:
  *
- * An acknowledged write is on the master and on `acknowledgements` replicas. So any {@link answersNeeded} members include
- * one that has it. Each member stops acknowledging earlier masters before it answers. A candidate whose history is at
- * least as long as that of so many members therefore has all acknowledged writes.
+ * 1. The promises of {@link answersNeeded} voters. No earlier master can acknowledge a write or commit a record then, and the
+ *    latest committed record is among the answers.
+ * 2. A history at least as long as that of a whole copy in every set that could have acknowledged a write. If all copies that
+ *    count have answered, the longest history is enough, because waiting would bring nothing.
  */
+import { bestAddress } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
 import {
   allMembers,
   compareRecords,
+  formatAddress,
   hasMember,
   membershipsOf,
+  type GroupMember,
   type GroupRecord,
+  type MemberAddress,
   type Membership,
 } from './group-record.js';
-import { answersNeeded } from './quorum.js';
-import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
-import type { HistoryPosition } from './term-starts.js';
-
-const NO_HISTORY: HistoryPosition = { term: NO_TERM, offset: 0 };
+import { compareHistories } from './history.js';
+import { answersNeeded, writeSets, type WriteSets } from './quorum.js';
+import { compareTerms, type MemberId, type Term } from './term.js';
 
 export type SuccessionRefusal =
   /** Another candidate or master has a later term. */
   | { readonly kind: 'outbid'; readonly by: Term; readonly isMaster: boolean }
   /** The candidate has never been a member of a group. */
   | { readonly kind: 'no-member' }
-  /** Another server has more of the data. */
+  /** Another server has more of the data, or is better placed. */
   | { readonly kind: 'behind'; readonly best: MemberId }
-  /** A write could be on the members that did not answer only. */
+  /** The voters that did not answer could go on under another master. */
   | { readonly kind: 'too-few-answers'; readonly answers: number; readonly needed: number }
+  /** A write could be on these servers only. */
+  | { readonly kind: 'missing-copies'; readonly missing: readonly MemberAddress[] }
   /** The candidate has lost its master, but too few other members have. */
   | { readonly kind: 'master-in-contact' }
   /** The candidate cannot write its promise to disk. */
@@ -38,8 +43,8 @@ export type SuccessionRefusal =
 
 /**
  * - `member`: the record names the candidate.
- * - `newcomer`: the candidate has all data under an id that the record does not name, for example after a restart.
- * - `alone`: too many members have lost data, so the candidate begins as the only member.
+ * - `newcomer`: the candidate has all data under an id that the record does not name.
+ * - `alone`: too many voters have lost their files, so the candidate begins as the only one.
  */
 export type SuccessionManner = 'member' | 'newcomer' | 'alone';
 
@@ -54,81 +59,140 @@ export type SuccessionDecision =
     }
   | { readonly kind: 'refuse'; readonly why: SuccessionRefusal };
 
+/** The answers of a group's servers to one poll. */
+interface Ballot {
+  readonly record: GroupRecord;
+  readonly answers: readonly GroupAnswer[];
+  /** These also include servers that have left the group. */
+  readonly allAnswers: readonly GroupAnswer[];
+  readonly isComplete: boolean;
+  readonly wiped: readonly MemberId[];
+}
+
 /**
- * As in Raft, a member supports the candidate unless its own history is longer. So an unacknowledged write that only the
+ * As in Raft, a whole copy supports the candidate unless its own history is longer. So an unacknowledged write that only the
  * old master has does not stop an election.
  *
- * @param answers includes the candidate's own
+ * @param allAnswers includes the candidate's own
  * @param isComplete no more answers will come
  * @param wiped the members at whose addresses a server without data and without a group has answered
  */
 export function decideSuccession(
   candidate: MemberId,
   term: Term,
-  answers: readonly GroupAnswer[],
+  allAnswers: readonly GroupAnswer[],
   isComplete = true,
   wiped: readonly MemberId[] = [],
 ): SuccessionDecision {
-  const own = answers.find(({ id }) => id === candidate);
-  const record = own?.record ?? null;
-  if (own === undefined || record === null) return refuse({ kind: 'no-member' });
-
+  const own = allAnswers.find(({ id }) => id === candidate);
+  if (own === undefined || own.record === null) return refuse({ kind: 'no-member' });
+  const { group } = own.record;
   // The terms of another group, which empty servers may have begun, say nothing about this one.
-  const sameTerms = answers.filter(
-    (answer) => answer.record === null || answer.record.group === record.group,
-  );
-  const outbidding = sameTerms.find(({ promised }) => compareTerms(promised, term) > 0);
-  if (outbidding !== undefined) {
+  const related = allAnswers.filter(({ record }) => record === null || record.group === group);
+  const outbidding = related.find(({ promised }) => compareTerms(promised, term) > 0);
+  if (outbidding !== undefined)
     return refuse({ kind: 'outbid', by: outbidding.promised, isMaster: outbidding.isMaster });
-  }
 
-  const comparable = answers.filter((answer) => answer.record?.group === record.group);
-  const latest = latestRecord(record, comparable);
-  const memberships = membershipsOf(latest);
-  const best = comparable.reduce((a, b) => (compareHistories(b, a) > 0 ? b : a), own);
-  // A log can have been cut or replaced by hand. So a member that was restored from its log counts only after all
-  // reachable members have answered, and only if none of them has more than the candidate.
-  // During a change of members a newcomer cannot lead, so its longer history must not stop the members.
-  const isBestBarred = latest.former !== null && !allMembers(latest).some(({ id }) => id === best.id);
-  const countsRestored = isComplete && (best === own || isBestBarred);
-  const supporters = comparable.filter(
-    (answer) => compareHistories(answer, own) <= 0 && (countsRestored || answer.isRestored !== true),
+  const answers = related.filter(({ record }) => record !== null);
+  const record = latestRecord(own.record, answers);
+  const ballot: Ballot = { record, answers, allAnswers: related, isComplete, wiped: isComplete ? wiped : [] };
+  const manner = mannerOf(own, ballot);
+  if (manner !== null) return { kind: 'succeed', record, manner, waitMs: waitMs(record, answers) };
+  const best = answers.reduce((a, b) => (compareHistories(b.history, a.history) > 0 ? b : a), own);
+  if (best !== own && mannerOf(best, ballot) !== null) return refuse({ kind: 'behind', best: best.id });
+  const short = membershipsOf(record).find((membership) => !hasPromises(membership, answers, true));
+  if (short !== undefined) {
+    const count = countVoters(short, answers, true);
+    return refuse({ kind: 'too-few-answers', answers: count, needed: answersNeeded(short) });
+  }
+  const missing = writeSets(record, own.history).flatMap(({ copies }) => silent(copies, ballot));
+  if (missing.length === 0)
+    return refuse(best === own ? { kind: 'no-member' } : { kind: 'behind', best: best.id });
+  const distinct = allMembers(record).filter(({ id }) => missing.some((each) => each.id === id));
+  return refuse({ kind: 'missing-copies', missing: distinct.map((each) => bestAddress(record, each)) });
+}
+
+/** Null if the server cannot win. */
+function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
+  const { record, answers } = ballot;
+  const memberships = membershipsOf(record);
+  const isNamed = allMembers(record).some(({ id }) => id === own.id);
+  // A newcomer begins a change of members, and only one change can be under way. A member can complete that one.
+  const mayLead = (isNamed || record.former === null) && hasAllWrites(own, ballot);
+  const wins = (countsHeirs: boolean): boolean =>
+    mayLead && memberships.every((membership) => hasPromises(membership, answers, countsHeirs));
+  const manner = isNamed ? 'member' : 'newcomer';
+  if (wins(false)) return manner;
+  const haveAllAnswered = memberships.every((each) => areGone(silent(each.members, ballot), each, ballot));
+  if (haveAllAnswered && isLongest(own, answers)) return 'alone';
+  return wins(true) ? manner : null;
+}
+
+function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
+  const { record, answers, isComplete } = ballot;
+  // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
+  // possible master among them has more than the candidate.
+  const rivals = answers.filter(
+    ({ id, cannotSave }) =>
+      cannotSave !== true && (record.former === null || allMembers(record).some((each) => each.id === id)),
   );
-  const succeed = (manner: SuccessionManner): SuccessionDecision => {
-    return { kind: 'succeed', record: latest, manner, waitMs: waitMs(latest, comparable) };
+  const trustsLogs = isComplete && isLongest(own, rivals);
+  const whole = answers.filter(
+    ({ history, isRecovering, isRestored }) =>
+      isRecovering !== true &&
+      (trustsLogs || isRestored !== true) &&
+      compareHistories(history, own.history) <= 0,
+  );
+  // The master is in every set of its term, and was elected with all earlier writes.
+  const master = whole.find(({ id }) => id === record.master);
+  if (record.rules === 2 && master !== undefined && compareTerms(master.history.term, record.term) === 0)
+    return true;
+  const isCovered = ({ copies, size, membership }: WriteSets): boolean => {
+    if (copies.filter(({ id }) => !whole.some((answer) => answer.id === id)).length < size) return true;
+    const missing = silent(copies, ballot);
+    return missing.length < size && areGone(missing, membership, ballot) && isLongest(own, answers);
   };
-  if (memberships.every((membership) => hasEnough(membership, supporters))) {
-    if (memberships.some((membership) => hasMember(membership, candidate))) return succeed('member');
-    // A newcomer begins a change of members, and only one change can be under way. A member can complete that one.
-    return latest.former === null ? succeed('newcomer') : refuse({ kind: 'no-member' });
-  }
-  // All members have answered, so no longer history exists. Those that have kept their ids are too few to elect another master.
-  const gone = isComplete ? wiped : [];
-  if (best === own && memberships.every((membership) => haveAllAnswered(membership, sameTerms, gone))) {
-    return succeed('alone');
-  }
-  if (best !== own && memberships.every((membership) => hasEnough(membership, comparable))) {
-    return refuse({ kind: 'behind', best: best.id });
-  }
-  return refuse({
-    kind: 'too-few-answers',
-    answers: memberships
-      .map((membership) => countMembers(membership, comparable))
-      .reduce((a, b) => Math.min(a, b), Infinity),
-    needed: memberships.map(answersNeeded).reduce((a, b) => Math.max(a, b), -Infinity),
-  });
+  return writeSets(record, own.history).every(isCovered);
 }
 
-/** Positive if `a` has more of the group's data. Histories are ordered by term, then by offset. */
-export function compareHistories(a: GroupAnswer, b: GroupAnswer): number {
-  const [first, second] = [historyOf(a), historyOf(b)];
-  return compareTerms(first.term, second.term) || first.offset - second.offset;
+function isLongest(own: GroupAnswer, answers: readonly GroupAnswer[]): boolean {
+  return answers.every(({ history }) => compareHistories(history, own.history) <= 0);
 }
 
-/** A restarted server can have loaded a dataset that is older than its record. It then reports offset 0. */
-function historyOf({ record, offset, olderHistory }: GroupAnswer): HistoryPosition {
-  if (record === null) return NO_HISTORY;
-  return offset > 0 ? { term: record.term, offset } : (olderHistory ?? NO_HISTORY);
+/** A server that loads a snapshot will soon have more than it can tell now. */
+function silent(members: readonly GroupMember[], { allAnswers }: Ballot): GroupMember[] {
+  return members.filter(
+    ({ id }) => !allAnswers.some((each) => answersFor(each, id) && each.isLoading !== true),
+  );
+}
+
+/**
+ * A member that has lost its disk never answers. An address can mislead, so the members that are given up must be too few
+ * to have the only copies of an acknowledged write, and too few to elect a master.
+ */
+function areGone(
+  members: readonly GroupMember[],
+  membership: Membership,
+  { record, wiped }: Ballot,
+): boolean {
+  if (members.length === 0) return true;
+  const most = Math.min(membership.acknowledgements, answersNeeded(membership) - 1);
+  const leavesCopy = membership.members.some(
+    ({ id }) =>
+      ![...record.witnesses, ...record.away].includes(id) && !members.some((each) => each.id === id),
+  );
+  return leavesCopy && members.length <= most && members.every(({ id }) => wiped.includes(id));
+}
+
+function hasPromises(membership: Membership, answers: readonly GroupAnswer[], countsHeirs: boolean): boolean {
+  return countVoters(membership, answers, countsHeirs) >= answersNeeded(membership);
+}
+
+/** A voter that was reached at two addresses counts once. An heir has a voter's file under a new id, and votes for it. */
+function countVoters(membership: Membership, answers: readonly GroupAnswer[], countsHeirs: boolean): number {
+  const voterOf = ({ id, inheritedIds = [] }: GroupAnswer): MemberId | [] =>
+    [id, ...(countsHeirs ? inheritedIds : [])].find((each) => hasMember(membership, each)) ?? [];
+  return new Set(answers.flatMap(voterOf)).size;
 }
 
 /** How long the old master may still answer reads. A master that has answered the candidate has stopped. */
@@ -144,31 +208,13 @@ function latestRecord(own: GroupRecord, answers: readonly GroupAnswer[]): GroupR
   return latest;
 }
 
-/** A member that was reached at two addresses counts once. */
-function countMembers({ members }: Membership, answers: readonly GroupAnswer[]): number {
-  return members.filter((member) => answers.some(({ id }) => id === member.id)).length;
-}
-
-function hasEnough(membership: Membership, answers: readonly GroupAnswer[]): boolean {
-  return countMembers(membership, answers) >= answersNeeded(membership);
-}
-
-/**
- * A member that has lost its disk never answers. An address can mislead, so the members that are given up must be too few
- * to have the only copies of an acknowledged write, and too few to elect a master.
- */
-function haveAllAnswered(
-  membership: Membership,
-  answers: readonly GroupAnswer[],
-  wiped: readonly MemberId[],
-): boolean {
-  const silent = membership.members.filter(({ id }) => !answers.some((answer) => answersFor(answer, id)));
-  const mostSilent = Math.min(membership.acknowledgements, answersNeeded(membership) - 1);
-  return silent.length <= mostSilent && silent.every(({ id }) => wiped.includes(id));
-}
-
 function refuse(why: SuccessionRefusal): SuccessionDecision {
   return { kind: 'refuse', why };
+}
+
+/** Whether the candidate might win if another server answered. */
+export function lacksAnswers({ kind }: SuccessionRefusal): boolean {
+  return kind === 'too-few-answers' || kind === 'missing-copies';
 }
 
 export function describeSuccessionRefusal(why: SuccessionRefusal): string {
@@ -186,6 +232,8 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
         `${why.answers} members have answered, and ${why.needed} are needed to be sure that no acknowledged write is ` +
         'missing'
       );
+    case 'missing-copies':
+      return `an acknowledged write may be only at ${why.missing.map(formatAddress).join(' or ')}, which does not answer`;
     case 'master-in-contact':
       return 'too few other members have lost the master';
     case 'cannot-save':

@@ -8,8 +8,7 @@
 declare const memberIdBrand: unique symbol;
 
 /**
- * The identity of a server in its group: 40 hex digits. A server that may have lost data takes a new id, so that it does
- * not count as a copy of the writes that it has acknowledged under the old one.
+ * The identity of a server in its group: 40 hex digits. It lasts as long as the server's group file.
  */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 

@@ -3,32 +3,44 @@
  * tells the candidate how much of the stream it has.
  */
 import type { GroupAnswer } from './answer.js';
+import { parseRecord, type GroupRecord } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { Step } from './steps.js';
-import { compareTerms, NO_TERM, type Term } from './term.js';
+import { compareTerms, NO_TERM, parseTerm, type Term } from './term.js';
+
+export interface VoteRequest {
+  /** `NO_TERM` in a pre-vote. */
+  readonly term: Term;
+  /** The record of a master that asks. */
+  readonly leading: GroupRecord | null;
+  /** The server that asks runs an older release. */
+  readonly isOlder: boolean;
+}
+
+/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record]]`. Null for an invalid term. */
+export function parseVoteRequest([text, , rules, , record]: readonly (
+  string | undefined
+)[]): VoteRequest | null {
+  const term = parseTerm(text);
+  return (
+    term && { term, leading: record === undefined ? null : parseRecord(record), isOlder: rules === undefined }
+  );
+}
 
 export class Voter {
-  /** When this server last gave its promise to another candidate. */
-  promisedAtMs = -Infinity;
   /** The requests whose answers wait for a revision of the persistent state. */
   #waiting: { readonly request: number; readonly revision: number }[] = [];
 
   constructor(private readonly member: MemberState) {}
 
-  takeRequest({ nowMs, actions }: Step, request: number, term: Term): void {
+  /** Returns true for a new promise. */
+  takeRequest({ actions }: Step, request: number, term: Term): boolean {
     const order = compareTerms(term, this.member.promised);
-    if (order > 0) {
-      this.promisedAtMs = nowMs;
-      actions.push({ do: 'fence' });
-    }
+    if (order > 0) actions.push({ do: 'fence' });
     // A pre-vote and an outbid candidate get no promise, so their answers do not wait.
     const isPromise = order >= 0 && compareTerms(term, NO_TERM) > 0;
     this.#waiting.push({ request, revision: isPromise ? this.member.promise(term) : 0 });
-  }
-
-  /** The other candidate is outbid. If this server still left it time, both would wait for each other for ever. */
-  noteOwnVictory(): void {
-    this.promisedAtMs = -Infinity;
+    return order > 0;
   }
 
   advance({ actions }: Step, answer: () => GroupAnswer): void {

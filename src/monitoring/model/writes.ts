@@ -96,14 +96,15 @@ export function lacksReplicas(master: Server): boolean {
     (info.get('durable_state') ?? 'leading') !== 'leading' ||
     info.get('durable_isolated') === '1' ||
     (numberIn(info, 'durable_members_connected') ?? Infinity) <
-      (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
+      (numberIn(info, 'durable_replicas_needed') ?? numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
     (numberIn(info, 'min_slaves_good_slaves') ?? Infinity) < replicasToWrite(master)
   );
 }
 
 /** The replicas without which a master takes no writes. */
 export function replicasNeededBy(server: Server): number {
-  return Math.max(replicasToWrite(server), numberIn(server.info, 'min_replicas_to_acknowledge') ?? 0);
+  const count = (name: string): number => numberIn(server.info, name) ?? 0;
+  return Math.max(replicasToWrite(server), count('min_replicas_to_acknowledge') - count('durable_witnesses'));
 }
 
 function replicasToWrite(server: Server): number {

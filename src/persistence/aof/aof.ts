@@ -17,7 +17,7 @@ import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { AppendLog } from './append-log.js';
 import { LogDirectory } from './log-directory.js';
-import { LogLoad, type LogLoadResult } from './log-load.js';
+import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
 import { openLogAtStart, readLogAtStart } from './log-opening.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
 import type { RewriteMode } from './rewrite.js';
@@ -42,6 +42,8 @@ export class Aof implements RewrittenLog {
   isNew = false;
   /** The last position that the log named at the start. The dataset may have further writes. Null for an edited log. */
   lastLoadedPosition: StreamPosition | null = null;
+  /** Null if no log was loaded at the start. */
+  loadedEnding: LogEnding | null = null;
   private state: State = 'off';
   private log: AppendLog | null = null;
   private readonly directory: LogDirectory;
@@ -130,6 +132,26 @@ export class Aof implements RewrittenLog {
     return this.state === 'on' ? this.log.syncedOffset : 0;
   }
 
+  /** The replication offset up to which a restart without a reboot would load the log; 0 if that is not certain. */
+  get writtenOffset(): number {
+    return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.handedOverOffset : 0;
+  }
+
+  /** A restart without a reboot would load each write after its turn. */
+  get isSound(): boolean {
+    return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
+  }
+
+  /** The folder of the files. */
+  get path(): string {
+    return this.directory.path;
+  }
+
+  /** Writes the position in the stream at the end of this turn, even if no command is logged. */
+  requestMark(): void {
+    this.log?.requestMark();
+  }
+
   /** The position up to which the log is on disk; 0 without a log. */
   get syncedPosition(): number {
     return this.log?.syncedPosition ?? 0;
@@ -171,6 +193,7 @@ export class Aof implements RewrittenLog {
       const end = result.kind === 'loaded' ? result.end : EMPTY_LOG;
       if (result.kind === 'loaded') {
         this.lastLoadedPosition = result.lastPosition;
+        this.loadedEnding = result.ending;
         if (result.edit !== null) this.server.log.warning(EDITED);
         const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;
         this.server.log.notice(`DB loaded from append only file: ${seconds.toFixed(3)} seconds`);
@@ -246,6 +269,7 @@ export class Aof implements RewrittenLog {
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void {
     this.measure();
     if (succeeded) {
+      if (mode !== 'base only') this.log?.noteNewBase();
       if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
       this.baseBytes = this.sizeBytes;
     }

@@ -5,7 +5,7 @@
  * - `always`: replies wait for an fsync. One fsync covers all writes before it. The event loop goes on, and commands
  *   that arrive during an fsync wait for the next one.
  * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two
- *   seconds.
+ *   seconds. A server of a durable group does not postpone, because it acknowledges only what outlives its process.
  * - `no`: the operating system decides.
  *
  * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
@@ -67,6 +67,10 @@ export class AppendLog implements PropagationSink {
   private lastWarningMs = -Infinity;
   private lastMarkMs = -Infinity;
   private isClosed = false;
+  private isMarkRequested = false;
+  /** The kernel may have dropped the bytes of a failed fsync, although later ones succeed. */
+  hasFailedToSync = false;
+  private hasCurrentFileFailed = false;
   /** DEBUG AOF-FLUSH-SLEEP: for tests of a slow disk. */
   flushDelayMs = 0;
 
@@ -108,7 +112,22 @@ export class AppendLog implements PropagationSink {
 
   /** The replication offset up to which everything is durable. */
   get syncedOffset(): number {
-    return this.isSynced ? this.server.replicationOffset : this.durableOffset;
+    return this.isSynced && !this.isMarkRequested ? this.server.replicationOffset : this.durableOffset;
+  }
+
+  /** The replication offset up to which the operating system has everything. */
+  get handedOverOffset(): number {
+    return this.buffer.length === 0 && !this.isMarkRequested ? Infinity : this.writtenOffset;
+  }
+
+  requestMark(): void {
+    this.isMarkRequested = true;
+    this.server.scheduleTurnEnd();
+  }
+
+  /** A rewrite has replaced all files before the current one. */
+  noteNewBase(): void {
+    this.hasFailedToSync = this.hasCurrentFileFailed;
   }
 
   private get isSynced(): boolean {
@@ -130,6 +149,7 @@ export class AppendLog implements PropagationSink {
 
   /** Writes this turn's output before the clients get their replies. */
   readonly beforeReplies = (): void => {
+    if (this.isMarkRequested) this.mark();
     if (this.buffer.length === 0 && !this.server.heldReplies.awaitsLog) return;
     this.flush();
   };
@@ -155,6 +175,7 @@ export class AppendLog implements PropagationSink {
     this.earlierFiles.push(this.handle);
     this.handle = handle;
     this.fileBytes = 0;
+    this.hasCurrentFileFailed = false;
     this.buffer.beginFile();
     this.startSync(() => undefined, [...this.earlierFiles]);
     return true;
@@ -206,6 +227,7 @@ export class AppendLog implements PropagationSink {
     const { server, policy } = this;
     if (this.syncsRunning === 0 || policy === 'no') return false;
     if (policy === 'always' || server.heldReplies.awaitsLog) return true;
+    if (server.config.values['min-replicas-to-acknowledge'] > 0) return false;
     const nowMs = server.platform.clock.monotonicMs();
     if (this.postponedSinceMs < 0) this.postponedSinceMs = nowMs;
     if (nowMs - this.postponedSinceMs < LONGEST_POSTPONEMENT_MS) return true;
@@ -252,6 +274,7 @@ export class AppendLog implements PropagationSink {
   private mark(): void {
     const { buffer, server } = this;
     const position = this.owner.position();
+    this.isMarkRequested &&= server.suspension.isActive;
     if (buffer.isMarked(position) || (position === null && buffer.length === 0)) return;
     const lengthBefore = buffer.length;
     buffer.mark(position);
@@ -365,6 +388,7 @@ export class AppendLog implements PropagationSink {
     }
     server.log.warning(`Fail to fsync the AOF file: ${text}`);
     this.syncProblem = text;
+    this.hasFailedToSync = this.hasCurrentFileFailed = true;
     this.owner.onProblem(text);
   }
 

@@ -14,7 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import { positionMark } from './position-marks.js';
+import { positionMark, termLine } from './position-marks.js';
 import { typeOf } from '../../value-types/index.js';
 
 /** Bytes that are written to the file at a time, and produced between two events. */
@@ -54,9 +54,10 @@ export class CommandFrame implements FileFrame {
 
   trailer(): Buffer {
     const { position } = this;
-    return position === null
-      ? NOTHING
-      : Buffer.from(`${positionMark(position, null, this.checksum)}\r\n`, 'latin1');
+    if (position === null) return NOTHING;
+    const term = termLine(position, null);
+    const checksum = extendChecksum(this.checksum, Buffer.from(term, 'latin1'));
+    return Buffer.from(`${term}${positionMark(position, null, checksum)}\r\n`, 'latin1');
   }
 }
 

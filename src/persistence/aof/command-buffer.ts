@@ -8,7 +8,7 @@ import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import { positionMark, type LogEnd } from './position-marks.js';
+import { positionMark, termLine, type LogEnd } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
@@ -65,11 +65,18 @@ export class CommandBuffer {
   isMarked(position: StreamPosition | null): boolean {
     const { lastMark } = this;
     if (position === null) return !this.namesPosition;
-    return this.endsWithMark && lastMark?.replid === position.replid && lastMark.offset === position.offset;
+    return (
+      this.endsWithMark &&
+      lastMark?.replid === position.replid &&
+      lastMark.offset === position.offset &&
+      lastMark.term === position.term
+    );
   }
 
   /** Adds the position to which the commands up to here have brought the dataset; null if it has none any more. */
   mark(position: StreamPosition | null): void {
+    const term = termLine(position, this.lastMark);
+    if (term !== '') this.addLine(term);
     this.updateChecksum();
     this.addLine(`${positionMark(position, this.lastMark, this.checksum)}\r\n`);
     this.lastMark = position;

@@ -160,7 +160,9 @@ export class LogFileLoad {
     parts.loading.recordResult(snapshot);
     const { replication, streamDatabase } = snapshot.facts;
     parts.position.begin(
-      replication === null ? null : { replid: replication.id, offset: replication.offset, streamDatabase },
+      replication === null
+        ? null
+        : { replid: replication.id, offset: replication.offset, streamDatabase, term: replication.term },
     );
     const problem = parts.onSnapshot(snapshot);
     if (problem !== null) return { kind: 'bad snapshot', reason: problem };

@@ -23,6 +23,12 @@ export interface LogLoadParts {
   readonly takeFunctions: (sources: readonly string[]) => string | null;
 }
 
+/**
+ * What follows the last position that a log names. `cut`: the beginning of a write that was not completed, or that another program
+ * has cut. `unplaced`: complete writes.
+ */
+export type LogEnding = 'mark' | 'cut' | 'unplaced';
+
 /** The result of loading. */
 export type LogLoadResult =
   | {
@@ -32,6 +38,7 @@ export type LogLoadResult =
       /** As {@link LoadedPosition.latest}. */
       readonly lastPosition: StreamPosition | null;
       readonly edit: LogEdit | null;
+      readonly ending: LogEnding;
       readonly end: LogEnd;
     }
   /** There are no files, or all of them are empty. */
@@ -43,6 +50,7 @@ export class LogLoad {
   private readonly replay: Replay;
   private readonly position = new LoadedPosition();
   private loadedBytes = 0;
+  private wasTruncated = false;
   /** The checksum of the last increment. */
   private checksum = EMPTY_CHECKSUM;
 
@@ -76,12 +84,14 @@ export class LogLoad {
     const { server, loading, directory, takeFunctions } = this.parts;
     const file = this.files[index];
     if (file === undefined) {
-      const { current: position, latest: lastPosition, isMarked, edit } = this.position;
+      const { current: position, latest: lastPosition, isMarked, edit, hasUnplacedWrites } = this.position;
+      const isCut = this.wasTruncated || position === null;
       return this.done({
         kind: 'loaded',
         position,
         lastPosition,
         edit,
+        ending: hasUnplacedWrites ? 'unplaced' : isCut ? 'cut' : 'mark',
         end: { isMarked, checksum: this.checksum },
       });
     }
@@ -130,6 +140,7 @@ export class LogLoad {
           "2) Alternatively you can set the 'aof-load-truncated' configuration option to yes and restart the server.",
       );
     }
+    this.wasTruncated = true;
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
     log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
     // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.

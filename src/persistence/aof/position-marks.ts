@@ -9,6 +9,8 @@
  * - `#REPL:+<bytes>:<selected database>:<checksum>`: the stream has advanced by so many bytes since the last mark.
  * - `#REPL:none`: the server has no position any more, for example because no replica has connected for long.
  *
+ * In a durable group the line `#TERM:<term>` precedes each mark of the first form. The term holds until the next such mark.
+ *
  * The checksum covers all commands and annotations of the file before the mark. It shows an edit at any place, after which the
  * dataset is not the one at that position. A server that has loaded the edited file goes on with the checksum of the file as
  * it is, so its own marks are valid again. The marks of older releases have no checksum.
@@ -18,6 +20,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, formatChecksum } from './checksum.js';
 
 const PREFIX = '#REPL:';
+const TERM_PREFIX = '#TERM:';
 const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 const ADVANCE = /^\+(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 
@@ -34,6 +37,17 @@ export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM };
 /** Where another program has changed a log. */
 export type LogEdit = 'last file' | 'earlier file';
 
+/** The line that goes before {@link positionMark}, with its line end; empty if there is none. */
+export function termLine(position: StreamPosition | null, last: StreamPosition | null): string {
+  return position?.term === undefined || continues(position, last)
+    ? ''
+    : `${TERM_PREFIX}${position.term}\r\n`;
+}
+
+function continues({ replid, offset, term }: StreamPosition, last: StreamPosition | null): boolean {
+  return last !== null && last.replid === replid && offset >= last.offset && last.term === term;
+}
+
 /** The mark for a position, without its line end. `last` is the position of the mark before it in the same file. */
 export function positionMark(
   position: StreamPosition | null,
@@ -43,7 +57,7 @@ export function positionMark(
   if (position === null) return `${PREFIX}none`;
   const { replid, offset, streamDatabase } = position;
   const end = `${streamDatabase}:${formatChecksum(checksum)}`;
-  return last !== null && last.replid === replid && offset >= last.offset
+  return last !== null && continues(position, last)
     ? `${PREFIX}+${offset - last.offset}:${end}`
     : `${PREFIX}${replid}:${offset}:${end}`;
 }
@@ -59,6 +73,7 @@ export class LoadedPosition {
   /** The last position before a mark without one. */
   private lastNamed: StreamPosition | null = null;
   private isFileChecked = false;
+  private nextTerm: string | undefined = undefined;
 
   /** Null if the dataset belongs to no known position. */
   get current(): StreamPosition | null {
@@ -68,6 +83,11 @@ export class LoadedPosition {
   /** The last position that the log names. The dataset has everything up to there, and perhaps further writes. */
   get latest(): StreamPosition | null {
     return this.edit === null ? this.lastNamed : null;
+  }
+
+  /** The log has commands after {@link latest} whose write was complete, so they may have been acknowledged. */
+  get hasUnplacedWrites(): boolean {
+    return this.last === null;
   }
 
   /**
@@ -102,8 +122,10 @@ export class LoadedPosition {
    * @param checksum that of the file before the annotation
    */
   take(annotation: string, checksum: number): boolean {
+    if (annotation.startsWith(TERM_PREFIX)) this.nextTerm = annotation.slice(TERM_PREFIX.length);
     if (!annotation.startsWith(PREFIX)) return false;
     this.begin(this.read(annotation.slice(PREFIX.length), checksum));
+    this.nextTerm = undefined;
     return true;
   }
 
@@ -117,15 +139,21 @@ export class LoadedPosition {
     const whole = WHOLE.exec(text);
     const advance = whole === null ? ADVANCE.exec(text) : null;
     this.check(whole?.[4] ?? advance?.[3], checksum);
-    if (whole !== null) return position(whole[1], parseSafeInteger(whole[2]), whole[3]);
+    if (whole !== null) return position(whole[1], parseSafeInteger(whole[2]), whole[3], this.nextTerm);
     if (advance === null || this.last === null) return null;
-    return position(this.last.replid, this.last.offset + parseSafeInteger(advance[1]), advance[2]);
+    const { replid, offset, term } = this.last;
+    return position(replid, offset + parseSafeInteger(advance[1]), advance[2], term);
   }
 }
 
-function position(replid: string, offset: number, database: string): StreamPosition | null {
+function position(
+  replid: string,
+  offset: number,
+  database: string,
+  term: string | undefined,
+): StreamPosition | null {
   const streamDatabase = parseSafeInteger(database);
   return Number.isSafeInteger(offset) && Number.isSafeInteger(streamDatabase)
-    ? { replid, offset, streamDatabase }
+    ? { replid, offset, streamDatabase, term }
     : null;
 }

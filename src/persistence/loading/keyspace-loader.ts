@@ -39,7 +39,7 @@ export interface LoadOptions {
 /** The fields of a snapshot that the server uses. */
 export interface SnapshotFacts {
   /** The replication state at the moment of the snapshot, or null. */
-  readonly replication: { readonly id: string; readonly offset: number } | null;
+  readonly replication: { readonly id: string; readonly offset: number; readonly term?: string } | null;
   /** The database that the replication stream had selected; 0 when the snapshot does not say. */
   readonly streamDatabase: number;
   readonly functions: readonly string[];
@@ -90,7 +90,10 @@ export class KeyspaceLoader implements RdbSink {
     const offset = parseSafeInteger(this.aux.get('repl-offset') ?? '');
     const streamDatabase = parseSafeInteger(this.aux.get('repl-stream-db') ?? '');
     return {
-      replication: id === undefined || id.length !== 40 || !(offset >= 0) ? null : { id, offset },
+      replication:
+        id === undefined || id.length !== 40 || !(offset >= 0)
+          ? null
+          : { id, offset, term: this.aux.get('repl-term') },
       streamDatabase: streamDatabase >= 0 ? streamDatabase : 0,
       functions: this.functions,
       expiredKeys: this.expiredKeys,

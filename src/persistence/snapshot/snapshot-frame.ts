@@ -54,6 +54,8 @@ export interface StreamPosition {
   readonly offset: number;
   /** The database that the stream has selected. */
   readonly streamDatabase: number;
+  /** In a durable group: the term of the last record in the stream. */
+  readonly term?: string;
 }
 
 /** The state of the server that goes into the aux fields. */
@@ -86,12 +88,13 @@ export function auxFields(origin: Origin): [string, string][] {
     ['used-mem', String(origin.usedMemoryBytes)],
   ];
   if (origin.position !== null) {
-    const { streamDatabase, replid, offset } = origin.position;
+    const { streamDatabase, replid, offset, term } = origin.position;
     fields.push(
       ['repl-stream-db', String(streamDatabase)],
       ['repl-id', replid],
       ['repl-offset', String(offset)],
     );
+    if (term !== undefined) fields.push(['repl-term', term]);
   }
   fields.push(['aof-base', origin.isAofBase ? '1' : '0']);
   return fields;

@@ -3,7 +3,7 @@
  * callbacks wait while it is stopped, and its files are closed when it ends. Bytes that it has written stay, as after a
  * real crash.
  */
-import type { Disk, FileHandle, FileStatus, OpenMode } from '../platform.js';
+import type { Disk, FileHandle, FileIdentity, FileStatus, OpenMode } from '../platform.js';
 
 /** The parts of the process that the disk needs. */
 export interface FileDiskOwner {
@@ -106,6 +106,10 @@ export class FileDisk implements Disk {
 
   versionSync(path: string): string | null {
     return this.machine.versionSync(this.absolutePath(path));
+  }
+
+  identitySync(path: string): FileIdentity | null {
+    return this.machine.identitySync(this.absolutePath(path));
   }
 
   isWritableSync(path: string): boolean {

@@ -20,10 +20,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Disk, FileHandle, FileStatus, OpenMode, Randomness } from '../platform.js';
+import type { Disk, FileHandle, FileIdentity, FileStatus, OpenMode, Randomness } from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
+import { fileIdentity } from './file-identity.js';
 import { publishFileSync, replaceFile, replaceFileSync, syncDirectory } from './replace-file.js';
 import { replaceInPlace, replaceInPlaceSync } from './replace-in-place.js';
 
@@ -159,6 +160,10 @@ export class NodeDisk implements Disk {
       // The caller learns the reason when it reads the file.
       return null;
     }
+  }
+
+  identitySync(path: string): FileIdentity | null {
+    return fileIdentity(path);
   }
 
   isWritableSync(path: string): boolean {

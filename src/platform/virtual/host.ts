@@ -20,7 +20,7 @@ export class VirtualHost {
     /** The disk of a former machine; absent: an empty one. */
     disk?: FileSystem,
   ) {
-    this.disk = disk ?? new FileSystem(world.randomFor(`disk of ${name}`), world.options);
+    this.disk = disk ?? new FileSystem(world.randomFor(`disk of ${name}`), world.options, name);
     this.disk.writers.onSecondWriter = (text) => world.onSecondWriter(text);
   }
 
@@ -41,6 +41,7 @@ export class VirtualHost {
   /** Switches a machine without processes off in an orderly way, so its disk loses nothing. */
   switchOff(): void {
     this.powered = false;
+    this.disk.noteBoot();
   }
 
   powerOn(): void {

@@ -1,7 +1,7 @@
 /**
  * Knows the master that clients use.
  *
- * The sentinels name it, and the server must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
+ * The sentinels name it, or the servers of `vedette serve` (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
  * `down-after-milliseconds` and 20 seconds to notice. Meanwhile the route follows the named server to its new master, if that was one
  * of its replicas.
  *
@@ -16,6 +16,7 @@ import { MasterDiscovery } from '../../client/master-discovery.js';
 import type { Timer } from '../../platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { FailoverNotices } from './failover-notices.js';
+import { LeaderSearch } from './leader-search.js';
 import type { RoleReport } from './role-report.js';
 import type { Route } from './route.js';
 import { WatchedServer, type ServerWatcher } from './watched-server.js';
@@ -44,10 +45,12 @@ export class MasterRoute implements Route, ServerWatcher {
   readonly isReadOnly = false;
   private readonly discovery: MasterDiscovery;
   private readonly notices: FailoverNotices;
+  private readonly search: LeaderSearch;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
   private server: WatchedServer | null = null;
-  /** Whether the former master has named {@link server}, and the sentinels have not yet. */
+  /** Whether a server has named {@link server}, and the sentinels have not yet. */
   private isFollowing = false;
+  private usedAtMs = -Infinity;
   /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
   /** Servers that are watched without being used. */
@@ -90,7 +93,13 @@ export class MasterRoute implements Route, ServerWatcher {
         retryDelayMs: DISCOVERY_RETRY_MS,
       },
     );
-    this.discovery.on('master', ({ address }) => this.use(address, false));
+    this.search = new LeaderSearch(context, context.settings.durableServers ?? [], (address, askedAtMs) =>
+      this.onLeader(address, askedAtMs),
+    );
+    this.discovery.on('master', ({ address }) => {
+      if (this.search.contradicts(address)) this.search.askAll();
+      else this.use(address, false);
+    });
     this.discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
     this.discovery.on('unresolved', (error) => {
       this.discoveryProblem = `${error.message}.`;
@@ -124,11 +133,13 @@ export class MasterRoute implements Route, ServerWatcher {
 
   start(): void {
     this.discovery.start();
+    this.search.start();
     this.notices.update();
   }
 
   stop(): void {
     this.discovery.stop();
+    this.search.stop();
     this.notices.stop();
     this.hold?.cancel();
     this.promotionPoll?.cancel();
@@ -201,6 +212,7 @@ export class MasterRoute implements Route, ServerWatcher {
 
   private use(address: HostAndPort, isFollowing: boolean): void {
     this.isFollowing = isFollowing;
+    this.usedAtMs = this.context.platform.clock.monotonicMs();
     this.noteMember(address);
     this.notices.update();
     if (this.server !== null && sameAddress(this.server.address, address)) {
@@ -212,6 +224,14 @@ export class MasterRoute implements Route, ServerWatcher {
       this.endHold();
     }
     this.update();
+  }
+
+  /** An answer to a question from before the last change may be outdated. */
+  private onLeader(address: HostAndPort, askedAtMs: number): void {
+    const isUsed = this.server !== null && sameAddress(this.server.address, address);
+    if (!isUsed && askedAtMs < this.usedAtMs) return;
+    if (isUsed && this.verified() !== null) this.isFollowing = true;
+    else this.use(address, true);
   }
 
   private onLost(address: HostAndPort, reason: Error): void {

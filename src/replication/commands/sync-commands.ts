@@ -106,7 +106,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       return;
     }
     if (option === 'prepare') {
-      answerCandidate(replication.group, client, args[i + 1]);
+      answerCandidate(replication.group, client, args.slice(i + 1));
       return;
     }
     if (option === 'group' && client.isTrusted) {
@@ -131,7 +131,10 @@ function slotRecordIn(option: string, value: string): string | null {
     : null;
 }
 
-/** REPLCONF ACK offset [FACK offset] [COUNT MEMORY]: gets no reply, and is ignored if the client is no replica. */
+/**
+ * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [COUNT MEMORY]: gets no reply, and is ignored if the client is no replica.
+ * A durable group counts on the replica only up to the limit. UNSAVED also says that its last record is not on disk yet.
+ */
 function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);
   if (session === undefined) return;
@@ -139,6 +142,10 @@ function acknowledge(replication: Replication, client: Client, request: Request,
   if (Number.isNaN(offset)) return;
   const hasDiskOffset = request.count > at + 3 && request.isWord(at + 2, 'fack');
   const diskOffset = hasDiskOffset ? request.safeInteger(at + 3) : NaN;
+  const limitAt = at + (hasDiskOffset ? 4 : 2);
+  session.hasSavedRecords = request.count <= limitAt || !request.isWord(limitAt, 'unsaved');
+  const hasLimit = !session.hasSavedRecords || (request.count > limitAt && request.isWord(limitAt, 'limit'));
+  session.limitOffset = hasLimit ? Math.max(0, request.safeInteger(limitAt + 1) || 0) : Infinity;
   session.countsInMemory = request.isWord(request.count - 1, 'memory');
   replication.replicas.acknowledge(
     session,

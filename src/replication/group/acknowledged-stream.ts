@@ -22,7 +22,7 @@ import {
   type GatedGroup,
 } from './acknowledgement-gate.js';
 import { disconnectDataClients } from './former-clients.js';
-import { Lease, USABLE_LEASE_MS } from './lease.js';
+import { Lease } from './lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
 
 /** The state of the group that the acknowledgement of writes depends on. */
@@ -33,8 +33,10 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   readonly isLeading: boolean;
   /** This master campaigns. It executes commands, and their replies wait for the outcome. */
   readonly isStanding: boolean;
-  /** A changed setting is not in the group's file yet. No further write is acknowledged until it is. */
-  readonly isWithholding: boolean;
+  /** Nothing beyond this offset is acknowledged: the group's files or the log are not far enough. */
+  readonly limitOffset: number;
+  /** The master is about to go on without a missing replica, so clients wait for that. */
+  readonly awaitsWitness: boolean;
   /** This master cannot acknowledge anything until its disk works. */
   readonly isBlockedByDisk: boolean;
   /** Durable mode was switched on at run time, and enough replicas were connected to form the group. */
@@ -45,7 +47,8 @@ const NO_GROUP: AcknowledgingGroup = {
   isEnabled: false,
   isLeading: false,
   isStanding: false,
-  isWithholding: false,
+  limitOffset: Infinity,
+  awaitsWitness: false,
   isBlockedByDisk: false,
   expectsReplicas: false,
   isIsolated: false,
@@ -53,12 +56,13 @@ const NO_GROUP: AcknowledgingGroup = {
   disconnectsClients: false,
   servesAlone: false,
   record: null,
+  requirements: [],
 };
 
-/** A lease of this age is renewed in advance. */
-const RENEWAL_AGE_MS = USABLE_LEASE_MS / 2;
+/** A lease is renewed in advance when this part of it has passed. */
+const RENEWAL_SHARE = 0.5;
 /** The time between two requests while none is answered. */
-const REQUEST_INTERVAL_MS = USABLE_LEASE_MS / 4;
+const REQUEST_INTERVAL_MS = 50;
 
 /**
  * A new master executes commands for this time although its replicas have not connected yet. So clients that come early
@@ -79,7 +83,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   isStillMaster = false;
 
   private readonly members = new MemberOffsets();
-  private readonly lease = new Lease();
+  private readonly lease: Lease;
   private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
   private readonly notLeading = notLeadingGate(() => this.group);
   private readonly blockedByDisk = notLeadingGate(() => this.group, BLOCKED_BY_DISK);
@@ -104,6 +108,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   ) {
     // The first replies are made before the first update.
     const { config, heldReplies } = server;
+    this.lease = new Lease(config.values['durable-lease']);
     config.follow(['min-replicas-to-acknowledge'], (values) => {
       heldReplies.sparesPlainReplies = values['min-replicas-to-acknowledge'] > 0;
     });
@@ -125,7 +130,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /** A reply that depends on the dataset waits, or is sent under the lease. */
   noteNeed(): void {
     this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropLate());
-    if (this.leaseAgeMs >= RENEWAL_AGE_MS) this.requestConfirmation();
+    if (this.leaseAgeMs >= this.lease.usableMs * RENEWAL_SHARE) this.requestConfirmation();
   }
 
   /**
@@ -169,7 +174,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     members.measure(group, this.replicas.list, this.countsDisks);
     if (group.isLeading) {
       this.leadingSinceMs = Math.min(this.leadingSinceMs, this.nowMs);
-      const reachedOffset = group.isWithholding ? 0 : Math.min(members.reachedOffset, stream.offset);
+      const reachedOffset = Math.min(members.reachedOffset, stream.offset, group.limitOffset);
       this.reachedOffset = Math.max(this.reachedOffset, reachedOffset);
       lease.noteReached(this.reachedOffset);
     } else {
@@ -177,9 +182,11 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       this.requestedMs = -Infinity;
       this.leadingSinceMs = Infinity;
     }
+    // No replica gives a lease to a master that needs none of them.
     const isAlone = members.reachedOffset === Infinity;
-    this.leaseAgeMs = isAlone ? 0 : lease.ageMs(this.nowMs, wallMs);
-    this.isStillMaster = group.isLeading && this.leaseAgeMs < USABLE_LEASE_MS;
+    if (isAlone) lease.end();
+    this.leaseAgeMs = isAlone && this.reachedOffset > 0 ? 0 : lease.ageMs(this.nowMs, wallMs);
+    this.isStillMaster = group.isLeading && this.leaseAgeMs < lease.usableMs;
     server.heldReplies.update(this);
     this.updateGate();
     if (group.isLeading && !this.isStillMaster && !server.heldReplies.isEmpty) this.requestConfirmation();
@@ -261,7 +268,9 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     } else if (group.isLeading) {
       const mayArrive =
         (members.hasEnoughMembers || group.expectsReplicas) && this.nowMs - this.leadingSinceMs < ARRIVAL_MS;
-      if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive) gate = this.tooFewMembers;
+      const isMending = group.awaitsWitness && !group.isIsolated;
+      if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive && !isMending)
+        gate = this.tooFewMembers;
     } else if (!group.isStanding) {
       gate = this.notLeading;
     }

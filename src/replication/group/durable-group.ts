@@ -6,15 +6,21 @@ import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import type { GroupRecord, MemberAddress } from '../../failover/durable/group-record.js';
+import { compareHistories, storedTerm, type HistoryPosition } from '../../failover/durable/history.js';
+import { OLDER_LEASE_MS } from '../../failover/durable/older-releases/answers.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
+import type { Requirement } from '../../failover/durable/quorum.js';
 import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
-import type { CampaignCause, LoadedDataset, ServerFacts } from '../../failover/durable/steps.js';
+import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/steps.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
+import type { VoteRequest } from '../../failover/durable/voter.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { ShutdownParticipant } from '../../server/shutdown.js';
+import type { AcknowledgingMember } from '../replica/master-link.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
+import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError } from './group-file.js';
-import { LEASE_MS } from './lease.js';
 import { readFacts, type FactSources } from './server-facts.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
@@ -28,12 +34,15 @@ export interface DurableGroupContext extends GroupEffects, FactSources {
 
 const SETTINGS = [
   'min-replicas-to-acknowledge',
+  'durable-election-timeout',
   'appendonly',
   'appendfsync',
   'no-appendfsync-on-rewrite',
 ] as const;
 
-export class DurableGroup implements AcknowledgingGroup {
+const NO_REQUIREMENTS: readonly Requirement[] = [];
+
+export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** A cluster node sets this to its failure detector. */
   hasLostMaster: () => boolean = () => false;
   /** A cluster node sets this to its view. */
@@ -43,6 +52,18 @@ export class DurableGroup implements AcknowledgingGroup {
   expectsReplicas = false;
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
+  /** The file says where the server has stopped. That is written beside the last fsync of the log. */
+  readonly shutdown: ShutdownParticipant = {
+    report: () => this.look(),
+    finish: (_options, done) => {
+      this.onSettled = () => done(true);
+      this.noteStep();
+    },
+  };
+  private readonly files: CopyFiles;
+  private onSettled: (() => void) | null = null;
+  private lastKeeps: LogFacts['keeps'] = 'nothing';
+  private readonly createdAtMs: number;
   private boundUntilMs = 0;
   private haveSessionsChanged = false;
   private isReportingProgress = false;
@@ -51,12 +72,12 @@ export class DurableGroup implements AcknowledgingGroup {
     this.driver = new GroupDriver(
       context,
       () => this.facts,
-      () => {
-        if (!this.isReportingProgress && this.isEnabled) context.onChange();
-      },
+      () => this.noteStep(),
     );
+    this.files = new CopyFiles(context.server, context.aof);
     this.machine = this.driver.machine;
-    context.server.logStall.listeners.push(() => this.onLogStall());
+    this.createdAtMs = this.nowMs;
+    context.server.logStall.listeners.push(() => this.look());
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
@@ -82,13 +103,38 @@ export class DurableGroup implements AcknowledgingGroup {
     return this.machine.isForced;
   }
 
-  get isWithholding(): boolean {
-    const { member } = this.machine;
-    return (
-      !member.mayAcknowledge ||
-      this.machine.awaitsLogRecord ||
-      (member.record?.acknowledgements ?? 0) < this.acknowledgements
-    );
+  get requirements(): readonly Requirement[] {
+    return this.machine.leader?.requirements ?? NO_REQUIREMENTS;
+  }
+
+  /** A master also waits for the first record of its term, and for a raised setting to be in a record. */
+  get limitOffset(): number {
+    if (!this.isEnabled) return Infinity;
+    const { member, leader } = this.machine;
+    const isWithholding =
+      leader !== null && (!leader.isEstablished || leader.record.acknowledgements < this.acknowledgements);
+    return isWithholding ? 0 : member.limitOffset(this.context.aof);
+  }
+
+  get hasSavedRecord(): boolean {
+    return !this.isEnabled || this.machine.member.hasSavedRecord;
+  }
+
+  get hasOlderMaster(): boolean {
+    return this.machine.follower.master?.rules !== 2;
+  }
+
+  get awaitsWitness(): boolean {
+    return this.machine.leader?.awaitsWitness === true;
+  }
+
+  get sendsHeartbeats(): boolean {
+    return this.machine.leader !== null && this.context.server.config.values['durable-election-timeout'] > 0;
+  }
+
+  /** This master leads other members, so its log must know its place in their history. */
+  get needsPosition(): boolean {
+    return (this.machine.leader?.record.members.length ?? 0) > 1;
   }
 
   /** The log or the file of the group hangs, or the file cannot be written. */
@@ -100,7 +146,13 @@ export class DurableGroup implements AcknowledgingGroup {
   get isBlockedByDisk(): boolean {
     if (this.context.server.logStall.isStalled) return true;
     const { member, leader } = this.machine;
-    return member.saves.isFailing && (leader === null || leader.needsNewMembers || this.isWithholding);
+    return (
+      member.saves.isFailing &&
+      (leader === null ||
+        leader.needsNewMembers ||
+        this.limitOffset < this.context.history.stream.lastWriteOffset ||
+        this.limitOffset === 0)
+    );
   }
 
   get isIsolated(): boolean {
@@ -142,8 +194,23 @@ export class DurableGroup implements AcknowledgingGroup {
     return this.machine.member.id;
   }
 
-  get formerIds(): readonly MemberId[] {
-    return this.machine.member.formerIds;
+  get history(): HistoryPosition {
+    return this.machine.member.history(this.facts);
+  }
+
+  /** This server leads, or is a member whose acknowledgements count at its master, as far as it knows. */
+  get counts(): boolean {
+    const { leader, follower, member } = this.machine;
+    if (leader !== null) return leader.isEstablished;
+    // A hand-over has introduced the successor before it led.
+    const isBehind =
+      follower.master?.isMaster === true && compareHistories(this.history, follower.master.history) < 0;
+    return member.isMember && !isBehind && member.record?.away.includes(member.id) === false;
+  }
+
+  /** This server may lack writes that it has acknowledged. */
+  get isRecovering(): boolean {
+    return !this.machine.member.isWhole;
   }
 
   /** This server ignores masters of earlier terms. */
@@ -184,7 +251,7 @@ export class DurableGroup implements AcknowledgingGroup {
 
   /** The time since this server gave its promise to another candidate. */
   get promisedOtherForMs(): number {
-    return this.nowMs - this.machine.voter.promisedAtMs;
+    return this.nowMs - this.machine.lookout.promisedAtMs;
   }
 
   /** For how long the configured master has said that it does not lead this server's group; 0 while it does. */
@@ -198,11 +265,11 @@ export class DurableGroup implements AcknowledgingGroup {
     if (this.machine.leader !== null) return 'leading';
     if (this.machine.isCampaigning) return 'standing';
     if (this.isMaster) return 'not-leading';
-    return this.context.isLinkUp() ? 'following' : 'apart';
+    return this.context.link()?.isUp === true ? 'following' : 'apart';
   }
 
   get answer(): GroupAnswer {
-    return this.machine.answer(this.facts);
+    return this.machine.answer({ nowMs: this.nowMs, facts: this.facts });
   }
 
   /**
@@ -211,7 +278,13 @@ export class DurableGroup implements AcknowledgingGroup {
    */
   start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
-    this.driver.send({ kind: 'started', saved: this.isEnabled ? this.readFile() : null, dataset });
+    const saved = this.isEnabled ? this.readFile() : null;
+    // The former process may have given the longest lease.
+    if (saved !== null) this.boundUntilMs = this.createdAtMs + OLDER_LEASE_MS;
+    this.driver.send({ kind: 'started', saved, dataset, ...this.driver.file.origin });
+    const { record } = this;
+    if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
+      this.context.history.term ??= storedTerm({ group: record.group, term: this.history.term });
     if (this.isEnabled && this.isMaster) this.context.onMaster();
   }
 
@@ -228,7 +301,8 @@ export class DurableGroup implements AcknowledgingGroup {
   }
 
   /** REPLCONF PREPARE. `done` gets null if the promise cannot be saved. */
-  requestVote(term: Term, done: (answer: GroupAnswer | null) => void): void {
+  requestVote({ term, leading }: VoteRequest, done: (answer: GroupAnswer | null) => void): void {
+    if (leading !== null) this.driver.send({ kind: 'leader-announced', record: leading });
     this.driver.requestVote(term, done);
   }
 
@@ -256,6 +330,7 @@ export class DurableGroup implements AcknowledgingGroup {
   }
 
   onRecord(record: GroupRecord): void {
+    if (this.isEnabled) this.driver.noteRecord(record);
     this.driver.send({ kind: 'record-received', record });
   }
 
@@ -285,12 +360,22 @@ export class DurableGroup implements AcknowledgingGroup {
   }
 
   onSynchronised(): void {
+    const { member, follower } = this.machine;
+    const record = follower.master?.record ?? null;
+    // The snapshot of an older release has no term.
+    if (member.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
     this.driver.send({ kind: 'synchronised' });
   }
 
   /** This replica sends an acknowledgement, which renews the lease of its master. */
   onAcknowledge(): void {
-    this.boundUntilMs = this.nowMs + LEASE_MS;
+    const leaseMs = Math.min(this.machine.follower.master?.leaseMs ?? OLDER_LEASE_MS, OLDER_LEASE_MS);
+    this.boundUntilMs = Math.max(this.boundUntilMs, this.nowMs + leaseMs);
+  }
+
+  /** Called at the end of each turn of a replica. */
+  onApplied(offset: number): void {
+    if (offset >= this.machine.follower.catchUpOffset) this.lookWithinTurn();
   }
 
   /** A replica has connected or disconnected. {@link onProgress} follows in this turn. */
@@ -298,24 +383,41 @@ export class DurableGroup implements AcknowledgingGroup {
     this.haveSessionsChanged = true;
   }
 
-  /** Called at the end of each turn in which replicas have acknowledged. Does nothing in a settled group. */
+  /** Called at the end of each turn in which replicas have acknowledged or the log was synced. Does nothing in a settled group. */
   onProgress(): void {
-    const { leader } = this.machine;
-    if (leader === null) return;
-    if (!leader.awaitsAcknowledgement && !this.haveSessionsChanged && !this.machine.awaitsLogRecord) return;
+    if (!this.isEnabled || !this.hasStarted) return;
+    const { leader, member } = this.machine;
+    const { keeps } = this.files;
+    const hasLogNews = keeps !== this.lastKeeps || member.claims.awaitsSync;
+    if (!hasLogNews && (leader === null || (!leader.awaitsAcknowledgement && !this.haveSessionsChanged)))
+      return;
     this.haveSessionsChanged = false;
-    // The replies are looked at next in this turn, so no further turn is needed.
-    this.isReportingProgress = true;
-    this.driver.send({ kind: 'look' });
-    this.isReportingProgress = false;
+    this.lastKeeps = keeps;
+    this.lookWithinTurn();
   }
 
   everySecond(): void {
-    if (this.isEnabled) this.driver.send({ kind: 'look' });
+    this.look();
   }
 
-  private onLogStall(): void {
+  private look(): void {
     if (this.hasStarted && this.isEnabled) this.driver.send({ kind: 'look' });
+  }
+
+  /** The replies are looked at next in this turn, so no further turn is needed. */
+  private lookWithinTurn(): void {
+    this.isReportingProgress = true;
+    this.look();
+    this.isReportingProgress = false;
+  }
+
+  private noteStep(): void {
+    if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
+    const { onSettled } = this;
+    const { claims, saves } = this.machine.member;
+    if (onSettled === null || !(claims.isSettled || saves.isFailing)) return;
+    this.onSettled = null;
+    onSettled();
   }
 
   private onSettingChanged(): void {
@@ -342,13 +444,14 @@ export class DurableGroup implements AcknowledgingGroup {
     const boundForMs = Math.max(0, this.boundUntilMs - this.nowMs);
     return readFacts(this.context, {
       boundForMs,
+      log: this.files.facts,
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
     });
   }
 
   private get isMaster(): boolean {
-    return this.context.master() === null;
+    return this.context.link() === null;
   }
 
   private get nowMs(): number {

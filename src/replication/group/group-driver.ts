@@ -4,11 +4,15 @@
  */
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import { GroupMachine } from '../../failover/durable/group-machine.js';
-import { formatRecord, type MemberAddress } from '../../failover/durable/group-record.js';
+import { formatRecord, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
+import { storedTerm } from '../../failover/durable/history.js';
 import type { CampaignCause, GroupAction, GroupEvent, ServerFacts } from '../../failover/durable/steps.js';
 import type { Term } from '../../failover/durable/term.js';
+import type { Aof } from '../../persistence/aof/aof.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
+import type { History } from '../history.js';
+import type { MasterLink } from '../replica/master-link.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import { announceChange } from '../hand-over/announcement.js';
 import { GroupFile } from './group-file.js';
@@ -17,6 +21,9 @@ import { MemberLinks } from './member-links.js';
 /** The parts of replication that the actions use. */
 export interface GroupEffects {
   readonly server: Server;
+  readonly aof: Aof;
+  readonly history: History;
+  readonly link: () => MasterLink | null;
   readonly sessions: () => readonly ReplicaSession[];
   readonly follow: (master: MemberAddress) => void;
   readonly promote: () => void;
@@ -74,6 +81,12 @@ export class GroupDriver {
     this.send({ kind: 'vote-requested', request: this.lastRequest, term });
   }
 
+  /** A record is in the stream. The log must show its term and its place before anything after it is acknowledged. */
+  noteRecord(record: GroupRecord): void {
+    this.effects.history.term = storedTerm(record);
+    this.effects.aof.requestMark();
+  }
+
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
@@ -85,8 +98,8 @@ export class GroupDriver {
     const { log, pubsub } = effects.server;
     switch (action.do) {
       case 'ask': {
-        const { poll, address, term } = action;
-        return this.links.ask(address, term, (result, peerHost) =>
+        const { poll, address, term, leading } = action;
+        return this.links.ask(address, term, leading, (result, peerHost) =>
           this.sendInNewTurn({ kind: 'answered', poll, address, result, peerHost }),
         );
       }
@@ -97,6 +110,7 @@ export class GroupDriver {
       case 'campaign-ended':
         return reply(this.campaigns, action.request, action.refusal);
       case 'append':
+        this.noteRecord(action.record);
         return this.send({ kind: 'appended', offset: effects.appendRecord(formatRecord(action.record)) });
       case 'count': {
         const session = this.sessionOf(action.link);
@@ -111,6 +125,8 @@ export class GroupDriver {
         return this.afterTurn(() => {
           if (this.facts().isLinkUp) effects.reconnect();
         });
+      case 'hurry':
+        return effects.link()?.retrySoon();
       case 'follow':
         return this.afterTurn(() => {
           log.notice(action.reason);
@@ -118,9 +134,7 @@ export class GroupDriver {
         });
       case 'promote':
         return this.afterTurn(() => {
-          log.notice(
-            'The durable group has no master, and this server has the longest history. It takes over.',
-          );
+          log.notice('The durable group has no master, and has elected this server. It takes over.');
           effects.promote();
         });
       case 'announce':

@@ -1,5 +1,7 @@
 /** Reads and writes `durable-group-file`. */
+import { dirname } from 'node:path';
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
+import type { Start } from '../../failover/durable/steps.js';
 import type { Disk } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 
@@ -22,6 +24,15 @@ export class GroupFile {
     private readonly disk: Disk,
     private readonly path: string,
   ) {}
+
+  /** What shows whether the file is the one that this server has written. */
+  get origin(): Pick<Start, 'folder' | 'isFileCopied'> {
+    const { disk, path } = this;
+    return {
+      folder: disk.identitySync(dirname(path))?.id,
+      isFileCopied: disk.identitySync(path)?.isCopy === true,
+    };
+  }
 
   /** Null without a file. @throws {GroupFileError} */
   read(): PersistentState | null {

@@ -1,7 +1,7 @@
 /** The fields of a durable group in INFO's replication section. Without durable mode there are none. */
 import { bestAddress } from '../../failover/durable/addresses.js';
 import { formatAddress, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
-import { answersNeeded } from '../../failover/durable/quorum.js';
+import { answersNeeded, countedCopies } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { maxOf } from '../../platform/arrays.js';
 import type { InfoWriter } from '../../server/info.js';
@@ -9,22 +9,35 @@ import type { DurableGroup } from './durable-group.js';
 
 export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
   if (!group.isEnabled) return;
-  const { record } = group;
+  const { record, history } = group;
+  const witnesses = record?.witnesses.length ?? 0;
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
   info.field('durable_state', group.stateName);
   info.field('durable_group', record?.group ?? '');
   info.field('durable_member', group.memberId);
   info.field('durable_term', group.promised.number);
-  info.field('durable_history_term', record === null ? '' : formatTerm(record.term));
+  info.field('durable_history_term', record === null ? '' : formatTerm(history.term));
+  info.field('durable_history_offset', history.offset);
   info.field('durable_is_member', group.isMember);
-  info.field('durable_members', record?.members.length ?? 0);
+  info.field('durable_recovering', group.isRecovering);
+  info.field('durable_counts', group.counts);
+  info.field(
+    'durable_members',
+    record?.members.filter(({ id }) => !record.witnesses.includes(id)).length ?? 0,
+  );
+  info.field('durable_witnesses', witnesses);
+  info.field('durable_copies', record === null ? 0 : countedCopies(record, record).length);
   // A master can die before it has told the sentinels of its newest replicas.
   info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
   // Until a change is complete, each decision also needs a quorum of the old members.
   info.field('durable_members_changing', group.isChangingMembers);
-  info.field('durable_answers_needed', record === null ? 0 : maxOf(membershipsOf(record).map(answersNeeded)));
+  info.field(
+    'durable_answers_needed',
+    record === null ? 0 : Math.max(1, maxOf(membershipsOf(record).map(answersNeeded)) - witnesses),
+  );
   if (group.stateName === 'leading') {
     info.field('durable_members_connected', group.connectedMembers);
+    info.field('durable_replicas_needed', maxOf(group.requirements.map(({ needed }) => needed)));
     info.field('durable_replicas_without_mode', group.replicasWithoutMode);
     info.field('durable_isolated', group.isIsolated);
   }
@@ -34,6 +47,6 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
 }
 
 function replicasIn(record: GroupRecord): string[] {
-  const replicas = record.members.filter(({ id }) => id !== record.master);
+  const replicas = record.members.filter(({ id }) => id !== record.master && !record.witnesses.includes(id));
   return replicas.map((member) => formatAddress(bestAddress(record, member)));
 }

@@ -3,7 +3,8 @@ import { replicationPort } from '../../config/client-port.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
 import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
 import { parseRecord } from '../../failover/durable/group-record.js';
-import { parseTerm } from '../../failover/durable/term.js';
+import { forOlderCandidate } from '../../failover/durable/older-releases/answers.js';
+import { parseVoteRequest } from '../../failover/durable/voter.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { Client } from '../../server/clients/client.js';
 import { LateReply } from '../../server/clients/late-reply.js';
@@ -74,17 +75,17 @@ export function applyRecord(group: DurableGroup, text: string): void {
 }
 
 /** REPLCONF PREPARE: the reply comes when the promise is on disk. */
-export function answerCandidate(group: DurableGroup, client: Client, text: string): void {
+export function answerCandidate(group: DurableGroup, client: Client, words: readonly string[]): void {
   const { reply } = client;
-  const term = parseTerm(text);
-  if (term === null) return reply.error('ERR Invalid term');
+  const request = parseVoteRequest(words);
+  if (request === null) return reply.error('ERR Invalid term');
   if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
   if (!group.hasStarted) return reply.error(LOADING);
   const late = new LateReply(client);
-  group.requestVote(term, (answer) =>
+  group.requestVote(request, (answer) =>
     late.give(() => {
       if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
-      else reply.bulk(formatAnswer(answer));
+      else reply.bulk(formatAnswer(request.isOlder ? forOlderCandidate(answer) : answer));
     }),
   );
   late.wait();

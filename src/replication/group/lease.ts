@@ -1,19 +1,15 @@
 /**
  * How long the master of a durable group may assume that it has not been replaced.
  *
- * With each acknowledgement a replica promises that no other master begins for {@link LEASE_MS}. The master does not know
+ * With each acknowledgement a replica promises that no other master begins for the master's `durable-lease`. The master does not know
  * when the acknowledgement was sent. So it counts from the time at which it appended the acknowledged bytes.
  *
  * Pure: times and offsets go in.
  */
 import { Deque } from '../../keyspace/store/deque.js';
 
-/** The length of the lease that a replica gives with each acknowledgement. */
-export const LEASE_MS = 250;
 /** The clocks of two machines may differ in speed by this part of the lease. */
 const DRIFT_MARGIN = 0.1;
-/** The master relies on a promise for so long. */
-export const USABLE_LEASE_MS = LEASE_MS * (1 - DRIFT_MARGIN);
 /** Two samples of the stream are at least so far apart. */
 const SAMPLE_INTERVAL_MS = 10;
 /** Later samples are left out while so many wait for their acknowledgement. */
@@ -35,6 +31,12 @@ const NEVER: Moment = { monotonicMs: -Infinity, wallMs: -Infinity };
 export class Lease {
   private readonly samples = new Deque<Sample>();
   private confirmed: Moment = NEVER;
+  /** The master relies on a promise for so long. */
+  readonly usableMs: number;
+
+  constructor(lengthMs: number) {
+    this.usableMs = lengthMs * (1 - DRIFT_MARGIN);
+  }
 
   /** Enough replicas have acknowledged bytes that were appended at this time of the monotonic clock, or later. */
   get confirmedMs(): number {
@@ -61,7 +63,7 @@ export class Lease {
     }
   }
 
-  /** The age of the lease, by the clock that has advanced more. The lease is valid below {@link USABLE_LEASE_MS}. */
+  /** The age of the lease, by the clock that has advanced more. The lease is valid below {@link usableMs}. */
   ageMs(monotonicMs: number, wallMs: number): number {
     return Math.max(monotonicMs - this.confirmed.monotonicMs, wallMs - this.confirmed.wallMs);
   }

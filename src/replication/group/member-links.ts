@@ -1,7 +1,12 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import type { CommandLink } from '../../client/command-link.js';
 import { parseAnswer } from '../../failover/durable/answer.js';
-import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import {
+  formatAddress,
+  formatRecord,
+  type GroupRecord,
+  type MemberAddress,
+} from '../../failover/durable/group-record.js';
 import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
 import type { Server } from '../../server/server.js';
@@ -19,10 +24,11 @@ export class MemberLinks {
 
   constructor(private readonly server: Server) {}
 
-  ask(address: MemberAddress, term: Term, done: AnswerCallback): void {
+  ask(address: MemberAddress, term: Term, leading: GroupRecord | null, done: AnswerCallback): void {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
-    link.send(['REPLCONF', 'PREPARE', formatTerm(term)], (reply) => {
+    const record = leading === null ? [] : ['LEADING', formatRecord(leading)];
+    link.send(['REPLCONF', 'PREPARE', formatTerm(term), 'RULES', '2', ...record], (reply) => {
       waiting.shift()?.(
         (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
         link.remoteAddress,

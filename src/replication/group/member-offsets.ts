@@ -2,15 +2,15 @@
  * The acknowledgements of a durable group's members: up to which offset enough of them have the stream, and whether
  * enough of them are connected.
  *
- * Both memberships of a joint record must agree. This class runs in every turn, so it allocates only for a new record.
+ * All requirements must be met. This class runs in every turn, so it allocates only for a new record.
  */
 import { membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
-import { acknowledgementsNeeded } from '../../failover/durable/quorum.js';
+import { isFormed, type Requirement } from '../../failover/durable/quorum.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 
 interface CountedMembership {
-  /** The members without the master. */
+  /** The replicas that count. */
   readonly replicas: ReadonlySet<MemberId>;
   /** How many of them must have a write before it is acknowledged. */
   readonly acknowledgements: number;
@@ -23,8 +23,8 @@ interface CountedMembership {
 export interface MeasuredGroup {
   readonly record: GroupRecord | null;
   readonly servesAlone: boolean;
-  /** The ids that the master has given up. */
-  readonly formerIds?: readonly MemberId[];
+  /** Another array after each change. Empty unless the server leads. */
+  readonly requirements: readonly Requirement[];
 }
 
 export class MemberOffsets {
@@ -35,23 +35,23 @@ export class MemberOffsets {
   canConfirmReads = false;
   /** The group has enough replicas to confirm writes, whether they are connected or not. */
   hasEnoughMembers = false;
-  private record: GroupRecord | null = null;
+  private requirements: readonly Requirement[] | null = null;
   private servesAlone = false;
   private memberships: readonly CountedMembership[] = [];
 
   /** @param onDisk a replica counts by the offset of its log on disk */
   measure(group: MeasuredGroup, sessions: readonly ReplicaSession[], onDisk: boolean): void {
-    const { record, servesAlone } = group;
-    if (record !== this.record || servesAlone !== this.servesAlone) {
+    const { record, requirements, servesAlone } = group;
+    if (requirements !== this.requirements || servesAlone !== this.servesAlone) {
       this.servesAlone = servesAlone;
-      this.record = record;
-      this.memberships = record === null ? [] : countedMemberships(record, group);
-      this.hasEnoughMembers =
-        record !== null && this.memberships.every((each) => each.replicas.size >= each.acknowledgements);
+      this.requirements = requirements;
+      this.memberships = requirements.map((each) => counted(each, servesAlone));
+      this.hasEnoughMembers = record !== null && membershipsOf(record).every(isFormed);
     }
-    this.reachedOffset = record === null ? -1 : Infinity;
-    this.canConfirmWrites = record !== null;
-    this.canConfirmReads = record !== null;
+    const isLeading = requirements.length > 0;
+    this.reachedOffset = isLeading ? Infinity : -1;
+    this.canConfirmWrites = isLeading;
+    this.canConfirmReads = isLeading;
     for (const membership of this.memberships) this.measureMembership(membership, sessions, onDisk);
   }
 
@@ -77,16 +77,17 @@ export class MemberOffsets {
   }
 }
 
-function countedMemberships(
-  record: GroupRecord,
-  { servesAlone, formerIds = [] }: MeasuredGroup,
-): CountedMembership[] {
-  return membershipsOf(record).map((membership) => {
-    const acknowledgements = acknowledgementsNeeded(record, membership, formerIds);
-    const replicas = new Set(membership.members.map(({ id }) => id).filter((id) => id !== record.master));
-    const needed = servesAlone ? Math.min(acknowledgements, replicas.size) : acknowledgements;
-    return { replicas, acknowledgements, needed, greatest: new Array<number>(needed).fill(-1) };
-  });
+function counted(
+  { replicas, needed: acknowledgements }: Requirement,
+  servesAlone: boolean,
+): CountedMembership {
+  const needed = servesAlone ? Math.min(acknowledgements, replicas.length) : acknowledgements;
+  return {
+    replicas: new Set(replicas),
+    acknowledgements,
+    needed,
+    greatest: new Array<number>(needed).fill(-1),
+  };
 }
 
 /** Whether the same replica has a newer session. The end of the older connection may be unnoticed. */

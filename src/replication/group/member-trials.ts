@@ -15,7 +15,7 @@ import { MemberLinks } from './member-links.js';
 export function memberTrials(server: Server, { isEnabled, record, memberId }: DurableGroup): Trial[] {
   if (!isEnabled || record === null || server.mode !== 'standalone' || server.role === 'master') return [];
   return allMembers(record)
-    .filter(({ id }) => id !== memberId && id !== record.master)
+    .filter(({ id }) => id !== memberId && id !== record.master && !record.witnesses.includes(id))
     .map((member) => ({
       subject: 'replica',
       name: member.id,
@@ -35,7 +35,7 @@ function ask(
   let awaited = addresses.length;
   let failure: CheckResult = { code: 'no-answer', reason: 'it cannot be reached' };
   for (const address of addresses) {
-    links.ask(address, NO_TERM, (result) => {
+    links.ask(address, NO_TERM, null, (result) => {
       if (awaited === 0) return;
       const isAnswer = typeof result !== 'string' && answersFor(result, member.id);
       if (result === 'refused') failure = { code: 'refused', reason: 'it refuses the question' };

@@ -1,41 +1,43 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
 import { replicationPort } from '../../config/client-port.js';
-import type { MemberAddress } from '../../failover/durable/group-record.js';
 import type { ReplicaLink, ServerFacts } from '../../failover/durable/steps.js';
 import type { Server } from '../../server/server.js';
+import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
+import type { MasterLink } from '../replica/master-link.js';
 
 export interface FactSources {
   readonly server: Server;
+  readonly history: History;
   readonly sessions: () => readonly ReplicaSession[];
-  /** The master that this server follows; null for a master. */
-  readonly master: () => MemberAddress | null;
-  readonly isLinkUp: () => boolean;
+  /** The link to this server's master; null for a master. */
+  readonly link: () => MasterLink | null;
   readonly offset: () => number;
-  readonly replicationId: () => string;
-  readonly hasDatasetDefect: () => boolean;
-  readonly syncedLogPosition: () => number;
+  readonly acknowledgedOffset: () => number;
+  readonly priority: () => number;
   readonly mayAppend: () => boolean;
-  /** A restart would load the append-only log that is being written. */
-  readonly hasLog: () => boolean;
 }
 
 export function readFacts(
   sources: FactSources,
-  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses'>,
+  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'log'>,
 ): ServerFacts {
   const { server } = sources;
   const { values } = server.config;
   const sessions = sources.sessions();
+  const link = sources.link();
   const nowMs = server.steadyClock.nowMs();
   const localAddress = { host: sessions.at(0)?.connection.localAddress ?? '', port: replicationPort(values) };
   return {
     ...own,
     acknowledgements: values['min-replicas-to-acknowledge'],
-    master: sources.master(),
-    isLinkUp: sources.isLinkUp(),
+    master: link,
+    isLinkUp: link?.isUp === true,
+    isSynchronising: link?.stateName === 'sync',
+    masterSilentMs: nowMs - (link?.lastStreamMs ?? -Infinity),
     offset: sources.offset(),
-    replicationId: sources.replicationId(),
+    term: sources.history.term,
+    acknowledgedOffset: sources.acknowledgedOffset(),
     isEmpty: server.keyspace.size === 0,
     address: {
       host: values['replica-announce-ip'] || localAddress.host,
@@ -45,12 +47,13 @@ export function readFacts(
     replicas: sessions.flatMap((session) => replicaLink(session, nowMs) ?? []),
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
-    logPosition: server.logPosition,
-    syncedLogPosition: sources.syncedLogPosition(),
     isLogStalled: server.logStall.isStalled,
-    isPromotable: values['replica-priority'] !== 0 && !sources.hasDatasetDefect(),
-    logsEveryWrite:
-      values.appendfsync === 'always' && !values['no-appendfsync-on-rewrite'] && sources.hasLog(),
+    priority: own.log.isFailing ? 0 : sources.priority(),
+    electionTimeoutMs: server.mode === 'cluster' ? 0 : values['durable-election-timeout'],
+    leaseMs: values['durable-lease'],
+    peers: values['durable-peers'],
+    witness: values['durable-witness'],
+    isStopping: server.shutdown.isFinishing,
   };
 }
 
@@ -58,13 +61,16 @@ export function readFacts(
 function replicaLink(session: ReplicaSession, nowMs: number): ReplicaLink | null {
   const { introduction, memberId } = session.options;
   if (introduction === null) return null;
+  const countedOffset = session.confirmedOffset(false);
   return {
     link: session.client.id,
     introduction,
     hasCheckedMaster: memberId !== null,
     address: { host: session.address, port: session.port },
     isOnline: session.isOnline,
-    ackOffset: session.confirmedOffset(false),
+    ackOffset: countedOffset < 0 ? -1 : session.ackOffset,
+    countedOffset,
+    hasSavedRecords: session.hasSavedRecords,
     resumedOffset: session.resumedOffset,
     silentMs: nowMs - session.lastHeardMs,
   };

@@ -91,6 +91,9 @@ export class ReplicaSession implements ConnectionHandler {
   bytesSent = 0;
   /** The last acknowledgement said that the replica does not sync each write. */
   countsInMemory = false;
+  /** As the last acknowledgement said. */
+  limitOffset = Infinity;
+  hasSavedRecords = true;
   /** The stream is being sent beside the snapshot (interleaving.ts). */
   isInterleaving = false;
   private onlineSinceMs = 0;
@@ -188,8 +191,8 @@ export class ReplicaSession implements ConnectionHandler {
    */
   confirmedOffset(onDisk: boolean): number {
     if (!this.hasAcknowledged || this.state.kind !== 'online') return -1;
-    if (!onDisk || this.countsInMemory) return this.ackOffset;
-    return this.hasLog ? this.diskAckOffset : -1;
+    if (!onDisk || this.countsInMemory) return Math.min(this.ackOffset, this.limitOffset);
+    return this.hasLog ? Math.min(this.diskAckOffset, this.limitOffset) : -1;
   }
 
   /** Sends as much of the snapshot or of the stream as the kernel accepts. */

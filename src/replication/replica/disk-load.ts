@@ -157,7 +157,7 @@ export class DiskLoad implements SnapshotLoad {
     this.aside?.install();
     this.keep(file);
     announceDataset(this.context);
-    this.listener.onLoaded({ streamDatabase: facts.streamDatabase });
+    this.listener.onLoaded({ streamDatabase: facts.streamDatabase, term: facts.replication?.term });
   }
 
   private loadFailed(problem: DatasetProblem | null): void {

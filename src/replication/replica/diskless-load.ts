@@ -96,7 +96,8 @@ export class DisklessLoad implements SnapshotLoad {
     server.tracking.flushed();
     this.aside.install();
     announceDataset(context);
-    this.listener.onLoaded({ streamDatabase: loader.facts.streamDatabase });
+    const { streamDatabase, replication } = loader.facts;
+    this.listener.onLoaded({ streamDatabase, term: replication?.term });
   }
 
   private stop(): void {

@@ -25,9 +25,21 @@ const LF = 10;
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
+/** This replica as a member of a durable group. Without durable mode nothing is limited. */
+export interface AcknowledgingMember {
+  /** The offset up to which the group may count on this replica. */
+  readonly limitOffset: number;
+  readonly hasSavedRecord: boolean;
+  /** The master would count whatever is acknowledged, because it runs an older release. */
+  readonly hasOlderMaster: boolean;
+  /** This server is about to send an acknowledgement. */
+  onAcknowledge(): void;
+}
+
 /** Keeps the replication id and the offset of the dataset up to date with the events of the link. */
 export interface LinkOwner {
   readonly spoolDisk: SpoolDisk;
+  readonly member: AcknowledgingMember;
   /** The options for the next handshake. `localHost` is this server's address in the connection. */
   handshakeOptions(localHost: string): HandshakeOptions;
   /**
@@ -41,8 +53,6 @@ export interface LinkOwner {
   beginLoad(frame: PayloadFrame, position: AnnouncedPosition, listener: SnapshotLoadListener): SnapshotLoad;
   /** The snapshot is the dataset now. The stream follows. */
   onLoaded(position: AnnouncedPosition, result: SnapshotLoadResult, connection: Connection): StreamApplier;
-  /** This server is about to send an acknowledgement. */
-  onAcknowledge(): void;
   /** The connection broke while the stream was up. */
   onStreamLost(applier: StreamApplier): void;
 }
@@ -98,6 +108,9 @@ export class MasterLink {
   /** The offsets of the last acknowledgement. */
   private saidApplied: Offset | null = null;
   saidDurable: Offset | null = null;
+  /** The last acknowledgement did not count in full, so another one has to follow. */
+  hasSaidLimit = false;
+  private lastDataMs = -Infinity;
 
   constructor(
     private readonly server: Server,
@@ -137,6 +150,13 @@ export class MasterLink {
   /** When bytes last arrived from the master. */
   get lastHeardMs(): number {
     return this.lastIoMs;
+  }
+
+  /** When bytes of the stream or of a snapshot last arrived; -Infinity if none have. */
+  get lastStreamMs(): number {
+    return this.state.kind === 'connected' || this.state.kind === 'transfer'
+      ? this.lastIoMs
+      : this.lastDataMs;
   }
 
   /** Since when the stream has been down; 0 while it is up, and if it never was. */
@@ -180,6 +200,11 @@ export class MasterLink {
     this.state = { kind: 'waiting', timer };
   }
 
+  /** The master accepts this replica now. The wait after a problem goes on. */
+  retrySoon(): void {
+    if (this.lastProblem === null) this.retryNow();
+  }
+
   /** Ends the wait for the next attempt. */
   retryNow(): void {
     const { state } = this;
@@ -193,14 +218,23 @@ export class MasterLink {
   acknowledge(diskOffset: Offset | null, countsInMemory = false): void {
     const { state } = this;
     if (state.kind !== 'connected' || !state.acknowledges) return;
-    this.owner.onAcknowledge();
+    const { member } = this.owner;
+    member.onAcknowledge();
     const appliedOffset = state.applier.offsetToAcknowledge;
     this.saidApplied = appliedOffset;
     this.saidDurable = diskOffset;
     const { connection } = state;
-    const words = 3 + (diskOffset === null ? 0 : 2) + (countsInMemory ? 2 : 0);
-    const writer = this.ackWriter.clear().begin(words).text('REPLCONF').text('ACK').integer(appliedOffset);
-    if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
+    const { limitOffset, hasSavedRecord } = member;
+    this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
+    const isCapped = this.hasSaidLimit && member.hasOlderMaster;
+    const mostOffset = isCapped ? (hasSavedRecord ? limitOffset : 0) : Infinity;
+    const saysLimit = this.hasSaidLimit && !isCapped;
+    const words = 3 + (diskOffset === null ? 0 : 2) + (saysLimit ? 2 : 0) + (countsInMemory ? 2 : 0);
+    const writer = this.ackWriter.clear().begin(words).text('REPLCONF').text('ACK');
+    writer.integer(Math.min(appliedOffset, mostOffset));
+    if (diskOffset !== null) writer.text('FACK').integer(Math.min(diskOffset, mostOffset));
+    if (saysLimit)
+      writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
     // Redis and earlier releases ignore further words.
     if (countsInMemory) writer.text('COUNT').text('MEMORY');
     const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
@@ -475,6 +509,7 @@ export class MasterLink {
 
   /** Closes the connection of the present state. */
   private leave(state: LinkState): void {
+    this.lastDataMs = this.lastStreamMs;
     this.state = { kind: 'waiting', timer: null };
     if (state.kind === 'connected') {
       this.downSinceMs = this.server.steadyClock.nowMs();

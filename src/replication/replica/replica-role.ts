@@ -23,7 +23,7 @@ import {
 } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
-import { MasterLink, type LinkOwner } from './master-link.js';
+import { MasterLink, type AcknowledgingMember, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
@@ -68,7 +68,7 @@ export interface ReplicaRoleContext {
   readonly countsInMemory: () => boolean;
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: (localHost: string) => GroupIntroduction | null;
-  readonly onAcknowledge: () => void;
+  readonly acknowledging: () => AcknowledgingMember;
   /** Asks whether the master has lost its data; null without a reason to ask. */
   readonly check: () => MasterCheck | null;
   readonly judgeNode: HandshakeOptions['judgeNode'];
@@ -127,7 +127,7 @@ export class ReplicaRole implements LinkOwner {
     const { link } = this;
     if (!link.isUp) return;
     const diskOffset = this.context.localDiskOffset();
-    if (link.hasAppliedMore || diskOffset !== link.saidDurable) this.acknowledge();
+    if (link.hasAppliedMore || link.hasSaidLimit || diskOffset !== link.saidDurable) this.acknowledge();
   }
 
   /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */
@@ -180,8 +180,8 @@ export class ReplicaRole implements LinkOwner {
     };
   }
 
-  onAcknowledge(): void {
-    this.context.onAcknowledge();
+  get member(): AcknowledgingMember {
+    return this.context.acknowledging();
   }
 
   onAnswered(accepted: boolean): boolean {
@@ -221,6 +221,7 @@ export class ReplicaRole implements LinkOwner {
   onLoaded(position: AnnouncedPosition, result: SnapshotLoadResult, connection: Connection): StreamApplier {
     const { history, server, resumeLog } = this.context;
     history.adopt(position, START);
+    history.term = result.term;
     server.replicationOffset = history.offset;
     const databaseIndex = position === null ? 0 : result.streamDatabase;
     // The log begins with this position.

@@ -8,6 +8,8 @@ import type { PayloadFrame } from '../../resp/payload-framing.js';
 export interface SnapshotLoadResult {
   /** The database that the stream has selected at the snapshot's offset. */
   readonly streamDatabase: number;
+  /** The term of a durable group at that offset, if the master has stored it. */
+  readonly term?: string;
 }
 
 /** Loads one snapshot. After `abandon` the listener is not called any more. */

@@ -46,6 +46,9 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
     isMember: fields.get('durable_is_member') === '1',
     hasDiskProblem: fields.get('durable_disk_problem') === '1',
     historyTerm: parseTerm(fields.get('durable_history_term') ?? ''),
+    historyOffset: fields.has('durable_history_offset')
+      ? count(fields.get('durable_history_offset'))
+      : undefined,
     members: count(fields.get('durable_members')),
     replicas: (fields.get('durable_replicas') ?? '').split(',').flatMap(parseMember),
     answersNeeded: count(fields.get('durable_answers_needed')),

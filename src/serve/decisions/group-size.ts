@@ -4,16 +4,14 @@
  * The operator restarts the members one by one, so lists differ for a while. A number is raised only when all new members work,
  * because the group would wait for them otherwise.
  */
-import { dataMembers, majorityOf, type MemberList } from '../member-list.js';
+import { dataMembers, majorityOf, votingWitness, type MemberList } from '../member-list.js';
 import type { GroupSize, Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 
 export function sizeOf(list: MemberList): GroupSize {
   const copies = dataMembers(list).length;
   const quorum = majorityOf(list.names.length);
-  if (list.isCluster) return { acknowledgements: 1, quorum };
-  // A witness is there so that one copy can go on alone, and then no replica can acknowledge.
-  if (copies === 2) return { acknowledgements: list.witnesses.length > 0 ? 0 : 1, quorum };
+  if (list.isCluster || copies === 2) return { acknowledgements: 1, quorum };
   return { acknowledgements: Math.floor((copies - 1) / 2), quorum };
 }
 
@@ -23,8 +21,8 @@ export function promiseOf(list: MemberList): string {
   const { acknowledgements } = sizeOf(list);
   if (list.isCluster) return 'In each shard one member may fail, and no acknowledged write is lost.';
   if (copies === 1) return 'This group has one copy of the data, and no failover.';
-  if (acknowledgements === 0)
-    return 'With two copies and a witness any one member may fail, but a failover can lose the last acknowledged writes. Three copies lose none.';
+  if (votingWitness(list) !== null)
+    return 'With two copies and a witness any one member may fail, and no acknowledged write is lost.';
   if (copies === 2)
     return 'With two members no acknowledged write is lost, but clients need both. A third member allows a failover.';
   return `${acknowledgements} of the ${copies} copies may fail, and no acknowledged write is lost.`;
@@ -46,8 +44,13 @@ export function nextSize(outlook: Outlook): GroupSize {
 function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
   const { own, group, list } = outlook;
   if (wanted > 0 && wanted <= group.size.acknowledgements) return true;
-  const servers = outlook.agreementOn(list)?.filter(({ name }) => !list.witnesses.includes(name));
-  if (servers === undefined) return false;
+  const agreed = outlook.agreementOn(list);
+  if (
+    agreed === null ||
+    (votingWitness(list) !== null && agreed.some((each) => each.knowsWitnesses !== true))
+  )
+    return false;
+  const servers = agreed.filter(({ name }) => !list.witnesses.includes(name));
   const isMaster = own.server?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
   if (wanted === 0)

@@ -1,11 +1,13 @@
 /**
  * Decides whether and in which role the server of a Sentinel group starts. Pure.
  *
- * The elections of the servers and sentinels decide who leads. These rules only keep a server without the group's data from
+ * The elections of the servers decide who leads. These rules only keep a server without the group's data from
  * ever being a master, and keep too many such servers from standing in for the members that they replace.
  */
+import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
+import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
 import { dataMembers, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import type { Report, ServerView } from '../report.js';
 import type { Outlook } from './outlook.js';
 
 /** A former master waits this long for its successor. If it came back during the election, it would only delay that. */
@@ -33,41 +35,26 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
   const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null && facts.waitedMs < SUCCESSOR_MS;
-  if (!outlook.hasAskedAll || isSuccessorLikely) return { kind: 'wait', note: null };
-  return group.size.acknowledgements > 0 ? durableStart(outlook, facts) : plainStart(outlook);
+  if (isSuccessorLikely) return { kind: 'wait', note: null };
+  const isDurable = group.size.acknowledgements > 0;
+  // A server with data finds its master by itself.
+  if (isDurable && own.hasData && facts.savedMaster !== undefined)
+    return { kind: 'start', master: facts.savedMaster };
+  if (!outlook.hasAskedAll) return { kind: 'wait', note: null };
+  return isDurable ? emptyStart(outlook, facts) : plainStart(outlook);
 }
 
-function durableStart(outlook: Outlook, { savedMaster, waitedMs }: StartFacts): ServerStart {
+function emptyStart(outlook: Outlook, { waitedMs }: StartFacts): ServerStart {
   const { own, group, list } = outlook;
   const holders = outlook.others.filter(({ hasData }) => hasData);
-  if (savedMaster === null && own.hasData) return { kind: 'start', master: null };
-  if (savedMaster !== null && savedMaster !== undefined) {
-    if (list.names.includes(savedMaster) || outlook.reportOf(savedMaster) !== undefined)
-      return { kind: 'start', master: savedMaster };
-    // All members may have new names. The servers find each other if they ask the same one.
-    const master = holders.find(({ server }) => server?.master === null);
-    if (master === undefined && waitedMs < SUCCESSOR_MS) return { kind: 'wait', note: null };
+  const unknownCount = dataMembers(list).length - holders.length - Number(own.hasData);
+  if (!own.hasData && waitedMs < MASTER_MS) return { kind: 'wait', note: null };
+  if (own.hasData || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
       kind: 'start',
-      master:
-        master?.name ??
-        holders
-          .map(({ name }) => name)
-          .sort()
-          .at(0) ??
-        dataMembers(list).find((name) => name !== own.name) ??
-        savedMaster,
+      master: holders.at(0)?.name ?? dataMembers(list).find((name) => name !== own.name) ?? null,
     };
-  }
-  const unknownCount = dataMembers(list).length - holders.length;
-  if (holders.length === 0 || unknownCount > group.size.acknowledgements)
-    return {
-      kind: 'wait',
-      note: waitedMs < MASTER_MS ? null : `${own.name} has no data, and waits for a master.`,
-    };
-  const named = namedMaster(outlook);
-  const master = holders.find(({ name }) => name === named) ?? holders[0];
-  return waitedMs < MASTER_MS ? { kind: 'wait', note: null } : { kind: 'start', master: master.name };
+  return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
 }
 
 /** A server without durable mode takes writes at once, so only the sentinels' newest configuration may make it a master. */
@@ -103,7 +90,13 @@ export function newestConfiguration({ all }: Outlook): Report['sentinel'] {
 
 /** Null if none of these members has a running server. */
 export function longestHistory(reports: readonly Report[]): Report | null {
-  const servers = reports.flatMap((report) => (report.server === null ? [] : [{ report, ...report.server }]));
-  servers.sort((a, b) => b.term - a.term || b.offset - a.offset || (a.report.name < b.report.name ? -1 : 1));
+  const servers = reports.flatMap((report) =>
+    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
+  );
+  servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
   return servers.at(0)?.report ?? null;
+}
+
+function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
+  return { term: { number: term, owner: termOwner as MemberId }, offset };
 }

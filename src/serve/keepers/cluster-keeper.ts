@@ -21,6 +21,7 @@ const SETTLED_MS = 10_000;
 
 export class ClusterKeeper implements Keeper {
   readonly proxy = null;
+  readonly witness = null;
   private readonly server: Part<OwnServer>;
   private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();

@@ -1,11 +1,11 @@
 /**
  * Keeps the server, the sentinel and the proxy of a member of a Sentinel group.
  *
- * Failovers are the work of the sentinels and the servers. This class steps in only where they have had time and cannot succeed.
+ * The servers find their master by themselves, and the sentinels and the proxy follow them. This class starts them, and keeps their settings.
  */
 import type { Proxy } from '../../proxy/proxy.js';
 import { nextSize } from '../decisions/group-size.js';
-import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
+import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import {
   decideServerStart,
@@ -13,7 +13,7 @@ import {
   longestHistory,
   newestConfiguration,
 } from '../decisions/server-start.js';
-import { addressOf, dataMembers, type MemberName } from '../member-list.js';
+import { dataMembers, votingWitness } from '../member-list.js';
 import {
   MASTER_NAME,
   savedConfiguration,
@@ -25,13 +25,12 @@ import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
 import { sentinelPart, serverPart, type OwnSentinel, type OwnServer } from '../parts/views.js';
 import type { Report } from '../report.js';
+import { Witness } from '../witness.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
 
-/** The time beyond the timeout that the sentinels have for a failover. */
+/** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
-/** The reports of a new master and of its replicas arrive within this time. */
-const ASTRAY_MS = 500;
 /** Members restart their sentinels this far apart. */
 const TURN_MS = 2000;
 
@@ -39,18 +38,16 @@ export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
   private readonly server: Part<OwnServer> | null;
   readonly proxy: Proxy | null;
+  readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<
-    'leaderless' | 'stalled' | 'astray' | 'election' | 'misled' | 'ghosts' | 'leaving'
-  >;
+  private readonly lasting: Lasting<'leaderless' | 'ghosts' | 'leaving'>;
   private hasData = false;
-  /** The master for the next start of the sentinel, in place of the one in its file. */
-  private correctedMaster: MemberName | null = null;
 
   constructor(private readonly context: KeeperContext) {
     const { settings, users, machine } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : serverPart(context, settings, users);
+    this.witness = votingWitness(settings.list) === settings.self ? new Witness(context) : null;
     this.sentinel = sentinelPart(context, settings, users);
     this.proxy = isWitness
       ? null
@@ -83,7 +80,8 @@ export class GroupKeeper implements Keeper {
     const notes = [...this.startServer(outlook), ...this.keepServer(outlook, leader)];
     this.saveProgress(outlook);
 
-    const serves = this.server === null || (own.server?.counts === true && this.proxy?.isReady === true);
+    const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0;
+    const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const works =
       serves &&
       outlook.hasMajority &&
@@ -118,7 +116,6 @@ export class GroupKeeper implements Keeper {
     if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
-    this.correctSentinel(outlook.own.name);
     server.order(
       outlook.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
       callback,
@@ -174,14 +171,18 @@ export class GroupKeeper implements Keeper {
       isLeaderless && outlook.hasAskedAll,
       settings.downAfterMs + PATIENCE_MS,
     );
-    const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), Math.max(1, acknowledgements)) : null;
-    const isStalled = lasting.hasHeld(
-      'stalled',
-      isStuck && leader === null && acknowledgements > 0,
-      STALL_MS,
-    );
-    const note = isStalled ? lostCopiesNote(outlook, dataMembers(list), 0) : loss;
-    const notes = note === null ? [] : [note];
+    // An election that is possible has ended by now, so no copy is spare.
+    const spareCount = leader === null && acknowledgements > 0 ? 0 : Math.max(1, acknowledgements);
+    const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), spareCount) : null;
+    const info = server?.view?.info;
+    const isOnlyCopy =
+      leader === own && info?.get('durable_copies') === '1' && info.get('durable_witnesses') === '1';
+    const notes = [
+      ...(loss === null ? [] : [loss]),
+      ...(isOnlyCopy
+        ? [`Only the copy of ${own.name} counts. If it fails, the group waits until it is back.`]
+        : []),
+    ];
     if (server === null) return notes;
 
     const { passwordHashes } = this.context.configurationFacts();
@@ -192,34 +193,7 @@ export class GroupKeeper implements Keeper {
     const isCutOff = acknowledgements === 0 && list.witnesses.length > 0 && !outlook.hasMajority;
     const leastReplicas = Math.max(settings.config.minReplicasToWrite, isCutOff ? 1 : 0);
     server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
-    // In a durable group this only asks for an election, which refuses a server that may lack a write.
-    const mayAsk =
-      isStuck &&
-      leader === null &&
-      loss === null &&
-      acknowledgements > 0 &&
-      own.server !== null &&
-      own.server.master !== null;
-    const isBest = longestHistory(outlook.all.filter(({ hasData }) => hasData)) === own;
-    if (lasting.isDue('election', mayAsk && isBest, TURN_MS)) server.order(['REPLICAOF', 'NO', 'ONE']);
-    this.followLeader(server, outlook, leader);
     return notes;
-  }
-
-  /**
-   * Sentinels need seconds to redirect a replica if several members stop together. And they leave one that has found its master
-   * by address, although they know the master by its name.
-   */
-  private followLeader(server: Part<OwnServer>, { own }: Outlook, leader: Report | null): void {
-    const followed = own.server?.master ?? null;
-    const isElected =
-      leader !== null &&
-      leader.server?.acknowledgements !== 0 &&
-      (leader.server?.term ?? 0) >= (own.server?.term ?? 0);
-    const isAstray = isElected && followed !== null && followed !== leader.name;
-    if (!this.lasting.isDue('astray', isAstray, ASTRAY_MS) || leader === null) return;
-    const { host, port } = addressOf(leader.name, 'server');
-    server.order(['REPLICAOF', host, String(port)]);
   }
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {
@@ -238,11 +212,6 @@ export class GroupKeeper implements Keeper {
     sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);
 
     const turnMs = list.names.toSorted().indexOf(own.name) * TURN_MS;
-    // A master that its durable group has elected is the only one that can take writes.
-    const isElected = leader?.server?.counts === true && leader.server.acknowledgements > 0;
-    const isMisled = isElected && own.sentinel !== null && own.sentinel.master !== leader.name;
-    if (lasting.isDue('misled', isMisled, PATIENCE_MS) && leader !== null)
-      return this.correctSentinel(leader.name);
     const isSettled = outlook.agreementOn(list)?.every(({ isReady }) => isReady) === true;
     const ghost = sentinel.view?.down.find((name) => !list.names.includes(name));
     if (lasting.isDue('ghosts', isSettled && ghost !== undefined, TURN_MS + turnMs)) {
@@ -251,22 +220,19 @@ export class GroupKeeper implements Keeper {
     }
   }
 
-  private correctSentinel(master: MemberName): void {
-    this.context.log.notice(`Restarting the sentinel, so that it monitors ${master}.`);
-    this.correctedMaster = master;
-    this.sentinel.stop(() => undefined);
-  }
-
   private startSentinel(outlook: Outlook, leader: Report | null): void {
     const { context } = this;
     const { group } = outlook;
     const saved = context.folder.savedConfig('sentinel');
     const known = savedConfiguration(saved) ??
       newestConfiguration(outlook) ?? { master: leader?.name ?? group.founder, epoch: 0 };
-    const master = this.correctedMaster ?? known.master;
-    this.correctedMaster = null;
     this.sentinel.start(
-      sentinelLines(context.configurationFacts(), { master, epoch: known.epoch, size: group.size, saved }),
+      sentinelLines(context.configurationFacts(), {
+        master: known.master,
+        epoch: known.epoch,
+        size: group.size,
+        saved,
+      }),
     );
   }
 

@@ -6,6 +6,7 @@ import type { PartContext } from '../parts/part.js';
 import type { Report } from '../report.js';
 import type { MemberSettings } from '../settings.js';
 import type { Users } from '../users.js';
+import type { Witness } from '../witness.js';
 
 export interface KeeperContext extends PartContext {
   readonly settings: MemberSettings;
@@ -27,6 +28,7 @@ export interface Condition {
 export interface Keeper {
   /** Null for a witness and in a cluster. */
   readonly proxy: Proxy | null;
+  readonly witness: Witness | null;
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;

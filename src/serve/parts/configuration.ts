@@ -1,7 +1,14 @@
 /** The configuration files of a member's server and sentinel. Pure. */
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import { asWord, bytesFromText } from '../../resp/ascii.js';
-import { addressOf, dataMembers, nameAt, type MemberName, type PortKind } from '../member-list.js';
+import {
+  addressOf,
+  dataMembers,
+  nameAt,
+  votingWitness,
+  type MemberName,
+  type PortKind,
+} from '../member-list.js';
 import type { GroupSize } from '../report.js';
 import type { MemberSettings, Source } from '../settings.js';
 import type { Users } from '../users.js';
@@ -31,6 +38,9 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'replica-announce-ip': '--members',
   'replica-announce-port': '--members',
   'min-replicas-to-acknowledge': '--members',
+  'durable-election-timeout': '--down-after',
+  'durable-peers': '--members',
+  'durable-witness': '--witness',
   'cluster-enabled': '--cluster',
   'cluster-port': '--members',
   'cluster-node-timeout': '--down-after',
@@ -103,7 +113,17 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
 function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: 'follower' }>): string[] {
   if (role.kind === 'member') {
     const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
-    return [`min-replicas-to-acknowledge ${role.acknowledgements}`, ...master];
+    const peers = dataMembers(settings.list).filter((name) => name !== settings.self);
+    const witness = votingWitness(settings.list);
+    return [
+      `min-replicas-to-acknowledge ${role.acknowledgements}`,
+      `durable-election-timeout ${settings.downAfterMs}`,
+      ...(peers.length === 0
+        ? []
+        : [`durable-peers ${peers.map((name) => hostAndPort(name, 'server')).join(' ')}`]),
+      ...(witness === null ? [] : [`durable-witness ${hostAndPort(witness, 'peers')}`]),
+      ...master,
+    ];
   }
   const { host } = addressOf(settings.self, 'clients');
   const announcedIp = isNumericAddress(host)

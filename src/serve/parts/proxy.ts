@@ -1,7 +1,7 @@
 /** The proxy of a member. It runs in the member's own process. */
 import { Proxy } from '../../proxy/proxy.js';
 import { ServeError } from '../errors.js';
-import { addressOf, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, type MemberName } from '../member-list.js';
 import type { AccessSettings, Machine } from '../settings.js';
 import type { Users } from '../users.js';
 import { MASTER_NAME } from './configuration.js';
@@ -19,10 +19,12 @@ export function startGroupProxy(
 ): Proxy {
   const { username, password } = users.loginOf('proxy');
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
+  const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
   const proxy = new Proxy(
     { ...machine.platform, network: machine.network },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
+      durableServers: servers.length > 1 ? servers : [],
       name: MASTER_NAME,
       host: bindHost,
       port: addressOf(self, 'clients').port,

@@ -73,21 +73,24 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
   const acknowledgements = count('min_replicas_to_acknowledge');
   const isLeading = isMaster && (state === undefined || state === 'leading');
   const isMember =
-    state === undefined || (count('durable_is_member') === 1 && count('durable_members_changing') === 0);
+    state === undefined || (count('durable_counts') === 1 && count('durable_members_changing') === 0);
   const isLinked = isLeading
-    ? count('durable_members_connected') >= acknowledgements && count('durable_isolated') === 0
+    ? count('durable_members_connected') >= count('durable_replicas_needed') &&
+      count('durable_isolated') === 0
     : info.get('master_link_status') === 'up';
   const master = nameAt(
     { host: info.get('master_host') ?? '', port: count('master_port') },
     myself === undefined ? 'server' : 'clients',
   );
+  const term = parseTerm(info.get('durable_history_term'));
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
     acknowledgements,
-    term: parseTerm(info.get('durable_history_term'))?.number ?? 0,
-    offset: count('master_repl_offset'),
+    term: term?.number ?? 0,
+    termOwner: term?.owner,
+    offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
   };
   return { shared, info, nodes };

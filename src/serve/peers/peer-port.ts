@@ -1,9 +1,10 @@
-/** Serves the requests of other members and of the operator's commands (protocol.ts). */
+/** Serves the requests of other members and of the operator's commands (protocol.ts). A witness also votes at this port. */
 import { ReplyError } from '../../client/reply.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
 import { parseJson } from '../shape.js';
+import type { Witness } from '../witness.js';
 import { COMMAND, isRequest, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
@@ -19,11 +20,14 @@ export class PeerPort {
   constructor(
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
+    private readonly witness: () => Witness | null,
   ) {}
 
   accept(connection: Connection): void {
     const { visitors } = this;
-    const visitor = new Visitor(connection, this.timers, this.handler, () => visitors.delete(visitor));
+    const visitor = new Visitor(connection, this.timers, this.handler, this.witness, () =>
+      visitors.delete(visitor),
+    );
     connection.handler = visitor;
     visitors.add(visitor);
     // The oldest connection goes, because a member makes a new one at once.
@@ -35,16 +39,20 @@ export class PeerPort {
   }
 }
 
-/** One connection. It has one request at a time. */
+/** One connection. A member has one request at a time. */
 class Visitor implements ConnectionHandler {
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
+  private isGone = false;
   private idle: Timer;
+  /** Set when a server has logged in. */
+  private voter: Witness | null = null;
 
   constructor(
     private readonly connection: Connection,
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
+    private readonly witness: () => Witness | null,
     private readonly onGone: () => void,
   ) {
     this.idle = timers.after(IDLE_MS, () => this.onEnd());
@@ -59,7 +67,8 @@ class Visitor implements ConnectionHandler {
     if (this.unansweredBytes > LONGEST_REQUEST_BYTES || this.connection.bufferedBytes > 0)
       return this.onEnd();
     this.reader.feed(chunk);
-    const command = this.reader.next();
+    let command = this.reader.next();
+    while (command !== null && this.takesFromServer(wordsOf(command))) command = this.reader.next();
     if (command === null && this.reader.problem === null) return;
     const request = command === null || this.reader.next() !== null ? null : requestOf(command);
     if (request === null) this.answer(new ReplyError('ERR This port is for the members of `vedette serve`.'));
@@ -72,8 +81,21 @@ class Visitor implements ConnectionHandler {
   }
 
   onClose(): void {
+    this.isGone = true;
     this.idle.cancel();
     this.onGone();
+  }
+
+  private takesFromServer(words: readonly string[]): boolean {
+    if (this.voter !== null) {
+      this.voter.ask(words, (line) => this.write(`${line}\r\n`));
+      return true;
+    }
+    const witness = words[0] === 'AUTH' ? this.witness() : null;
+    if (witness?.accepts(words) !== true) return false;
+    this.voter = witness;
+    this.write('+OK\r\n');
+    return true;
   }
 
   private answer(answer: PeerAnswer | ReplyError): void {
@@ -85,15 +107,23 @@ class Visitor implements ConnectionHandler {
       return;
     }
     const body = bytesFromText(JSON.stringify(answer));
-    this.connection.write(Buffer.from(`$${body.length}\r\n${body}\r\n`, 'latin1'));
+    this.write(`$${body.length}\r\n${body}\r\n`);
+  }
+
+  private write(text: string): void {
+    if (this.isGone) return;
+    this.connection.write(Buffer.from(text, 'latin1'));
     this.unansweredBytes = 0;
     this.idle.cancel();
     this.idle = this.timers.after(IDLE_MS, () => this.onEnd());
   }
 }
 
+function wordsOf(command: WireReply): string[] {
+  return command.type === 'array' ? command.items.map((item) => (item.type === 'bulk' ? item.text : '')) : [];
+}
+
 function requestOf(command: WireReply): PeerRequest | null {
-  const [name, body] = command.type === 'array' ? command.items : [];
-  if (name?.type !== 'bulk' || name.text !== COMMAND || body?.type !== 'bulk') return null;
-  return parseJson(textFromBytes(body.text), isRequest);
+  const [name, body] = wordsOf(command);
+  return name === COMMAND && body !== undefined ? parseJson(textFromBytes(body), isRequest) : null;
 }

@@ -4,7 +4,7 @@
  */
 import { membershipsOf } from '../../failover/durable/group-record.js';
 import { isFormed } from '../../failover/durable/quorum.js';
-import { compareHistories } from '../../failover/durable/succession.js';
+import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { Durability } from '../plan/plan.js';
@@ -64,7 +64,7 @@ function isMemberOfFormedGroup({ service }: RunningServer): boolean {
 function compareData({ service: a }: RunningServer, { service: b }: RunningServer): number {
   const [first, second] = [a.replication.group.answer, b.replication.group.answer];
   return (
-    compareHistories(first, second) ||
+    compareHistories(first.history, second.history) ||
     compareTerms(first.record?.term ?? NO_TERM, second.record?.term ?? NO_TERM)
   );
 }

@@ -6,7 +6,7 @@
  * absolute and normalised. Operations throw errors like those of the system.
  */
 import type { InPlaceChange } from '../../in-place-replacement.js';
-import type { FileStatus, OpenMode } from '../../platform.js';
+import type { FileIdentity, FileStatus, OpenMode } from '../../platform.js';
 import { drawMs, type Duration } from '../duration.js';
 import type { SeededRandom } from '../seeded-random.js';
 import { systemError } from '../system-error.js';
@@ -21,6 +21,7 @@ export interface VirtualFile {
 }
 
 interface Directory {
+  readonly id: string;
   /** The visible and the durable files by name. Subdirectories are not included. */
   readonly files: Map<string, VirtualFile>;
   durableFiles: Map<string, VirtualFile>;
@@ -54,20 +55,30 @@ export class FileSystem {
   syncLatency: Duration;
   latency: Duration;
   private readonly directories = new Map<string, Directory>();
+  private madeDirectories = 0;
+  private boots = 0;
 
   constructor(
     private readonly random: SeededRandom,
     options: FileSystemOptions = {},
+    /** Tells this disk's folders from copies on other disks. */
+    private readonly name = '',
   ) {
     this.faults = new DiskFaults();
     this.syncLatency = options.syncLatency ?? 0;
     this.latency = options.diskLatency ?? 0;
-    this.directories.set('/', newDirectory());
+    this.directories.set('/', this.newDirectory());
+  }
+
+  /** The machine starts again, with another kernel. */
+  noteBoot(): void {
+    this.boots++;
   }
 
   /** A power failure, by the rules at the top of this file. Open files must not be used afterwards. */
   crash(options: CrashOptions = {}): void {
     const { torn = false, within } = options;
+    this.noteBoot();
     for (const [path, directory] of this.directories) {
       if (within !== undefined && path !== within && !path.startsWith(`${within}/`)) continue;
       const namesSurvive = torn && this.random.chance(0.5);
@@ -178,7 +189,7 @@ export class FileSystem {
     if (this.find(path) !== null) throw systemError('EEXIST', 'mkdir', path);
     this.faults.check('mkdir', path);
     this.makeDirectory(parentOf(path));
-    this.directories.set(path, newDirectory());
+    this.directories.set(path, this.newDirectory());
   }
 
   /** Removes a directory with its contents, durably, or a file. Does nothing if neither exists. */
@@ -213,6 +224,12 @@ export class FileSystem {
     };
   }
 
+  /** A file has the id of its folder. */
+  identity(path: string): FileIdentity | null {
+    const folder = this.directories.get(this.find(path) === null ? path : parentOf(path));
+    return folder === undefined ? null : { id: folder.id, cacheId: String(this.boots), isCopy: false };
+  }
+
   isWritable(path: string): boolean {
     return this.directories.has(path) || ((this.find(path)?.mode ?? 0) & WRITE_BITS) !== 0;
   }
@@ -227,6 +244,10 @@ export class FileSystem {
   /** Draws the duration of an operation. */
   drawLatencyMs(operation: DiskOperation): number {
     return drawMs(operation === 'sync' ? this.syncLatency : this.latency, this.random);
+  }
+
+  private newDirectory(): Directory {
+    return { id: `${this.name}:${++this.madeDirectories}`, files: new Map(), durableFiles: new Map() };
   }
 
   private create(path: string, mode: number): VirtualFile {
@@ -253,8 +274,4 @@ export class FileSystem {
     if (directory !== undefined) return directory;
     throw systemError(this.find(path) === null ? 'ENOENT' : 'ENOTDIR', syscall, path);
   }
-}
-
-function newDirectory(): Directory {
-  return { files: new Map(), durableFiles: new Map() };
 }

@@ -3,7 +3,15 @@
  * back. If the process dies meanwhile, the operation is not applied. Blocking operations are applied at once and keep
  * the process busy for their duration.
  */
-import type { Disk, FileHandle, FileStatus, OpenMode, Processes, Randomness } from '../../platform.js';
+import type {
+  Disk,
+  FileHandle,
+  FileIdentity,
+  FileStatus,
+  OpenMode,
+  Processes,
+  Randomness,
+} from '../../platform.js';
 import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
@@ -166,6 +174,10 @@ export class ProcessDisk implements Disk {
     const status = this.statusSync(path);
     if (status === null) return null;
     return status.isDirectory ? this.listDirectorySync(path).join(' ') : this.read(path).latin1Slice();
+  }
+
+  identitySync(path: string): FileIdentity | null {
+    return this.system.identity(this.absolutePath(path));
   }
 
   isWritableSync(path: string): boolean {

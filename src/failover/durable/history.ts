@@ -1,0 +1,39 @@
+/** Places in the history of a durable group. Servers, sentinels, members and `vedette status` all compare them here. */
+import { compareTerms, formatTerm, NO_TERM, parseTerm, type MemberId, type Term } from './term.js';
+
+/** The term of the last record in a dataset's stream, and the offset of the dataset. */
+export interface HistoryPosition {
+  readonly term: Term;
+  readonly offset: number;
+}
+
+export const NO_HISTORY: HistoryPosition = { term: NO_TERM, offset: 0 };
+
+/** Positive if `a` has more of the group's data. Histories are ordered by term, then by offset. */
+export function compareHistories(a: HistoryPosition, b: HistoryPosition): number {
+  return compareTerms(a.term, b.term) || a.offset - b.offset;
+}
+
+export function writtenHistory({ term, offset }: HistoryPosition): { term: string; offset: number } {
+  return { term: formatTerm(term), offset };
+}
+
+/** Null for a value that {@link writtenHistory} does not return. */
+export function readHistory(value: unknown): HistoryPosition | null {
+  const { term: text, offset } = (value ?? {}) as Record<string, unknown>;
+  const term = parseTerm(text);
+  return term !== null && typeof offset === 'number' && Number.isSafeInteger(offset) && offset >= 0
+    ? { term, offset }
+    : null;
+}
+
+/** The term as snapshots and logs store it. It names the group, because the terms of two groups are not comparable. */
+export function storedTerm({ term, group }: { readonly term: Term; readonly group: MemberId }): string {
+  return `${formatTerm(term)}@${group}`;
+}
+
+/** `NO_TERM` for the data of another group. */
+export function parseStoredTerm(text: string | undefined, group: MemberId | undefined): Term {
+  const [term, storedGroup] = text?.split('@') ?? [];
+  return (storedGroup === group ? parseTerm(term) : null) ?? NO_TERM;
+}

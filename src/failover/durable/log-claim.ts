@@ -1,0 +1,121 @@
+/**
+ * Whether a copy is whole after a restart: whether it has all that it has acknowledged.
+ *
+ * The group file has a claim about the server's data files. The server acknowledges nothing that would make a claim false which
+ * may be on disk. After a restart the copy is whole if the claim still holds, and recovering otherwise.
+ */
+import { compareHistories, readHistory, writtenHistory, type HistoryPosition } from './history.js';
+import { isObject } from './json-object.js';
+import type { SaveProgress } from './save-progress.js';
+import type { LoadedDataset, LogFacts } from './steps.js';
+
+export type LogClaim =
+  /** Each acknowledged write was given to the kernel first. That holds while the kernel keeps its cache. */
+  | { readonly kind: 'written'; readonly log: string; readonly cache: string }
+  /** Each acknowledged write was synced first. */
+  | { readonly kind: 'synced'; readonly log: string }
+  /** The server has stopped in order, and has acknowledged nothing beyond this place. */
+  | { readonly kind: 'stopped'; readonly history: HistoryPosition };
+
+/** The offsets up to which the log has the stream now. */
+export interface LogOffsets {
+  readonly writtenOffset: number;
+  readonly syncedOffset: number | null;
+}
+
+export function isClaimTrue(
+  claim: LogClaim | null,
+  log: LogFacts,
+  dataset: LoadedDataset | null,
+  history: HistoryPosition,
+): boolean {
+  if (claim === null || dataset?.term === undefined) return false;
+  switch (claim.kind) {
+    case 'written':
+      return claim.log === log.id && claim.cache === log.cacheId && dataset.ending === 'mark';
+    case 'synced':
+      // A power failure may cut a write that was not synced, and so not acknowledged.
+      return claim.log === log.id && dataset.ending !== 'unplaced';
+    case 'stopped':
+      return compareHistories(history, claim.history) >= 0;
+  }
+}
+
+export class LogClaims {
+  /** The claim of the next write of the file. */
+  current: LogClaim | null = null;
+  /** The earlier claims that may still be on disk. */
+  #earlier: readonly LogClaim[] = [];
+  #revision = 0;
+  /** The position of the log since which this server has acknowledged only synced writes; null if it does not. */
+  #syncedFromPosition: number | null = null;
+  #isStopping = false;
+
+  constructor(private readonly saves: SaveProgress) {}
+
+  get isSettled(): boolean {
+    return this.saves.hasSaved(this.#revision);
+  }
+
+  /** The next fsync allows a stronger claim. */
+  get awaitsSync(): boolean {
+    return this.#syncedFromPosition !== null && (this.current === null || this.current.kind === 'written');
+  }
+
+  /** The offset up to which this server may acknowledge. It runs in every turn. */
+  limitOffset(log: LogOffsets): number {
+    let limit = this.#syncedFromPosition === null ? Infinity : (log.syncedOffset ?? 0);
+    if (this.current !== null) limit = Math.min(limit, this.#limitBy(this.current, log));
+    for (const claim of this.#earlier) limit = Math.min(limit, this.#limitBy(claim, log));
+    return limit;
+  }
+
+  /**
+   * Makes the strongest claim that the log can keep.
+   * @param stoppedAt the place of the dataset in an orderly stop; null at other times
+   */
+  follow(log: LogFacts | null, stoppedAt: HistoryPosition | null): void {
+    if (this.isSettled) this.#earlier = [];
+    const wasStopping = this.#isStopping;
+    this.#isStopping = stoppedAt !== null;
+    if (wasStopping && this.#isStopping) return;
+    this.#syncedFromPosition = log?.keeps === 'synced' ? (this.#syncedFromPosition ?? log.position) : null;
+    const next: LogClaim | null =
+      stoppedAt === null ? this.#claimOf(log) : { kind: 'stopped', history: stoppedAt };
+    if (JSON.stringify(next) === JSON.stringify(this.current)) return;
+    const { current } = this;
+    if (current !== null)
+      this.#earlier = [...this.#earlier.filter(({ kind }) => kind !== current.kind), current];
+    this.current = next;
+    this.#revision = this.saves.noteChange();
+  }
+
+  #claimOf(log: LogFacts | null): LogClaim | null {
+    if (log === null || log.id === null || log.keeps === 'nothing') return null;
+    if (log.syncedPosition >= (this.#syncedFromPosition ?? Infinity)) return { kind: 'synced', log: log.id };
+    return log.cacheId === null ? null : { kind: 'written', log: log.id, cache: log.cacheId };
+  }
+
+  #limitBy(claim: LogClaim, log: LogOffsets): number {
+    if (claim.kind === 'stopped')
+      return this.#isStopping && claim === this.current ? claim.history.offset : 0;
+    return claim.kind === 'written' ? log.writtenOffset : (log.syncedOffset ?? 0);
+  }
+}
+
+export function writtenClaim(claim: LogClaim | null): object | undefined {
+  return claim?.kind === 'stopped'
+    ? { ...claim, history: writtenHistory(claim.history) }
+    : (claim ?? undefined);
+}
+
+/** Null for a value that is no claim. The copy is then recovering. */
+export function readClaim(value: unknown): LogClaim | null {
+  if (!isObject(value)) return null;
+  const { kind, log, cache } = value;
+  const history = readHistory(value.history);
+  if (kind === 'stopped' && history !== null) return { kind, history };
+  if (typeof log !== 'string') return null;
+  if (kind === 'synced') return { kind, log };
+  return kind === 'written' && typeof cache === 'string' ? { kind, log, cache } : null;
+}

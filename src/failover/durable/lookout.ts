@@ -1,0 +1,156 @@
+/**
+ * When a server of a durable group without a working master asks the others, and when it may campaign without an order.
+ *
+ * With `durable-election-timeout` this timer alone is responsible for finding a master. Without it a replica takes over only
+ * after restarts, where sentinels and operators would choose a server that cannot win.
+ */
+import { addressesOf, isSameAddress } from './addresses.js';
+import { answersFor, type GroupAnswer } from './answer.js';
+import { allMembers, membershipsOf, type GroupRecord, type MemberAddress } from './group-record.js';
+import { compareHistories } from './history.js';
+import { withOlderFacts } from './older-releases/answers.js';
+import { membersNeeded } from './quorum.js';
+import type { ServerFacts, Step } from './steps.js';
+import type { SuccessionRefusal } from './succession.js';
+import type { MemberId } from './term.js';
+
+/** A master with `durable-election-timeout` sends something at least this often. */
+export const HEARTBEAT_MS = 300;
+/** The time between two polls. It is longer in a group that others direct, and while a master is known to lead. */
+const QUICK_LOOK_MS = 200;
+const SLOW_LOOK_MS = 1000;
+/** Two replicas hear a heartbeat at slightly different times. The later one must agree when the earlier one asks. */
+const AGREEMENT_MS = 100;
+/** A candidate has this time to win before its voters campaign themselves. */
+const CANDIDATE_MS = 700;
+/** A better placed server has this time to win. It may not reach the voters that this one reaches. */
+const DEFERRAL_MS = 2500;
+
+export class Lookout {
+  lookAtMs = Infinity;
+  /** When this server last gave its promise to another candidate. */
+  promisedAtMs = -Infinity;
+  /** The last sign of a master. A server that has just started has had none. */
+  #contactAtMs = -Infinity;
+  #deferredSinceMs = Infinity;
+
+  /** Whether this replica, or master that does not lead, knows of no working master and of no candidate. */
+  hasLostMaster({ nowMs, facts }: Pick<Step, 'nowMs' | 'facts'>): boolean {
+    if (nowMs - this.promisedAtMs < CANDIDATE_MS) return false;
+    if (facts.master === null || this.#contactAtMs === -Infinity) return true;
+    const silentMs = Math.min(facts.masterSilentMs, nowMs - this.#contactAtMs);
+    return facts.electionTimeoutMs > 0 && silentMs >= facts.electionTimeoutMs - AGREEMENT_MS;
+  }
+
+  /** Sets the time of a replica's next poll. Cluster nodes need the votes of other masters, and have the cluster's timers. */
+  watch({ nowMs, facts }: Step): void {
+    const { electionTimeoutMs, masterSilentMs, isLinkUp, isClusterNode } = facts;
+    this.#contactAtMs = Math.max(this.#contactAtMs, nowMs - masterSilentMs);
+    if (isClusterNode || (isLinkUp && electionTimeoutMs === 0)) this.lookAtMs = Infinity;
+    else if (isLinkUp) this.lookAtMs = this.#contactAtMs + electionTimeoutMs;
+    else this.lookAtMs = Math.min(this.lookAtMs, nowMs + intervalMs(facts));
+    if (masterSilentMs < HEARTBEAT_MS) this.#deferredSinceMs = Infinity;
+  }
+
+  /** This server has found a leading master, or was told to follow one. */
+  noteMaster(nowMs: number): void {
+    this.#contactAtMs = nowMs;
+    this.#deferredSinceMs = Infinity;
+  }
+
+  /** A poll has ended without a victory. */
+  noteLook({ nowMs, facts }: Step, hasFoundMaster: boolean): void {
+    if (hasFoundMaster) this.noteMaster(nowMs);
+    this.lookAtMs = nowMs + (hasFoundMaster ? SLOW_LOOK_MS : intervalMs(facts));
+    // A link that is up and silent is looked at again after the same pause.
+    if (facts.isLinkUp)
+      this.#contactAtMs = Math.max(this.#contactAtMs, nowMs + QUICK_LOOK_MS / 2 - facts.electionTimeoutMs);
+  }
+
+  /**
+   * Why a server that would win an election does not campaign; null if it does.
+   * @param wiped the members at whose addresses an empty server has answered
+   */
+  objection(
+    step: Step,
+    record: GroupRecord,
+    description: GroupAnswer,
+    answers: readonly GroupAnswer[],
+    wiped: readonly MemberId[],
+  ): SuccessionRefusal | null {
+    const { nowMs, facts } = step;
+    const own = { ...description, hasLostMaster: this.hasLostMaster(step) };
+    const peers = answers.map(withOlderFacts);
+    const isMasterGone =
+      wiped.includes(record.master) ||
+      [own, ...peers].some((each) => answersFor(each, record.master) && each.hasLostMaster === true);
+    const isNeeded =
+      facts.electionTimeoutMs > 0
+        ? isMasterGone || haveLostMaster(record, [own, ...peers])
+        : isPassedOver(own, peers, isMasterGone);
+    if (!isNeeded || facts.priority === 0 || nowMs - this.promisedAtMs < CANDIDATE_MS)
+      return { kind: 'master-in-contact' };
+    const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
+    if (better === undefined) return null;
+    this.#deferredSinceMs = Math.min(this.#deferredSinceMs, nowMs);
+    return nowMs - this.#deferredSinceMs < DEFERRAL_MS ? { kind: 'behind', best: better.id } : null;
+  }
+}
+
+export function intervalMs({ electionTimeoutMs }: ServerFacts): number {
+  return electionTimeoutMs > 0 ? QUICK_LOOK_MS : SLOW_LOOK_MS;
+}
+
+/** Whether so many members have lost the master that it cannot acknowledge writes, and that they can go on without it. */
+export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
+  return membershipsOf(record).every((membership) => {
+    const lost = membership.members.filter(({ id }) =>
+      answers.some((answer) => answersFor(answer, id) && answer.hasLostMaster === true),
+    );
+    return lost.length >= membersNeeded(membership);
+  });
+}
+
+/** Whether a group that sentinels or people direct would stay without a master. */
+function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterGone: boolean): boolean {
+  if (peers.some(({ isMaster }) => isMaster)) return false;
+  // Sentinels never choose the server that they take for the master, even if it has become a replica.
+  if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer.history, own.history) < 0))
+    return true;
+  return isMasterGone && (own.isRestored === true || peers.every(({ isRestored }) => isRestored === true));
+}
+
+function mayLead({ record, isWitness, priority, cannotSave }: GroupAnswer): boolean {
+  return record !== null && isWitness !== true && priority !== 0 && cannotSave !== true;
+}
+
+/** Positive if `a` is better placed. Clients look for the master where it was, so that server comes first among equals. */
+function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
+  return (
+    compareHistories(a.history, b.history) ||
+    Number(a.isIncumbent === true) - Number(b.isIncumbent === true) ||
+    (b.priority ?? Number.MAX_SAFE_INTEGER) - (a.priority ?? Number.MAX_SAFE_INTEGER) ||
+    (a.id < b.id ? 1 : -1)
+  );
+}
+
+/**
+ * Whether another member leads than the one that this member takes for its master. A former master that is gone cannot
+ * tell it so. The configured address may be an alias, and then stands for the master of the record.
+ */
+export function hasMissedNewMaster(
+  own: GroupAnswer,
+  configured: MemberAddress,
+  leading: MemberAddress,
+): boolean {
+  const { record } = own;
+  if (record === null) return false;
+  const members = allMembers(record);
+  if (!members.some(({ id }) => answersFor(own, id))) return false;
+  const idAt = (address: MemberAddress): MemberId | undefined =>
+    members.find((member) =>
+      addressesOf(record, [member], configured.host).some((each) => isSameAddress(each, address)),
+    )?.id;
+  const leader = idAt(leading);
+  return leader !== undefined && leader !== (idAt(configured) ?? record.master);
+}

@@ -1,0 +1,71 @@
+/** The files of 0.2.0 and before store no term with the data. Their group file says where the terms begin instead. */
+import type { GroupRecord } from '../group-record.js';
+import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from '../history.js';
+import { isObject } from '../json-object.js';
+import type { LoadedDataset } from '../steps.js';
+import { NO_TERM, type Term } from '../term.js';
+
+interface TermStart extends HistoryPosition {
+  readonly replicationId: string;
+}
+
+export interface OlderState {
+  /** The offset of the record in the stream. A dataset with a lower offset may be from another history. */
+  readonly recordOffset: number;
+  /** Set by a master with `appendfsync always`: the offset at which its term began. */
+  readonly loggedFromOffset: number | null;
+  /** The latest is the last. */
+  readonly termStarts?: readonly TermStart[];
+}
+
+/** The fields that an older release needs to read a file of this one. */
+export function olderStateAt(recordOffset: number): OlderState {
+  return { recordOffset, loggedFromOffset: null };
+}
+
+export function writtenOlderState({ termStarts, ...offsets }: OlderState): object {
+  return { ...offsets, termStarts: termStarts?.map((start) => ({ ...start, ...writtenHistory(start) })) };
+}
+
+/** Null if a field is missing that all releases write. */
+export function readOlderState(fields: Record<string, unknown>): OlderState | null {
+  const { recordOffset, loggedFromOffset, termStarts } = fields;
+  if (!Number.isSafeInteger(recordOffset)) return null;
+  return {
+    recordOffset: recordOffset as number,
+    loggedFromOffset: Number.isSafeInteger(loggedFromOffset) ? (loggedFromOffset as number) : null,
+    termStarts: Array.isArray(termStarts) ? termStarts.flatMap(readTermStart) : undefined,
+  };
+}
+
+function readTermStart(value: unknown): TermStart[] {
+  const position = readHistory(value);
+  if (position === null || !isObject(value) || typeof value.replicationId !== 'string') return [];
+  return [{ ...position, replicationId: value.replicationId }];
+}
+
+/** Whether the server was a master whose log has all writes that it has acknowledged. */
+export function hasLoggedAll({ loggedFromOffset }: OlderState, dataset: LoadedDataset | null): boolean {
+  return loggedFromOffset !== null && dataset?.ending === 'mark' && dataset.offset > 0;
+}
+
+/** The place of a dataset without a stored term. */
+export function placeWithoutTerm(
+  state: OlderState,
+  record: GroupRecord | null,
+  dataset: LoadedDataset,
+): HistoryPosition {
+  const { offset } = dataset;
+  if (record === null || offset === 0) return NO_HISTORY;
+  // The log has the offset of the last write, which may be from before the term.
+  if (hasLoggedAll(state, dataset))
+    return { term: record.term, offset: Math.max(offset, state.loggedFromOffset ?? 0) };
+  return { term: termAt(state, dataset) ?? (offset < state.recordOffset ? NO_TERM : record.term), offset };
+}
+
+/** The latest term whose beginning is in a dataset; null if its replication id is unknown. */
+function termAt({ termStarts = [] }: OlderState, { replicationId, offset }: LoadedDataset): Term | null {
+  const last = termStarts.findLastIndex((start) => start.replicationId === replicationId);
+  if (last === -1) return null;
+  return termStarts.slice(0, last + 1).findLast((start) => start.offset <= offset)?.term ?? NO_TERM;
+}

@@ -1,0 +1,63 @@
+/**
+ * A voter without data. It keeps a promise and the latest record, and so tells a candidate which copies count. Its answer may be sent
+ * only when its state is on disk.
+ */
+import type { GroupAnswer } from './answer.js';
+import { compareRecords, membershipsOf, type GroupRecord } from './group-record.js';
+import { NO_HISTORY } from './history.js';
+import { olderStateAt } from './older-releases/files.js';
+import type { PersistentState } from './persistent-state.js';
+import { isFormed } from './quorum.js';
+import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
+
+export function newWitness(id: MemberId): PersistentState {
+  return {
+    id,
+    formerIds: [],
+    inheritedIds: [],
+    promised: NO_TERM,
+    record: null,
+    claim: null,
+    older: olderStateAt(0),
+  };
+}
+
+/**
+ * The state after a request; the same object if nothing has changed.
+ * @param leading the record of a master that asks
+ * @param newId the id for a group that an operator has begun in place of the known one
+ */
+export function witnessAfter(
+  state: PersistentState,
+  term: Term,
+  leading: GroupRecord | null,
+  newId: () => MemberId,
+): PersistentState {
+  const { promised, record } = state;
+  if (leading === null) return compareTerms(term, promised) > 0 ? { ...state, promised: term } : state;
+  if (record !== null && record.group !== leading.group) {
+    const isNew = !membershipsOf(leading).some(isFormed);
+    return isNew ? { ...newWitness(newId()), promised: leading.term, record: leading } : state;
+  }
+  const isLater = record === null || compareRecords(leading, record) > 0;
+  return isLater && compareTerms(leading.term, promised) >= 0
+    ? { ...state, promised: leading.term, record: leading }
+    : state;
+}
+
+/** A witness has no link to the master, so it agrees with each replica that has lost it. */
+export function witnessAnswer({ id, promised, record }: PersistentState): GroupAnswer {
+  return {
+    rules: 2,
+    id,
+    formerId: null,
+    promised,
+    isMaster: false,
+    isFollowing: false,
+    isWitness: true,
+    hasLostMaster: true,
+    record,
+    history: NO_HISTORY,
+    boundForMs: 0,
+  };
+}

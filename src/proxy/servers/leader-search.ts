@@ -1,0 +1,137 @@
+/**
+ * Finds the master of a durable group by asking its servers, so that clients need no sentinel. Only the leader is asked while it
+ * works, and all servers otherwise.
+ */
+import { sameAddress, type HostAndPort } from '../../client/address.js';
+import { ClientConnection } from '../../client/connection.js';
+import { infoFields, type InfoFields } from '../../client/info.js';
+import type { Timer } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+
+/** The time between two questions to a working leader, and between two rounds without one. */
+const LEADER_POLL_MS = 500;
+const SEARCH_POLL_MS = 100;
+/** A leader that has not answered for this long may have been replaced. */
+const SILENCE_MS = 300;
+const TIMEOUT_MS = 1000;
+
+interface Asked {
+  readonly address: HostAndPort;
+  connection: ClientConnection | null;
+  /** When the last question was sent. */
+  askedAtMs: number;
+  isAwaited: boolean;
+}
+
+interface Leader {
+  readonly server: Asked;
+  readonly group: string | undefined;
+  readonly term: number;
+  /** Its last answer said that it can acknowledge writes. */
+  isAble: boolean;
+}
+
+export class LeaderSearch {
+  private readonly servers: readonly Asked[];
+  private leader: Leader | null = null;
+  private timer: Timer | null = null;
+
+  /** @param onLeader called for each answer of the leader, with the time of the question */
+  constructor(
+    private readonly context: ProxyContext,
+    addresses: readonly HostAndPort[],
+    private readonly onLeader: (address: HostAndPort, askedAtMs: number) => void,
+  ) {
+    this.servers = addresses.map((address) => ({
+      address,
+      connection: null,
+      askedAtMs: -Infinity,
+      isAwaited: false,
+    }));
+  }
+
+  /** Whether another server than this one is known to lead and to work. */
+  contradicts(address: HostAndPort): boolean {
+    const leader = this.workingLeader;
+    return leader !== null && !sameAddress(leader.address, address);
+  }
+
+  start(): void {
+    if (this.servers.length === 0) return;
+    this.timer = this.context.platform.timers.every(SEARCH_POLL_MS, () => this.poll());
+    this.askAll();
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    for (const { connection } of this.servers) connection?.close();
+  }
+
+  askAll(): void {
+    for (const server of this.servers) this.ask(server);
+  }
+
+  private get workingLeader(): Asked | null {
+    if (this.leader?.isAble !== true) return null;
+    const { server } = this.leader;
+    return server.isAwaited && this.nowMs - server.askedAtMs > SILENCE_MS ? null : server;
+  }
+
+  private get nowMs(): number {
+    return this.context.platform.clock.monotonicMs();
+  }
+
+  private poll(): void {
+    const leader = this.workingLeader;
+    if (leader === null) this.askAll();
+    else if (this.nowMs - leader.askedAtMs >= LEADER_POLL_MS) this.ask(leader);
+  }
+
+  private ask(server: Asked): void {
+    if (server.isAwaited || this.timer === null) return;
+    const askedAtMs = this.nowMs;
+    server.askedAtMs = askedAtMs;
+    server.isAwaited = true;
+    (server.connection ??= this.connect(server)).ask(['INFO', 'replication'], (error, reply) => {
+      server.isAwaited = false;
+      if (error === null) this.take(server, infoFields(reply), askedAtMs);
+    });
+  }
+
+  private connect(server: Asked): ClientConnection {
+    const { platform, credentials } = this.context;
+    const timeouts = { connectTimeoutMs: TIMEOUT_MS, callTimeoutMs: TIMEOUT_MS };
+    const connection = new ClientConnection(platform, {
+      address: server.address,
+      ...credentials,
+      ...timeouts,
+    });
+    connection.once('close', () => {
+      server.connection = null;
+      if (this.leader?.server === server) this.leader.isAble = false;
+    });
+    return connection;
+  }
+
+  private take(server: Asked, info: InfoFields, askedAtMs: number): void {
+    const count = (name: string): number => Number(info.get(name)) || 0;
+    const known = this.leader;
+    if (info.get('durable_state') !== 'leading') {
+      if (known?.server === server) known.isAble = false;
+      return;
+    }
+    const [group, term] = [info.get('durable_group'), count('durable_term')];
+    const needed = count(
+      info.has('durable_replicas_needed') ? 'durable_replicas_needed' : 'min_replicas_to_acknowledge',
+    );
+    const isAble =
+      count('durable_members_connected') >= needed &&
+      count('durable_isolated') + count('durable_disk_problem') === 0;
+    // The terms of a group that an operator has begun anew say nothing about those of the former one.
+    const isLatest = known === null || (known.group === group ? term >= known.term : isAble);
+    if (!isLatest) return;
+    this.leader = { server, group, term, isAble };
+    if (isAble || (known !== null && term > known.term)) this.onLeader(server.address, askedAtMs);
+  }
+}

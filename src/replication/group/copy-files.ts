@@ -1,0 +1,45 @@
+/** What the files of this server would give it after a restart (failover/durable/log-claim.ts). */
+import type { LogFacts } from '../../failover/durable/steps.js';
+import type { Aof } from '../../persistence/aof/aof.js';
+import type { FileIdentity } from '../../platform/platform.js';
+import type { Server } from '../../server/server.js';
+
+export class CopyFiles {
+  private identity: { readonly path: string; readonly value: FileIdentity | null } | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly aof: Aof,
+  ) {}
+
+  get keeps(): LogFacts['keeps'] {
+    const { values } = this.server.config;
+    if (!values.appendonly || !this.aof.isSound) return 'nothing';
+    return values.appendfsync === 'always' && !values['no-appendfsync-on-rewrite'] ? 'synced' : 'written';
+  }
+
+  get facts(): LogFacts {
+    const { server, aof, keeps } = this;
+    const isWanted = server.config.values.appendonly;
+    const identity =
+      keeps === 'nothing' || server.config.values['min-replicas-to-acknowledge'] === 0
+        ? null
+        : this.identityOfLog();
+    return {
+      keeps,
+      isBeingBuilt: isWanted && !aof.isComplete,
+      isFailing: !server.persistenceStatus.aofLastWriteOk,
+      id: identity?.id ?? null,
+      cacheId: identity?.cacheId ?? null,
+      position: server.logPosition,
+      syncedPosition: aof.syncedPosition,
+    };
+  }
+
+  private identityOfLog(): FileIdentity | null {
+    const { path } = this.aof;
+    if (this.identity?.path !== path)
+      this.identity = { path, value: this.server.platform.disk.identitySync(path) };
+    return this.identity.value;
+  }
+}

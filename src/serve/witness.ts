@@ -1,0 +1,88 @@
+/**
+ * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
+ */
+import { dirname, join } from 'node:path';
+import { formatAnswer } from '../failover/durable/answer.js';
+import type { PersistentState } from '../failover/durable/persistent-state.js';
+import type { MemberId } from '../failover/durable/term.js';
+import { parseVoteRequest } from '../failover/durable/voter.js';
+import { newWitness, witnessAfter, witnessAnswer } from '../failover/durable/witness.js';
+import { systemErrorText } from '../platform/system-errors.js';
+import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
+import type { KeeperContext } from './keepers/keeper.js';
+
+/** Takes a line of RESP, without its end. */
+type Reply = (line: string) => void;
+
+export class Witness {
+  private readonly file: GroupFile;
+  /** The state on disk. */
+  private state: PersistentState;
+  /** The first request waits for a write, and the others for their turn. */
+  private readonly requests: { readonly words: readonly string[]; readonly reply: Reply }[] = [];
+  private hasWarned = false;
+
+  constructor(private readonly context: KeeperContext) {
+    const path = join(dirname(context.folder.configPath('sentinel')), 'witness.json');
+    this.file = new GroupFile(context.machine.platform.disk, path);
+    this.state = this.read() ?? newWitness(this.newId());
+  }
+
+  /** Whether the master has recorded this witness as a voter. */
+  get isVoter(): boolean {
+    return this.state.record?.witnesses.includes(this.state.id) === true;
+  }
+
+  /** Whether these are the words of the servers' AUTH. */
+  accepts([, username, password = '']: readonly string[]): boolean {
+    const { hash } = this.context.machine.platform;
+    const login = this.context.users.loginOf('replica');
+    return username === login.username && hash.sha256Hex(password) === hash.sha256Hex(login.password);
+  }
+
+  /** Answers REPLCONF PREPARE. */
+  ask(words: readonly string[], reply: Reply): void {
+    if (this.requests.push({ words, reply }) === 1) this.answerNext();
+  }
+
+  private answerNext(): void {
+    if (this.requests.length === 0) return;
+    const { words, reply } = this.requests[0];
+    const finish = (line: string): void => {
+      this.requests.shift();
+      reply(line);
+      this.answerNext();
+    };
+    const answer = (): void => finish(`+${formatAnswer(witnessAnswer(this.state))}`);
+    const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
+    if (request === null) return finish('-ERR A witness only votes');
+    const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
+    if (next === this.state) return answer();
+    this.file.write({ ...next, folder: this.file.origin.folder }, (error) => {
+      if (error !== null && !this.hasWarned)
+        this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
+      this.hasWarned = error !== null;
+      if (error !== null) return finish('-MISCONF This witness cannot write its file');
+      this.state = next;
+      this.context.onChange();
+      answer();
+    });
+  }
+
+  /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */
+  private read(): PersistentState | null {
+    const { file, context } = this;
+    try {
+      const [saved, { folder, isFileCopied }] = [file.read(), file.origin];
+      return saved?.folder === folder && !isFileCopied ? saved : null;
+    } catch (error) {
+      const problem = error instanceof GroupFileError ? 'it is damaged' : systemErrorText(error);
+      context.log.warning(`The file of this witness cannot be used: ${problem}. It joins as a new voter.`);
+      return null;
+    }
+  }
+
+  private newId(): MemberId {
+    return this.context.machine.platform.random.hex(40) as MemberId;
+  }
+}
