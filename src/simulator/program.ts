@@ -7,17 +7,15 @@ import { parseSafeInteger } from '../resp/numbers.js';
 import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlainPlan, drawPlan } from './plan/draw-plan.js';
-import { FAMILY_NAMES, withOperator } from './plan/families/index.js';
-import { RUN_KINDS, type Plan, type RunKind } from './plan/plan.js';
+import { drawServedPlan } from './plan/draw-served-plan.js';
+import { FAMILY_NAMES, withOperator, withServedOperator } from './plan/families/index.js';
+import { RUN_KINDS, type AnyPlan, type Plan, type RunKind } from './plan/plan.js';
 import { outcomeReport } from './report/outcome-report.js';
 import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
 import { run, type RunOptions, type RunOutcome } from './run/run.js';
-import { runServed, type ServedOutcome } from './serve/served-run.js';
 
-/** The runs of `vedette serve` have an operator of their own in place of a plan, and are made on request. */
-type Kind = RunKind | 'serve';
-type Drawing = (kind: RunKind, seed: string) => Plan;
+type Kind = AnyPlan['kind'];
 
 interface Flags {
   readonly seeds?: number;
@@ -101,7 +99,7 @@ function runBatch(
     runSeed: (kind, seed) => runSeed(kind, seed, flags),
     replayCommand: (kind, seed) =>
       ['npm run simulate -- --kind', kind, '--seed', seed, ...drawingFlags(flags)].join(' '),
-    kinds: kind === undefined ? RUN_KINDS : [kind],
+    kinds: kind === undefined ? defaultKinds(flags) : [kind],
     from: flags.from,
     seeds: flags.seeds ?? (flags.minutes === undefined ? DEFAULT_SEEDS : Infinity),
     limitMs: (flags.minutes ?? Infinity) * 60_000,
@@ -111,10 +109,6 @@ function runBatch(
 }
 
 function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): SeedOutcome {
-  if (kind === 'serve') {
-    const outcome = runServed(seed);
-    return { ...outcome, failure: outcome.violation === null ? null : servedReport(outcome) };
-  }
   const outcome = run(drawingOf(flags)(kind, seed));
   return { ...outcome, failure: outcome.violations.length === 0 ? null : reportOf(outcome, flags) };
 }
@@ -124,11 +118,6 @@ function runOne(terminal: Terminal, kind: Kind, seed: string, flags: Omit<Flags,
   const onLogLine = (atMs: number, member: string, line: string): void =>
     print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${member.padEnd(11)} | ${line}\n`);
   const options: RunOptions = flags.trace === true ? { logLevel: 'debug', onLogLine } : {};
-  if (kind === 'serve') {
-    const outcome = runServed(seed, options);
-    print(servedReport(outcome));
-    return outcome.violation === null ? 0 : 1;
-  }
   const outcome = run(drawingOf(flags)(kind, seed), options);
   print(reportOf(outcome, flags));
   return outcome.violations.length === 0 ? 0 : 1;
@@ -140,17 +129,25 @@ function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): string {
   return flags.mermaid === true ? mermaid(told.timeline) : outcomeReport(told);
 }
 
-function servedReport({ story, violation }: ServedOutcome): string {
-  return `${[...story, violation === null ? 'All rules have held.' : `${violation.rule}: ${violation.text}`].join('\n')}\n`;
+/** The groups of `vedette serve` are always durable, and their plans have no variants. */
+function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>): readonly Kind[] {
+  return durable === 'promised' && fastMoves !== true ? [...RUN_KINDS, 'serve'] : RUN_KINDS;
 }
 
-function drawingOf(flags: Omit<Flags, 'kind'>): Drawing {
+function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
-  if (flags.plain === true) return draw;
-  return (kind, seed) => withOperator(draw(kind, seed), flags.operator);
+  const families = flags.plain === true ? [] : flags.operator;
+  return (kind, seed) =>
+    kind === 'serve'
+      ? withServedOperator(drawServedPlan(seed), families)
+      : withOperator(draw(kind, seed), families);
 }
 
-function basicDrawingOf({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): Drawing {
+function basicDrawingOf({
+  plain,
+  durable,
+  fastMoves,
+}: Omit<Flags, 'kind'>): (kind: RunKind, seed: string) => Plan {
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
   if (fastMoves === true) return drawFastMovesPlan;
   return plain === true ? drawPlainPlan : drawPlan;

@@ -5,7 +5,7 @@
  * group have stopped at once than it survives, all of its members must be back with their files. Then clients write again within
  * the limit, in each hash slot that they use.
  */
-import type { Plan } from '../plan/plan.js';
+import type { AnyPlan } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import { acknowledgementsAt, serversIn } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
@@ -19,6 +19,8 @@ const LIMIT_MS = 60_000;
 const FAILED_WRITES = 5;
 
 export function checkAvailability(scene: Scene): void {
+  // majority-serves.ts demands more.
+  if (scene.served !== null) return;
   const limitMs = limitOf(scene.plan);
   /** By hash tag: the time of the last acknowledged write. */
   const servedMs = new Map<string, number>();
@@ -43,7 +45,7 @@ export function checkAvailability(scene: Scene): void {
 }
 
 /** After a failed attempt the sentinels of a plain group wait for twice the failover timeout. */
-function limitOf({ kind, topology }: Plan): number {
+function limitOf({ kind, topology }: AnyPlan): number {
   return LIMIT_MS + (kind === 'sentinel' ? 6 * topology.failoverTimeoutMs : 0);
 }
 

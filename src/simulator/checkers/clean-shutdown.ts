@@ -43,6 +43,7 @@ export function checkCleanShutdown(scene: Scene): void {
     const { keyspace, config } = dataService.server;
     expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
   });
+  scene.on('files-lost', (name, which) => which === 'all' && expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const expectation = expected.get(name);
     expected.delete(name);

@@ -4,6 +4,8 @@
  *
  * If more nodes have lost their data at once than the servers promise to survive, only those writes count that another
  * server of the group still has. Nothing counts for a master for which the operator has accepted the loss of writes.
+ *
+ * Under `vedette serve` only the writes of serve/excused-losses.ts may be missing.
  */
 import type { DataService } from '../../launch/data-server.js';
 import { keySlot } from '../../resp/key-slot.js';
@@ -16,18 +18,24 @@ import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 
 export function checkDurableWrites(scene: Scene): void {
-  const { losses } = scene;
+  const { losses, served } = scene;
   // Plain servers lose writes by design. linearizable.ts shows what their clients see of it.
-  if (losses === null || scene.plan.durability?.acknowledgements === 0) return;
+  if ((scene.plan.durability?.acknowledgements ?? 0) === 0) return;
   /** The terms of leading processes that were checked. */
   const checked = new Set<string>();
-  const check = (member: SimulatedMember, service: DataService): void => {
+  const check = (member: SimulatedMember, service: DataService, untilMs = Infinity): void => {
     if (scene.mode.isPromiseSuspended) return;
-    const missing = missingAt(scene, service).filter((write) => !scene.mode.unpromised.has(write));
+    const missing = missingAt(scene, service).filter(
+      (write) =>
+        write.acknowledgedMs! < untilMs &&
+        !scene.mode.unpromised.has(write) &&
+        served?.losses.excuses(write) !== true,
+    );
     if (missing.length === 0) return;
-    const kept = losses.isPromiseExceeded
-      ? missing.filter((write) => isInGroupOf(member, scene, write))
-      : missing;
+    const kept =
+      losses?.isPromiseExceeded === true
+        ? missing.filter((write) => isInGroupOf(member, scene, write))
+        : missing;
     if (kept.length === 0) return;
     const [{ key, server, acknowledgedMs }] = kept;
     const first = `first ${key}, acknowledged by ${server} at ${(acknowledgedMs! / 1000).toFixed(3)} s`;
@@ -44,6 +52,15 @@ export function checkDurableWrites(scene: Scene): void {
     if (checked.has(term)) return;
     checked.add(term);
     check(member, service);
+  });
+  // A server that acknowledges a write is judged whatever it says about its term.
+  scene.on('acknowledged', ({ server, key, sentMs }) => {
+    const master =
+      served === null ? undefined : scene.dataServers.find(({ member }) => member.name === server);
+    if (master?.service.server.keyspace.databases[0].exists(key) !== true) return;
+    const history = `${processName(master.member)} ${master.service.replication.history.identity.replid}`;
+    if (!checked.has(history)) check(master.member, master.service, sentMs);
+    checked.add(history);
   });
   scene.on('settled', () => {
     // Every shard or group has one master, and the members agree on it.

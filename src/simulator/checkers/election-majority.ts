@@ -10,6 +10,8 @@ import { voterOf } from './voters.js';
 export function checkElectionMajority(scene: Scene): void {
   const voters = new Map<string, Set<string>>();
   const { plan } = scene;
+  // The number of voters changes with the list of members.
+  if (plan.kind === 'serve') return;
   const electionOf = (masterName: string, candidate: string, epoch: bigint): Set<string> => {
     const election = `${plan.kind === 'sentinel' ? masterName : ''}/${candidate}/${epoch}`;
     const known = voters.get(election) ?? new Set<string>();

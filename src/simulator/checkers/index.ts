@@ -18,9 +18,11 @@ import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
 import { checkLostReplica } from './lost-replica.js';
 import { checkImportedSlots } from './imported-slots.js';
+import { checkMajorityServes } from './majority-serves.js';
 import { checkMigratedKeys } from './migrated-keys.js';
 import { checkMovedKeys } from './moved-keys.js';
 import { checkNameOutage } from './name-outage.js';
+import { checkOneGroup } from './one-group.js';
 import { checkOneLeaderAtATime } from './one-leader-at-a-time.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
 import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
@@ -81,4 +83,6 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkLinearizable(scene);
   checkEachCommandOnce(scene);
   checkAvailability(scene);
+  checkMajorityServes(scene);
+  checkOneGroup(scene);
 }

@@ -21,10 +21,15 @@ const JUDGES: Readonly<Record<KeyKind, (operations: readonly Operation[]) => str
 export function checkLinearizable(scene: Scene): void {
   scene.on('settled', () => {
     // Nothing is promised for data that no server has any more.
-    if (scene.losses === null || scene.losses.isPromiseExceeded || scene.mode.isPromiseSuspended) return;
-    for (const log of scene.operations.keys) {
-      const problem = JUDGES[log.kind]([...log.operations, finalRead(scene, log)]);
-      if (problem !== null) scene.violate('linearizable', `${log.key}: ${problem}`);
+    if (scene.plan.durability === undefined || scene.losses?.isPromiseExceeded === true) return;
+    if (scene.mode.isPromiseSuspended) return;
+    const open = [...scene.operations.keys].map((log) => ({
+      ...log,
+      operations: [...log.operations, finalRead(scene, log)],
+    }));
+    for (const { key, kind, operations } of [...scene.operations.closedKeys, ...open]) {
+      const problem = JUDGES[kind](operations);
+      if (problem !== null) scene.violate('linearizable', `${key}: ${problem}`);
     }
   });
 }

@@ -5,8 +5,10 @@
  * not hold there.
  */
 import type { Scene } from '../run/scene.js';
+import { losesVotes } from './voters.js';
 
 export function checkOneLeaderPerEpoch(scene: Scene): void {
+  if (losesVotes(scene.plan)) return;
   const leaders = new Map<string, string>();
   const isCluster = scene.plan.kind === 'cluster';
   scene.on('epochs-restarted', () => leaders.clear());

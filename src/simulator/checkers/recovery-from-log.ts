@@ -20,6 +20,7 @@ export function checkRecoveryFromLog(scene: Scene): void {
       expected.set(name, digestOfLasting(dataService.server.keyspace.databases));
     }
   });
+  scene.on('files-lost', (name) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const digest = expected.get(name);
     // The log may have been switched on without CONFIG REWRITE.

@@ -15,6 +15,7 @@ export function checkRecovery(scene: Scene): void {
     const isPromised = service.replication.role === null && logPromises(service, how);
     expected.set(member.name, isPromised ? acknowledgedBy(scene, member.name, service) : []);
   });
+  scene.on('files-lost', (name) => expected.delete(name));
   scene.on('started', (member) => {
     const writes = expected.get(member.name) ?? [];
     expected.delete(member.name);

@@ -1,5 +1,6 @@
 /** The sentinel that has really sent a vote. A candidate names the peer whose address it has asked, and addresses can change hands. */
 import type { NodeId } from '../../failover/identity.js';
+import type { AnyPlan } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 
@@ -11,4 +12,12 @@ export function voterOf(
   const peer = candidate.sentinelService?.sentinel.masters.get(master.name)?.peers.get(voter);
   const sentinels = world.members.flatMap(({ sentinelService }) => sentinelService?.sentinel ?? []);
   return sentinels.find(({ processId }) => processId === peer?.process?.id)?.myId ?? voter;
+}
+
+/** Under `vedette serve` a voter's file goes with its disk, and the list of members may change. */
+export function losesVotes({ kind, faults, trials = [] }: AnyPlan): boolean {
+  const losesDisk = faults.some(
+    (fault) => fault.kind === 'replacement' || (fault.kind === 'relocation' && !fault.keepsDisk),
+  );
+  return kind === 'serve' && (losesDisk || trials.length > 0);
 }

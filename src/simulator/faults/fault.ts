@@ -1,5 +1,6 @@
 /** All faults of a run, as data: kind, target, time and duration. plan/ draws them, injection.ts applies them. */
 import type { DiskOperation } from '../../platform/virtual/index.js';
+import type { PartKind } from '../../serve/settings.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SettingChange } from './settings.js';
@@ -27,6 +28,12 @@ export const GROUP_FILE = 'durable-group';
 /** `torn`: a power failure after which a part of the unsynced data is there. */
 export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 
+/** The duration of a fault that stays until the group has shown that it serves in spite of it. */
+export const FOR_GOOD = Infinity;
+
+export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
+export type Procedure = (typeof PROCEDURES)[number];
+
 /** Ends a fault. */
 export type Undo = () => void;
 
@@ -37,6 +44,16 @@ export type FaultDetail =
   | { readonly kind: 'kill'; readonly target: string }
   /** An operator stops the process with `SIGTERM` or a SHUTDOWN command. It is restarted at the end, or when it has exited. */
   | { readonly kind: 'shutdown'; readonly target: string; readonly how: string }
+  /** A member of `vedette serve` stops in order, and then its machine boots. */
+  | { readonly kind: 'reboot'; readonly target: string }
+  /** One process of a member ends as by SIGKILL. The member has to start it again. */
+  | { readonly kind: 'part-kill'; readonly target: string; readonly part: PartKind }
+  /** SIGSTOP for one process of a member. */
+  | { readonly kind: 'part-pause'; readonly target: string; readonly part: PartKind }
+  /** The sentinels of all members hang, also those that start later. */
+  | { readonly kind: 'sentinels-hang' }
+  /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
+  | { readonly kind: 'procedure'; readonly name: Procedure }
   /** The machine loses power, and with it all data that was not synced. With `torn` a part of these data survives. */
   | { readonly kind: 'power-loss'; readonly target: string; readonly torn: boolean }
   /** Several machines lose power together. */
@@ -182,5 +199,6 @@ export function describeFault(fault: Fault): string {
       ([name, value]) => `${name}=${Array.isArray(value) ? value.join(',') : String(value ?? 'all others')}`,
     )
     .join(' ');
-  return `${kind} ${details}${forMs > 0 ? ` for ${forMs} ms` : ''}`;
+  const duration = forMs === FOR_GOOD ? ' for good' : forMs > 0 ? ` for ${forMs} ms` : '';
+  return `${kind} ${details}${duration}`;
 }

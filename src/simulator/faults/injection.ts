@@ -8,7 +8,7 @@ import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
-import { describeFault, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
+import { describeFault, FOR_GOOD, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
 import { NewIdentities } from './new-identities.js';
 import { setUpSentinelsAnew } from './new-sentinels.js';
 import { Relocations } from './relocations.js';
@@ -43,8 +43,8 @@ export interface Operators {
 const POSTPONE_MS = 20;
 
 export class Injection {
-  private readonly active = new Set<Undo>();
-  private readonly targets: TargetNames;
+  private readonly active = new Map<Undo, Fault>();
+  protected readonly targets: TargetNames;
   private readonly shutdowns: Shutdowns;
   private readonly relocations: Relocations;
   private readonly renumbering: Renumbering;
@@ -53,7 +53,7 @@ export class Injection {
   private readonly outages: Outages;
 
   constructor(
-    private readonly scene: Scene,
+    protected readonly scene: Scene,
     private readonly operators: Operators,
   ) {
     const master = (): string | null => operators.master();
@@ -74,12 +74,17 @@ export class Injection {
       virtualWorld.scheduleAt(virtualWorld.nowMs + fault.atMs, null, () => this.aim(fault));
   }
 
+  /** Ends all faults but those that are for good. */
+  endPassingFaults(): void {
+    for (const [undo, { forMs }] of [...this.active]) if (forMs !== FOR_GOOD) undo();
+  }
+
   /** Ends all faults: the network is whole, all processes run, disks work. */
   healAll(): void {
     const { world } = this.scene;
     // The end of a fault may start a process, which needs its disk.
-    for (const { name } of world.members) world.virtualWorld.host(name).disk.faults.clear();
-    for (const undo of [...this.active]) undo();
+    for (const member of world.members) member.host.disk.faults.clear();
+    for (const undo of [...this.active.keys()]) undo();
     world.virtualWorld.network.heal();
     for (const member of world.members) if (member.isPaused) member.process.resume();
     this.startAll();
@@ -116,7 +121,7 @@ export class Injection {
   /**
    * Starts every member that does not run: killed ones, and replicas that ended themselves because their disk failed.
    */
-  private startAll(): void {
+  protected startAll(): void {
     for (const member of this.scene.world.members) this.start(member);
   }
 
@@ -135,7 +140,7 @@ export class Injection {
       return;
     }
     const end = this.activate(fault);
-    if (end === null) return;
+    if (end === null || fault.forMs === FOR_GOOD) return;
     const { virtualWorld } = this.scene.world;
     if (fault.forMs <= 0) {
       end();
@@ -155,7 +160,7 @@ export class Injection {
     const end = (): void => {
       if (this.active.delete(end)) undo();
     };
-    this.active.add(end);
+    this.active.set(end, fault);
     return end;
   }
 
@@ -167,7 +172,7 @@ export class Injection {
   }
 
   /** Returns a function that ends the fault; null when the fault is not possible now. */
-  private inject(fault: Fault): Undo | null {
+  protected inject(fault: Fault): Undo | null {
     const { world } = this.scene;
     const { network } = world.virtualWorld;
     switch (fault.kind) {
@@ -294,6 +299,12 @@ export class Injection {
       case 'whole-slot-move':
         this.operators.moveWholeSlots(fault);
         return nothing;
+      case 'reboot':
+      case 'part-kill':
+      case 'part-pause':
+      case 'sentinels-hang':
+      case 'procedure':
+        throw new Error(`only members of vedette serve have the fault ${fault.kind}`);
     }
   }
 

@@ -171,7 +171,7 @@ function drawFaults(random: SeededRandom, targets: Targets, chaosMs: number): Fa
 }
 
 /** Most clocks gain or lose up to half a percent. */
-function drawClocks(random: SeededRandom, names: readonly string[]): ReadonlyMap<string, ClockPlan> {
+export function drawClocks(random: SeededRandom, names: readonly string[]): ReadonlyMap<string, ClockPlan> {
   const entries = names.map((name): [string, ClockPlan] => [
     name,
     { wallClockOffsetMs: 0, clockRate: 1 + (random.fraction() - 0.5) / 100 },

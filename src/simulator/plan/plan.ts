@@ -6,6 +6,7 @@ import type { Duration } from '../../platform/virtual/index.js';
 import type { Fault } from '../faults/fault.js';
 import { isInFirstGroup } from './server-names.js';
 
+/** The kinds whose servers and sentinels are single programs. They have plain and durable plans. */
 export const RUN_KINDS = ['sentinel', 'replication', 'cluster'] as const;
 export type RunKind = (typeof RUN_KINDS)[number];
 
@@ -52,6 +53,17 @@ export interface PlannedCluster {
   readonly validityFactor?: number;
   /** `cluster-election-delay`; Redis's delay when absent. */
   readonly electionDelay?: 'fast';
+}
+
+/** The members of `vedette serve`: `node-1`, `node-2`... The witness comes last, and the first three make a cluster's first shard. */
+export interface PlannedMembers {
+  readonly shape: 'three' | 'five' | 'two' | 'witness' | 'cluster';
+  readonly persistence: Extract<Persistence, `aof-${string}`>;
+  readonly downAfterMs: number;
+  /** The members start at random moments within this time. */
+  readonly startSpreadMs: number;
+  /** Whether the operator accepts a loss while members are missing, if the table lets the group wait. */
+  readonly acceptsLoss: boolean;
 }
 
 export interface Workload {
@@ -121,7 +133,15 @@ export type ReplicationPlan = Conditions & {
   readonly topology: PlannedServers;
 };
 export type ClusterPlan = Conditions & { readonly kind: 'cluster'; readonly topology: PlannedCluster };
+export type ServedPlan = Conditions & {
+  readonly kind: 'serve';
+  readonly topology: PlannedMembers;
+  /** The number of further clients, which use a `--proxy-only`; absent: there is none. */
+  readonly proxyClients?: number;
+};
+/** A plan of single programs. */
 export type Plan = SentinelPlan | ReplicationPlan | ClusterPlan;
+export type AnyPlan = Plan | ServedPlan;
 
 /** The configuration lines of a data server for persistence, and for the speed of snapshots. */
 export function persistenceLines({ topology, keySaveDelayMicroseconds }: Plan): string[] {

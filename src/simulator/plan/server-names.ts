@@ -1,4 +1,5 @@
 /** The name of a data server tells in which group it starts. */
+import type { PlannedMembers } from './plan.js';
 
 export const FIRST_GROUP = '1';
 /** The process of the proxy. */
@@ -11,4 +12,21 @@ export function groupOf(name: string): string {
 
 export function isInFirstGroup(name: string): boolean {
   return groupOf(name) === FIRST_GROUP;
+}
+
+const MACHINE_COUNTS = { three: 3, five: 5, two: 2, witness: 3, cluster: 9 } as const;
+export const SHARD_SIZE = 3;
+
+export function machineName(number: number): string {
+  return `node-${number}`;
+}
+
+/** The machines on which `vedette serve` starts. */
+export function machinesOf({ shape }: Pick<PlannedMembers, 'shape'>): string[] {
+  return Array.from({ length: MACHINE_COUNTS[shape] }, (_, index) => machineName(index + 1));
+}
+
+/** The machines that keep the clients' keys, with their witness. In a cluster the clients use only the first shard. */
+export function groupMachinesOf(members: Pick<PlannedMembers, 'shape'>): string[] {
+  return machinesOf(members).slice(0, members.shape === 'cluster' ? SHARD_SIZE : undefined);
 }

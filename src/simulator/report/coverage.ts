@@ -105,6 +105,9 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
   });
   scene.on('setting-changed', (_server, { name }) => count(`settings changed: ${name}`));
   scene.on('mode-switched', (isOn) => count(`durable mode switched ${isOn ? 'on' : 'off'}`));
+  scene.on('trial-skipped', (reason) => count(`trials skipped: ${reason}`));
+  scene.on('repaired', (what) => count(`repairs: ${what}`));
+  scene.on('counted', (name) => count(name));
   scene.on('trial-passed', ({ kind }) => count(`trials passed: ${kind}`));
   scene.on('composed', ({ dataService }) => {
     if (dataService === null) return;

@@ -1,6 +1,6 @@
 /** The report of one run as text: plan, faults, timeline and violations. */
 import { describeFault } from '../faults/fault.js';
-import type { Plan } from '../plan/plan.js';
+import type { AnyPlan } from '../plan/plan.js';
 import type { RunOutcome } from '../run/run.js';
 import { timelineLine } from './timeline.js';
 
@@ -28,7 +28,7 @@ export function outcomeReport({
   return `${lines.join('\n')}\n`;
 }
 
-function describePlan(plan: Plan): string {
+function describePlan(plan: AnyPlan): string {
   const { topology, workload, latency, syncLatency, keySaveDelayMicroseconds, splitsChunks, chaosMs } = plan;
   return [
     JSON.stringify({ ...topology, ...plan.durability }),

@@ -1,7 +1,7 @@
 /** Shrinks a failing plan: fewer faults, less time, fewer clients, as long as the same rule is broken first. */
 import { maxOf } from '../../platform/arrays.js';
-import type { Fault } from '../faults/fault.js';
-import type { Plan } from '../plan/plan.js';
+import { FOR_GOOD, type Fault } from '../faults/fault.js';
+import type { AnyPlan } from '../plan/plan.js';
 import { run, type RunOutcome } from '../run/run.js';
 
 /** @param budget the maximum number of runs */
@@ -9,7 +9,7 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
   const rule = failure.violations[0].rule;
   let best = failure;
   let runsLeft = budget;
-  const tryPlan = (plan: Plan): boolean => {
+  const tryPlan = (plan: AnyPlan): boolean => {
     if (runsLeft-- <= 0) return false;
     const outcome = run(plan);
     if (outcome.violations[0]?.rule !== rule) return false;
@@ -26,7 +26,7 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
     }
   }
   const lastEndMs = maxOf(
-    best.plan.faults.map(({ atMs, forMs }) => atMs + forMs),
+    best.plan.faults.map(({ atMs, forMs }) => atMs + (forMs === FOR_GOOD ? 0 : forMs)),
     0,
   );
   if (lastEndMs + 1000 < best.plan.chaosMs) tryPlan({ ...best.plan, chaosMs: lastEndMs + 1000 });
@@ -40,6 +40,6 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
   return best;
 }
 
-function withFaults(plan: Plan, faults: readonly Fault[]): Plan {
+function withFaults(plan: AnyPlan, faults: readonly Fault[]): AnyPlan {
   return { ...plan, faults };
 }

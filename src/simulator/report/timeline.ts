@@ -31,6 +31,7 @@ export function recordTimeline(scene: Scene): TimelineEntry[] {
     entries.push({ atMs: scene.nowMs, member, peer, text });
   };
   scene.on('noted', (text) => add('', text));
+  scene.on('repaired', (what, member) => add('operator', `repairs: ${what}`, member));
   scene.on('fault', (fault) => add('', describeFault(fault)));
   scene.on('setting-changed', (server, { name, value }) => add(server, `takes ${name} ${value}`));
   scene.on('mode-switched', (isOn) => add('', `durable mode is ${isOn ? 'on' : 'off'}`));

@@ -6,7 +6,7 @@
  * the promise allows it.
  */
 import { minOf } from '../../platform/arrays.js';
-import type { Durability, Plan } from '../plan/plan.js';
+import type { AnyPlan, Durability } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { acknowledgementsAt, isFragile } from './groups.js';
@@ -149,7 +149,7 @@ export class DataLosses {
 }
 
 /** If the setting changes, its least value above 0 counts for the whole run. */
-function toleranceOf({ faults }: Plan, { acknowledgements }: Durability): number {
+function toleranceOf({ faults }: AnyPlan, { acknowledgements }: Durability): number {
   const values = faults.map((fault) =>
     fault.kind === 'setting' && fault.name === ACKNOWLEDGEMENTS ? Number(fault.value) : 0,
   );

@@ -6,9 +6,10 @@ import type { LogLevel } from '../../log/logger.js';
 import { installCheckers } from '../checkers/index.js';
 import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
-import type { Plan } from '../plan/plan.js';
+import type { AnyPlan } from '../plan/plan.js';
 import { countCoverage, type Coverage } from '../report/coverage.js';
 import { recordTimeline, type TimelineEntry } from '../report/timeline.js';
+import { ServedTopology } from '../serve/served-topology.js';
 import type { RunClient } from '../workload/client.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedClusterTopology } from './cluster-topology.js';
@@ -16,7 +17,7 @@ import { findMissingMember } from './groups.js';
 import { SimulatedReplicationTopology } from './replication-topology.js';
 import { Scene, type Violation } from './scene.js';
 import { SimulatedSentinelTopology } from './sentinel-topology.js';
-import type { SimulatedTopology } from './topology.js';
+import type { RunSteps, SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
 import { findUnreadiness, hasRedundancy, hasWrittenSince, isIndispensable } from './trials.js';
 
@@ -28,7 +29,7 @@ export interface RunOptions {
 }
 
 export interface RunOutcome {
-  readonly plan: Plan;
+  readonly plan: AnyPlan;
   readonly violations: readonly Violation[];
   /** Hash of all events. */
   readonly traceHash: string;
@@ -43,14 +44,14 @@ const SLICE_MS = 250;
 /** Interval between two repairs by operators. */
 const REPAIR_MS = 5000;
 
-export function run(plan: Plan, options: RunOptions = {}): RunOutcome {
+export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
   const topology = createTopology(plan, options.logLevel ?? 'nothing');
   const { virtualWorld } = topology.world;
   const { onLogLine } = options;
   if (onLogLine !== undefined) {
     virtualWorld.onLogLine = (process, line) => onLogLine(virtualWorld.nowMs, process.name, line);
   }
-  const scene = new Scene(topology.world, plan);
+  const scene = new Scene(topology.world, plan, topology instanceof ServedTopology ? topology.served : null);
   const trace = new TraceHash(virtualWorld);
   const coverage = countCoverage(scene);
   const timeline = recordTimeline(scene);
@@ -76,7 +77,7 @@ export function run(plan: Plan, options: RunOptions = {}): RunOutcome {
   };
 }
 
-function createTopology(plan: Plan, logLevel: LogLevel): SimulatedTopology {
+function createTopology(plan: AnyPlan, logLevel: LogLevel): SimulatedTopology {
   switch (plan.kind) {
     case 'sentinel':
       return new SimulatedSentinelTopology(plan, logLevel);
@@ -84,11 +85,13 @@ function createTopology(plan: Plan, logLevel: LogLevel): SimulatedTopology {
       return new SimulatedReplicationTopology(plan, logLevel);
     case 'cluster':
       return new SimulatedClusterTopology(plan, logLevel);
+    case 'serve':
+      return new ServedTopology(plan, logLevel);
   }
 }
 
 /** The steps of a run. A violation ends it early. */
-class RunSequence {
+class RunSequence implements RunSteps {
   private readonly injection: Injection;
   private clients: readonly RunClient[] = [];
 
@@ -96,19 +99,24 @@ class RunSequence {
     private readonly topology: SimulatedTopology,
     private readonly scene: Scene,
   ) {
-    this.injection = new Injection(scene, topology);
+    this.injection = topology.createInjection?.(scene) ?? new Injection(scene, topology);
   }
 
   execute(): void {
     const { topology, scene } = this;
     const { faults, trials = [] } = scene.plan;
     this.injection.schedule(faults.filter(({ isFromStart }) => isFromStart));
-    topology.build();
+    topology.build(scene);
+    if (scene.violations.length > 0) return;
     scene.isBuilt = true;
     this.clients = topology.clients(scene);
     for (const client of this.clients) client.start();
     this.injection.schedule(faults.filter(({ isFromStart }) => !isFromStart));
     if (!this.pass(scene.plan.chaosMs)) return;
+    if (topology.endure !== undefined) {
+      this.injection.endPassingFaults();
+      if (!topology.endure(scene, this)) return;
+    }
     scene.isHealed = true;
     this.injection.healAll();
     if (!this.agree() || !this.write()) return;
@@ -118,8 +126,7 @@ class RunSequence {
     if (this.agree()) scene.emit('settled');
   }
 
-  /** Lets time pass. Returns false when a rule was broken. */
-  private pass(ms: number): boolean {
+  pass(ms: number): boolean {
     for (let left = ms; left > 0; left -= SLICE_MS) {
       this.topology.world.advance(Math.min(SLICE_MS, left));
       if (this.scene.violations.length > 0) return false;
@@ -162,15 +169,19 @@ class RunSequence {
 
   /** Runs a trial, if the group that was written to last has the servers to pass it. */
   private survive(trial: Fault): boolean {
-    const { scene } = this;
+    const { scene, topology } = this;
+    if (trial.kind === 'procedure') {
+      if (topology.perform?.(trial.name, scene) !== true) return false;
+      return this.agree() && this.write();
+    }
     const startMs = scene.nowMs;
     const master = (): SimulatedMember => scene.world.member(scene.latestWrite!.server);
     const findObstacle = (): string | null =>
       (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findUnreadiness(scene, master());
     if (!this.waitFor('liveness', findObstacle)) return false;
-    if (!hasRedundancy(scene, master())) return true;
+    if (!hasRedundancy(scene, master())) return this.skip('no server to spare');
     if (trial.kind === 'disk-hang' && isIndispensable(scene, this.injection.nameOf(trial.target)))
-      return true;
+      return this.skip('a master without replicas');
     const sample = scene.latestWrite!;
     this.injection.hold(trial);
     if (!this.pass(trial.forMs)) return false;
@@ -183,10 +194,14 @@ class RunSequence {
     return this.agree() && this.write();
   }
 
-  /** Lets time pass until there is no problem. A problem that outlasts the limit breaks the rule. */
-  private waitFor(rule: string, findProblem: () => string | null): boolean {
-    const { topology, scene } = this;
-    const endMs = scene.nowMs + topology.recoveryLimitMs;
+  private skip(reason: string): true {
+    this.scene.emit('trial-skipped', reason);
+    return true;
+  }
+
+  waitFor(rule: string, findProblem: () => string | null, limitMs = this.topology.recoveryLimitMs): boolean {
+    const { scene } = this;
+    const endMs = scene.nowMs + limitMs;
     for (;;) {
       const problem = findProblem();
       if (problem === null) return true;

@@ -11,7 +11,9 @@ import type { DataService } from '../../launch/data-server.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';
-import type { Plan } from '../plan/plan.js';
+import type { AnyPlan } from '../plan/plan.js';
+import { ServedGroup } from '../serve/served-group.js';
+import type { ServedWorld } from '../serve/served-world.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
@@ -43,6 +45,8 @@ export interface SceneEvents {
   started: (member: SimulatedMember) => void;
   /** A process is about to be ended. */
   ending: (member: SimulatedMember, how: Ending) => void;
+  /** The machine of a server that does not serve loses its unsynced data, or the machine of any server its disk. */
+  'files-lost': (server: string, which: 'unsynced' | 'all') => void;
   /** A sentinel or cluster node reports a step of a failover, after the step is on its disk. */
   'failover-event': (member: SimulatedMember, event: FailoverEvent) => void;
   /** A data server ends a turn of its event loop, before it sends its output. */
@@ -77,6 +81,12 @@ export interface SceneEvents {
   'mode-switched': (isOn: boolean) => void;
   /** Clients could write while the fault of a trial lasted. */
   'trial-passed': (fault: Fault) => void;
+  /** A trial was left out, because the topology does not promise to pass it. */
+  'trial-skipped': (reason: string) => void;
+  /** The operator has done something without which the members might not have recovered. */
+  repaired: (what: string, member: string) => void;
+  /** Something has happened that only the coverage needs to know. */
+  counted: (name: string) => void;
   /** A line for the timeline, for example the end of a fault. */
   noted: (text: string) => void;
   /** All faults have ended and all members agree. */
@@ -89,8 +99,10 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly operations = new OperationLog();
   readonly probedKeys = new Map<string, ProbedKey>();
   readonly histories: Histories;
-  /** Null in plans of plain Redis. */
+  /** Null in plans of plain Redis, and under `vedette serve`. */
   readonly losses: DataLosses | null;
+  /** Only under `vedette serve`. */
+  readonly served: ServedGroup | null;
   readonly mode: DurableMode;
   /** The write that was acknowledged last; null before the first one. */
   latestWrite: Write | null = null;
@@ -103,7 +115,8 @@ export class Scene extends EventEmitter<SceneEvents> {
 
   constructor(
     readonly world: SimulatedWorld,
-    readonly plan: Plan,
+    readonly plan: AnyPlan,
+    servedWorld: ServedWorld | null = null,
   ) {
     super();
     world.onComposed.push((member, service) => {
@@ -126,10 +139,13 @@ export class Scene extends EventEmitter<SceneEvents> {
       };
     });
     world.onExit.push((member) => this.emit('ending', member, member.hasShutDown ? 'shutdown' : 'exit'));
+    world.onKill.push((member, how) => this.emit('ending', member, how));
     world.onStarted.push((member) => this.emit('started', member));
     world.onStartFailure = (member, problem) => this.startFailed(member, problem);
     this.histories = new Histories(this);
-    this.losses = plan.durability === undefined ? null : new DataLosses(this, plan.durability);
+    const isServed = plan.kind === 'serve' && servedWorld !== null;
+    this.served = isServed ? new ServedGroup(this, servedWorld, plan.topology) : null;
+    this.losses = plan.durability === undefined || isServed ? null : new DataLosses(this, plan.durability);
     this.mode = new DurableMode(this);
     this.on('acknowledged', (write) => (this.latestWrite = write));
   }

@@ -1,15 +1,28 @@
 /** The interface of a run to its topology, for all kinds of topologies. */
-import type { Operators } from '../faults/injection.js';
+import type { Procedure } from '../faults/fault.js';
+import type { Injection, Operators } from '../faults/injection.js';
 import type { RunClient } from '../workload/client.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import type { Scene } from './scene.js';
+
+/** The ways in which a run lets time pass. Each returns false when a rule was broken. */
+export interface RunSteps {
+  pass(ms: number): boolean;
+  /** Waits until there is no problem. A problem that outlasts the limit breaks the rule. */
+  waitFor(rule: string, findProblem: () => string | null, limitMs?: number): boolean;
+}
 
 export interface SimulatedTopology extends Operators {
   readonly world: SimulatedWorld;
   /** How long the members may need to agree after all faults have ended. */
   readonly recoveryLimitMs: number;
+  /** Only for a topology that applies some faults in its own way. */
+  createInjection?(scene: Scene): Injection;
   /** Starts all members and waits until they work together. */
-  build(): void;
+  build(scene: Scene): void;
+  /** The step between the end of the passing faults and the end of those that are for good. */
+  endure?(scene: Scene, steps: RunSteps): boolean;
+  perform?(procedure: Procedure, scene: Scene): boolean;
   clients(scene: Scene): RunClient[];
   /**
    * Operator actions that only operators can do. They are called when all faults have ended, and again until everything

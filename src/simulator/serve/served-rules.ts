@@ -1,18 +1,7 @@
 /** The rules for the members of `vedette serve`. Each function returns how its rule is broken, or null. */
 import { listAt } from '../checkers/each-command-once.js';
 import type { ServedClient } from './served-client.js';
-import { DIRECTORY, type ServedWorld } from './served-world.js';
-
-/** `one-group`: the folders never have the ids of two groups. */
-export function findSecondGroup({ machines, virtualWorld }: ServedWorld): string | null {
-  const hostsByGroup = new Map<string, string>();
-  for (const host of machines.keys()) {
-    const text = virtualWorld.host(host).disk.text(`${DIRECTORY}/member/member.json`) ?? '';
-    const id = /"group": \{\s*"id": "(\w+)"/.exec(text)?.[1];
-    if (id !== undefined) hostsByGroup.set(id, host);
-  }
-  return hostsByGroup.size > 1 ? `${[...hostsByGroup.values()].join(' and ')} have different groups` : null;
-}
+import type { ServedWorld } from './served-world.js';
 
 /**
  * `kept-data`: a master has each acknowledged write, once.

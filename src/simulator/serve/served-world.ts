@@ -4,7 +4,7 @@ import { credentialsFromText } from '../../client/credentials.js';
 import type { DataService } from '../../launch/data-server.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import { isError } from '../../platform/is-error.js';
-import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../platform/virtual/index.js';
+import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../platform/virtual/index.js';
 import { ServeError } from '../../serve/errors.js';
 import { Front } from '../../serve/front.js';
 import { addressOf, checkedList, parseMemberName } from '../../serve/member-list.js';
@@ -18,7 +18,9 @@ import type {
   RunningProcess,
 } from '../../serve/settings.js';
 import { passwordHash, passwordToken } from '../../serve/users.js';
-import { startSimulatedService } from '../world/simulated-service.js';
+import type { ClockPlan } from '../plan/plan.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import { SimulatedWorld } from '../world/simulated-world.js';
 
 export const DIRECTORY = '/data';
 export const PASSWORD = 'secret';
@@ -27,6 +29,7 @@ const CONFIG_PATH = '/etc/vedette.conf';
 const PART_START_MS = 120;
 const LOOK_MS = 20;
 const ORDER_MS = 30_000;
+const PART_KINDS: readonly PartKind[] = ['server', 'sentinel'];
 
 /** The command line of a member. Machines are named by their host names. */
 export interface ServedOptions {
@@ -36,6 +39,8 @@ export interface ServedOptions {
   /** The machine's name in the list, if it is not its host name. */
   readonly self?: string;
   readonly zone?: string;
+  readonly shardLabel?: string;
+  readonly clock?: ClockPlan;
   readonly downAfterMs?: number;
   readonly directives?: readonly string[];
   /** The machine of `--replicate-from`. */
@@ -51,21 +56,33 @@ export interface ServedMachine {
   member: Member | null;
   /** The reason why the member has ended by itself. */
   failure: ServeError | null;
-  server: DataService | null;
 }
 
 export class ServedWorld {
   readonly virtualWorld: VirtualWorld;
+  /** The servers and sentinels. A server has the name of its machine. */
+  readonly parts: SimulatedWorld;
+  /** Called for each part's process as soon as it exists. */
+  onSpawn: (kind: PartKind, process: VirtualProcess) => void = () => undefined;
   readonly machines = new Map<string, ServedMachine>();
   /** By the name of a part's process: tells its member that it has ended. */
   private readonly exitListeners = new Map<string, (how: string) => void>();
+  /** By the name of the process. */
+  private readonly latestParts = new Map<string, SimulatedMember>();
 
   constructor(
     options: WorldOptions = {},
     private readonly logLevel: LogLevel = 'nothing',
   ) {
-    this.virtualWorld = new VirtualWorld({ seed: 1, syncLatency: 2, diskLatency: 0.1, ...options });
-    this.virtualWorld.onExit = ({ name }) => this.exitListeners.get(name)?.('status 0');
+    this.parts = new SimulatedWorld(options);
+    // The member sees the end of the process, and starts another one.
+    this.parts.onStartFailure = () => undefined;
+    this.virtualWorld = this.parts.virtualWorld;
+    const { onExit } = this.virtualWorld;
+    this.virtualWorld.onExit = (process) => {
+      onExit?.(process);
+      this.exitListeners.get(process.name)?.('status 0');
+    };
   }
 
   get nowMs(): number {
@@ -77,14 +94,13 @@ export class ServedWorld {
     if (this.isRunning(host)) return;
     const former = this.machines.get(host);
     const options = given ?? this.machine(host).options;
-    const process = this.virtualWorld.createProcess(host);
+    const process = this.virtualWorld.createProcess(host, options.clock);
     const machine: ServedMachine = {
       options,
       passwords: passwords ?? former?.passwords ?? [PASSWORD],
       process,
       member: null,
       failure: null,
-      server: null,
     };
     this.machines.set(host, machine);
     const end = (failure: ServeError | null): void => {
@@ -129,7 +145,7 @@ export class ServedWorld {
 
   /** The running server of a machine. */
   serverOf(host: string): DataService | null {
-    return this.virtualWorld.process(`${host}/server`)?.isAlive === true ? this.machine(host).server : null;
+    return this.latestParts.get(`${host}/server`)?.dataService ?? null;
   }
 
   /** The machines whose servers are masters that may write. */
@@ -149,6 +165,7 @@ export class ServedWorld {
 
   /** SIGKILL to the member, whose parts end with it. */
   kill(host: string): void {
+    this.announceEnd(host, PART_KINDS, 'kill');
     for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
   }
 
@@ -156,6 +173,7 @@ export class ServedWorld {
     const name = `${host}/${kind}`;
     const process = this.virtualWorld.process(name);
     if (process?.isAlive !== true) return;
+    this.announceEnd(host, [kind], 'kill');
     process.kill();
     this.exitListeners.get(name)?.('SIGKILL');
   }
@@ -167,12 +185,14 @@ export class ServedWorld {
     return () => processes.forEach((process) => process.resume());
   }
 
-  losePower(host: string): void {
-    this.virtualWorld.host(host).powerLoss({ torn: true });
+  losePower(host: string, torn = true): void {
+    this.announceEnd(host, PART_KINDS, 'power-loss');
+    this.virtualWorld.host(host).powerLoss({ torn });
   }
 
   loseDisk(host: string): void {
-    this.losePower(host);
+    this.announceEnd(host, PART_KINDS, 'replacement');
+    this.virtualWorld.host(host).powerLoss();
     const { disk } = this.virtualWorld.host(host);
     if (disk.status(DIRECTORY) !== null) disk.removeTree(DIRECTORY);
     disk.syncDirectory('/');
@@ -180,7 +200,7 @@ export class ServedWorld {
 
   /** Gives an operator's order. Returns the refusal, or null. */
   order(host: string, order: Order): string | null {
-    const process = this.virtualWorld.createProcess('operator');
+    const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     const { hash } = process;
     const { options, passwords } = this.machine(host);
     const connection = new ClientConnection(process, {
@@ -215,6 +235,31 @@ export class ServedWorld {
     return true;
   }
 
+  private announceEnd(
+    host: string,
+    kinds: readonly PartKind[],
+    how: 'kill' | 'power-loss' | 'replacement',
+  ): void {
+    for (const part of this.parts.members) {
+      if (part.isRunning && part.host.name === host && kinds.includes(part.kind))
+        this.parts.onKill.forEach((listener) => listener(part, how));
+    }
+  }
+
+  private partOf(host: string, kind: PartKind, configPath: string): SimulatedMember {
+    const { self = host, isCluster = false } = this.machine(host).options;
+    const definition = {
+      name: kind === 'server' ? host : `${host}/${kind}`,
+      host,
+      kind,
+      port: addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
+      lines: [],
+      logLevel: this.logLevel,
+      part: { processName: `${host}/${kind}`, configPath },
+    };
+    return this.parts.members.find(({ name }) => name === definition.name) ?? this.parts.register(definition);
+  }
+
   private settingsOf(host: string, machine: ServedMachine): MemberSettings {
     const { options, process } = machine;
     const { source } = options;
@@ -224,7 +269,7 @@ export class ServedWorld {
       self: parseMemberName(options.self ?? host),
       directory: DIRECTORY,
       zone: options.zone ?? '',
-      shardLabel: '',
+      shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,
       maxMemoryBytes: 2 ** 30,
       tlsFiles: null,
@@ -273,28 +318,25 @@ export class ServedWorld {
   ): RunningProcess {
     const machine = this.machine(host);
     const name = `${host}/${kind}`;
-    const process = this.virtualWorld.createProcess(name, { host });
+    const process = this.virtualWorld.createProcess(name, { ...machine.options.clock, host });
+    const part = this.partOf(host, kind, path);
+    this.latestParts.set(name, part);
     const tell = (how: string): void => {
       this.exitListeners.delete(name);
       machine.process.post(() => onExit(how));
     };
     this.exitListeners.set(name, tell);
     let isListening = false;
-    if (kind === 'server') machine.server = null;
     process.post(() => {
       isListening = true;
-      startSimulatedService(
-        process,
-        { kind, path, level: this.logLevel },
-        {
-          onComposed: (service) => {
-            if ('replication' in service) machine.server = service;
-          },
-          onReady: () => undefined,
-          onFailure: () => process.exit(1),
-        },
-      );
+      try {
+        part.startIn(process);
+      } catch (error) {
+        if (!(error instanceof Error)) throw error;
+        this.parts.onStartFailure(part, error.message);
+      }
     }, PART_START_MS);
+    this.onSpawn(kind, process);
     return {
       kill: (signal) => {
         if (signal === 'SIGTERM' && isListening) process.signal(signal);

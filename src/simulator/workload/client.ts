@@ -50,11 +50,15 @@ export abstract class WorkloadClient implements RunClient {
   }
 
   protected connectTo(address: HostAndPort): ClientConnection {
-    return new ClientConnection(this.process, {
+    const password = this.scene.world.clientPassword;
+    const connection = new ClientConnection(this.process, {
       address,
       connectTimeoutMs: CALL_TIMEOUT_MS,
       callTimeoutMs: CALL_TIMEOUT_MS,
     });
+    // If this fails, the next command gets NOAUTH, and the client leaves.
+    if (password !== null) connection.ask(['AUTH', password], () => undefined);
+    return connection;
   }
 
   /**

@@ -36,6 +36,10 @@ export class ClusterClient extends WorkloadClient {
 
   override stop(): void {
     super.stop();
+    this.closeConnections();
+  }
+
+  private closeConnections(): void {
     for (const connection of this.connections.values()) connection.close();
   }
 
@@ -54,6 +58,7 @@ export class ClusterClient extends WorkloadClient {
       const redirection = reply instanceof ReplyError ? redirectionOf(reply) : null;
       if (redirection === null || redirections === 0) {
         this.owners.delete(slot);
+        if (reply instanceof ReplyError && reply.code === 'NOAUTH') this.closeConnections();
         callback(error, reply, destination);
         return;
       }
@@ -77,7 +82,10 @@ export class ClusterClient extends WorkloadClient {
   private connectionTo(address: string): ClientConnection {
     const known = this.connections.get(address);
     if (known !== undefined && !known.isClosed) return known;
-    const connection = this.connectTo(parseAddress(address)!);
+    const { world } = this.scene;
+    const { host, port } = parseAddress(address)!;
+    // The name servers of clients never fail.
+    const connection = this.connectTo({ host: this.nodes.includes(host) ? world.address(host) : host, port });
     this.connections.set(address, connection);
     return connection;
   }

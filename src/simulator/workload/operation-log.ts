@@ -11,12 +11,24 @@ export interface KeyLog {
 
 export class OperationLog {
   private readonly byKey = new Map<string, KeyLog>();
+  /** Keys that were given up, with the time from which their writes may have been lost. */
+  private readonly closed: { readonly log: KeyLog; readonly atMs: number }[] = [];
   private nextValue = 1;
   /** How often the clients have taken new keys. */
   generation = 0;
 
   get keys(): IterableIterator<KeyLog> {
     return this.byKey.values();
+  }
+
+  /** The keys of {@link closeKeys}, with what was known at that time. */
+  get closedKeys(): KeyLog[] {
+    return this.closed.map(({ log, atMs }) => ({
+      ...log,
+      operations: log.operations.map((operation) =>
+        operation.outcome === 'done' && operation.endMs > atMs ? asUnknown(operation) : operation,
+      ),
+    }));
   }
 
   /** @param tag a hash tag behind the name, for clusters */
@@ -36,8 +48,19 @@ export class OperationLog {
     this.generation++;
   }
 
+  /** Writes may be lost now. The operations so far stay to be judged, and later ones use other keys. */
+  closeKeys(atMs: number): void {
+    for (const log of this.byKey.values()) this.closed.push({ log, atMs });
+    this.takeNewKeys();
+  }
+
   /** A value that no other operation writes, and that is no part of another one. */
   takeValue(): string {
     return `v${this.nextValue++};`;
   }
+}
+
+function asUnknown(operation: Operation): Operation {
+  const unknown = { ...operation, outcome: 'unknown', endMs: Infinity } as const;
+  return unknown.kind === 'append' ? { ...unknown, length: null } : unknown;
 }

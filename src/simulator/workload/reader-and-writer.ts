@@ -24,6 +24,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'MASTERDOWN',
   'MISCONF',
   'MOVED',
+  'NOAUTH',
   'NOREPLICAS',
   'NOTLEADING',
   'READONLY',

@@ -24,6 +24,8 @@ export interface MemberDefinition {
   readonly port: number;
   /** The configuration file at the first start. Later starts read the file as the process left it. */
   readonly lines: readonly string[];
+  /** Only for a part of `vedette serve`, whose member writes the file and creates the process. */
+  readonly part?: { readonly processName: string; readonly configPath: string };
   /** The log level; `verbose` when absent. It does not influence a run. */
   readonly logLevel?: LogLevel;
   /** The clocks of the process. */
@@ -44,7 +46,7 @@ export class SimulatedMember {
   /** Whether the latest process has completed an orderly shutdown. */
   hasShutDown = false;
   private current: { readonly process: VirtualProcess; readonly service: MemberService } | null = null;
-  private hasFile = false;
+  private hasFile: boolean;
   /** The configuration of an empty machine. */
   private readonly firstLines: string[];
 
@@ -54,6 +56,7 @@ export class SimulatedMember {
     private readonly observer: StartObserver,
   ) {
     this.firstLines = [...definition.lines];
+    this.hasFile = definition.part !== undefined;
   }
 
   get name(): string {
@@ -79,7 +82,8 @@ export class SimulatedMember {
 
   /** Path of the configuration file on the virtual disk. */
   get configPath(): string {
-    return `/${this.name}/${this.kind === 'sentinel' ? 'sentinel' : 'redis'}.conf`;
+    const own = `/${this.name}/${this.kind === 'sentinel' ? 'sentinel' : 'redis'}.conf`;
+    return this.definition.part?.configPath ?? own;
   }
 
   /** True from the start of a process to its end, also while it is paused. */
@@ -93,7 +97,7 @@ export class SimulatedMember {
 
   /** The latest process, alive or ended. */
   get process(): VirtualProcess {
-    const process = this.virtualWorld.process(this.name);
+    const process = this.virtualWorld.process(this.definition.part?.processName ?? this.name);
     if (process === null) throw new Error(`${this.name} was never started`);
     return process;
   }
@@ -125,6 +129,11 @@ export class SimulatedMember {
       ...this.definition.clock,
       host: this.host.name,
     });
+    this.startIn(process);
+  }
+
+  /** As {@link start}, in a process that exists. */
+  startIn(process: VirtualProcess): void {
     try {
       this.compose(process);
     } catch (error) {

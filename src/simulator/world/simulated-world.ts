@@ -23,12 +23,16 @@ export class SimulatedWorld {
   readonly virtualWorld: VirtualWorld;
   /** Whether the members that start from now on are known by host names. */
   usesNames = false;
+  /** The password that clients send; null: they need none. */
+  clientPassword: string | null = null;
   /** Called for every process as soon as it is composed, before it runs. */
   readonly onComposed: ((member: SimulatedMember, service: MemberService) => void)[] = [];
   /** Called for every process that has loaded its data and serves clients. */
   readonly onStarted: ((member: SimulatedMember) => void)[] = [];
   /** Called for every process that is about to end itself. */
   readonly onExit: ((member: SimulatedMember) => void)[] = [];
+  /** Called for every part of `vedette serve` that is about to be ended from outside. */
+  readonly onKill: ((member: SimulatedMember, how: 'kill' | 'power-loss' | 'replacement') => void)[] = [];
   /** Called when a member cannot start. */
   onStartFailure: (member: SimulatedMember, problem: string) => void = (member, problem) => {
     throw new Error(`${member.name}: ${problem}`);
@@ -40,11 +44,9 @@ export class SimulatedWorld {
     storeChecks.areOn = true;
     this.virtualWorld = new VirtualWorld({ seed: 1, syncLatency: 2, diskLatency: 0.1, ...options });
     this.virtualWorld.onExit = (process) => {
-      const member = this.membersByName.get(process.name);
+      const member = this.members.find((each) => each.isRunning && each.process === process);
       // A process that could not be composed was never reported as a member.
-      if (member?.isRunning === true && member.process === process) {
-        this.onExit.forEach((listener) => listener(member));
-      }
+      if (member !== undefined) this.onExit.forEach((listener) => listener(member));
     };
     this.operator = this.virtualWorld.createProcess('operator');
   }
@@ -61,13 +63,19 @@ export class SimulatedWorld {
 
   /** Adds a member and starts it. */
   add(definition: MemberDefinition): SimulatedMember {
+    const member = this.register(definition);
+    member.start();
+    return member;
+  }
+
+  /** Adds a member that the caller starts. */
+  register(definition: MemberDefinition): SimulatedMember {
     const member = new SimulatedMember(this.virtualWorld, definition, {
       composed: (which, service) => this.onComposed.forEach((listener) => listener(which, service)),
       started: (which) => this.onStarted.forEach((listener) => listener(which)),
       failed: (which, problem) => this.onStartFailure(which, problem),
     });
     this.membersByName.set(definition.name, member);
-    member.start();
     return member;
   }
 
@@ -104,6 +112,8 @@ export class SimulatedWorld {
   /** The member that has an address or a host name. */
   nameOf(host: string): string {
     const member = this.membersByName.get(host) ?? this.members.find(({ address }) => address === host);
+    // The parts of `vedette serve` share a machine.
+    if (member?.definition.part !== undefined) return member.host.name;
     return member?.name ?? `unknown (${host})`;
   }
 

@@ -2,18 +2,18 @@
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import type { Fault } from '../../faults/fault.js';
 import { between, faultDurationMs, oneOf } from '../draw.js';
-import type { Plan } from '../plan.js';
+import type { AnyPlan, Plan } from '../plan.js';
 
-export interface Family {
+export interface Family<Kind extends AnyPlan = Plan> {
   /** The name for `--operator`. It also seeds the family's random numbers, so no family changes what another one draws. */
   readonly name: string;
   /** The share of the plans that get the family, from 0 to 1. */
   readonly share: number;
   /** Returns the same plan if the family does not apply to it. */
-  add(plan: Plan, random: SeededRandom): Plan;
+  add(plan: Kind, random: SeededRandom): Kind;
 }
 
-export function withFaults<Kind extends Plan>(plan: Kind, faults: readonly Fault[]): Kind {
+export function withFaults<Kind extends AnyPlan>(plan: Kind, faults: readonly Fault[]): Kind {
   return { ...plan, faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs) };
 }
 
@@ -29,7 +29,7 @@ export function serversOf({ kind, topology, durability }: Plan): string[] {
 }
 
 /** Draws when a fault begins and how long it lasts. Durable plans are short, and so are their faults. */
-export function drawTimes(random: SeededRandom, plan: Plan): Pick<Fault, 'atMs' | 'forMs'> {
+export function drawTimes(random: SeededRandom, plan: AnyPlan): Pick<Fault, 'atMs' | 'forMs'> {
   const atMs = between(random, 0, plan.chaosMs);
   if (plan.durability === undefined) return { atMs, forMs: faultDurationMs(random) };
   return { atMs, forMs: between(random, 20, oneOf(random, [300, 1500, 6000])) };

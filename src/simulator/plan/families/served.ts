@@ -1,0 +1,161 @@
+/** The families of the plans for `vedette serve`. */
+import type { SeededRandom } from '../../../platform/virtual/index.js';
+import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { between, oneOf, shuffled } from '../draw.js';
+import { drawMachine } from '../draw-served-plan.js';
+import type { ServedPlan } from '../plan.js';
+import { groupMachinesOf, machinesOf } from '../server-names.js';
+import { drawTimes, withFaults, type Family } from './family.js';
+import { drawEnding, sequences } from './sequences.js';
+
+/** A minority fails for good, at any moment. */
+const lastingFaults: Family<ServedPlan> = {
+  name: 'lasting-faults',
+  share: 0.6,
+  add(plan, random) {
+    if (plan.faults.some(({ forMs }) => forMs === FOR_GOOD)) return plan;
+    const count = plan.topology.shape === 'five' ? between(random, 1, 2) : 1;
+    const faults = Array.from({ length: count }, (): Fault => ({
+      ...drawLasting(random, plan),
+      atMs: between(random, 0, plan.chaosMs),
+      forMs: FOR_GOOD,
+    }));
+    return withFaults(plan, faults);
+  },
+};
+
+function drawLasting(random: SeededRandom, { topology }: ServedPlan): FaultDetail {
+  const target = drawMachine(random, topology);
+  const machines = groupMachinesOf(topology);
+  const other = oneOf(random, machines);
+  return oneOf<FaultDetail>(random, [
+    drawEnding(random, target),
+    drawEnding(random, target),
+    drawEnding(random, target),
+    { kind: 'pause', target },
+    { kind: 'part-pause', target, part: 'server' },
+    { kind: 'partition', left: [target], right: null },
+    { kind: 'partition', left: [target, 'client-1'], right: null },
+    { kind: 'partition', left: [machines[0]], right: [oneOf(random, machines.slice(1))] },
+    { kind: 'one-way', from: [other], to: machines.filter((name) => name !== other) },
+    { kind: 'one-way', from: machines.filter((name) => name !== other), to: [other] },
+    { kind: 'disk-hang', target },
+    { kind: 'disk', target, operation: oneOf(random, ['write', 'sync'] as const), code: 'EIO' },
+  ]);
+}
+
+const hungSentinels: Family<ServedPlan> = {
+  name: 'hung-sentinels',
+  share: 0.15,
+  add(plan, random) {
+    if (plan.topology.shape === 'cluster') return plan;
+    const atMs = between(random, 0, plan.chaosMs >> 1);
+    return withFaults(plan, [{ kind: 'sentinels-hang', atMs, forMs: FOR_GOOD }]);
+  },
+};
+
+const nameOutages: Family<ServedPlan> = {
+  name: 'names',
+  share: 0.15,
+  add(plan, random) {
+    const { atMs, forMs } = drawTimes(random, plan);
+    const delayMs = oneOf(random, [1, 150, 1500, 10_000]);
+    const times = random.chance(0.5) ? { atMs: 0, forMs: FOR_GOOD } : { atMs, forMs };
+    return withFaults(plan, [
+      { kind: 'look-ups', names: null, delayMs, fails: random.chance(0.7), ...times },
+      // Only new connections need a look-up.
+      {
+        kind: 'cut',
+        left: [MASTER],
+        right: null,
+        atMs: Math.min(plan.chaosMs, atMs + between(random, 0, forMs)),
+        forMs: 0,
+      },
+    ]);
+  },
+};
+
+/** All members stop together, and return in any order, sometimes at other addresses. */
+const outages: Family<ServedPlan> = {
+  name: 'outages',
+  share: 0.15,
+  add(plan, random) {
+    const atMs = between(random, 0, plan.chaosMs - 200);
+    const spreadMs = oneOf(random, [0, 0, 20, 200]);
+    const ending: FaultDetail = random.chance(0.2)
+      ? { kind: 'relocation', target: '', keepsDisk: true }
+      : drawEnding(random, '');
+    const faults = machinesOf(plan.topology).map((target) => ({
+      ...ending,
+      target,
+      atMs: atMs + between(random, 0, spreadMs),
+      forMs: between(random, 200, 2000),
+    }));
+    return withFaults(plan, faults);
+  },
+};
+
+const twoLostDisks: Family<ServedPlan> = {
+  name: 'two-lost-disks',
+  share: 0.04,
+  add(plan, random) {
+    const atMs = between(random, 0, plan.chaosMs);
+    const faults = shuffled(random, groupMachinesOf(plan.topology))
+      .slice(0, 2)
+      .map((target): Fault => ({
+        kind: 'replacement',
+        target,
+        atMs,
+        forMs: between(random, 1, oneOf(random, [50, 3000])),
+      }));
+    return withFaults(plan, faults);
+  },
+};
+
+/** Members fail while they form their group. One of them may lose its disk. */
+const formations: Family<ServedPlan> = {
+  name: 'formations',
+  share: 0.15,
+  add(plan, random) {
+    const startSpreadMs = 1000;
+    const faults = Array.from({ length: between(random, 1, 5) }, (_, index): Fault => {
+      const target = oneOf(random, machinesOf(plan.topology));
+      const mayLoseDisk = index === 0 && plan.topology.shape !== 'cluster' && random.chance(0.4);
+      const detail = oneOf<FaultDetail>(random, [
+        { kind: 'kill', target },
+        { kind: 'part-kill', target, part: oneOf(random, ['server', 'sentinel'] as const) },
+        { kind: 'power-loss', target, torn: true },
+        { kind: 'pause', target },
+        { kind: 'partition', left: [target], right: null },
+      ]);
+      const times = { atMs: between(random, 0, 2 * startSpreadMs), forMs: between(random, 1, 400) };
+      return { ...(mayLoseDisk ? { kind: 'replacement', target } : detail), ...times, isFromStart: true };
+    });
+    return withFaults({ ...plan, topology: { ...plan.topology, startSpreadMs } }, faults);
+  },
+};
+
+const procedures: Family<ServedPlan> = {
+  name: 'procedures',
+  share: 0.15,
+  add(plan, random) {
+    const trials = Array.from({ length: between(random, 1, 2) }, (): Fault => ({
+      kind: 'procedure',
+      name: oneOf(random, PROCEDURES),
+      atMs: 0,
+      forMs: 0,
+    }));
+    return { ...plan, trials };
+  },
+};
+
+export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
+  sequences,
+  lastingFaults,
+  hungSentinels,
+  nameOutages,
+  outages,
+  twoLostDisks,
+  formations,
+  procedures,
+];

@@ -1,0 +1,36 @@
+/** When a group of `vedette serve` must serve without an operator. Pure, and independent of the product's own rules. */
+
+/** What the faults have done to one member. */
+export interface MemberFacts {
+  readonly isWitness: boolean;
+  /**
+   * `unsure`: it may have lost writes that it had confirmed, by a power failure or a failing disk. `empty`: it has lost its disk.
+   * Kills and orderly stops leave it `whole`.
+   */
+  readonly state: 'whole' | 'unsure' | 'empty';
+  /** The group has served for some seconds without it, and it has not been back since. */
+  readonly isLeftOut: boolean;
+  /** No other copy has had a chance to go on without it since it was last seen to keep up. */
+  readonly surelyCounts: boolean;
+}
+
+/** How many copies besides the master confirm a write while all work. */
+export function acknowledgementsOf(members: readonly MemberFacts[]): number {
+  return Math.max(1, Math.floor((members.filter(({ isWitness }) => !isWitness).length - 1) / 2));
+}
+
+/** @param present members that run with working disks, and reach each other */
+export function mustServe(members: readonly MemberFacts[], present: readonly MemberFacts[]): boolean {
+  const voters = present.filter(({ state }) => state !== 'empty');
+  const whole = present.filter(({ state, isWitness }) => state === 'whole' && !isWitness);
+  // Two members need each other, and each has every write.
+  if (members.length === 2) return present.length === 2 && (voters.length === 2 || whole.length > 0);
+  if (2 * voters.length <= members.length) return false;
+  const counted = members.filter(({ isWitness, isLeftOut }) => !isWitness && !isLeftOut);
+  // Waiting brings nothing when every copy that counts is there.
+  if (counted.every((copy) => voters.includes(copy))) return true;
+  // Beside a witness a copy may have gone on alone.
+  if (members.some(({ isWitness }) => isWitness)) return whole.some(({ surelyCounts }) => surelyCounts);
+  // Every set of copies that can have confirmed a write has a whole one among those that are present.
+  return counted.filter((copy) => !whole.includes(copy)).length <= acknowledgementsOf(members);
+}

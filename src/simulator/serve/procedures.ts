@@ -1,0 +1,152 @@
+/** The procedures of the manual, on a group that is in order. The operator waits for /ready, and each step returns false when a rule was broken. */
+import type { SeededRandom } from '../../platform/virtual/index.js';
+import type { Procedure } from '../faults/fault.js';
+import { between, oneOf } from '../plan/draw.js';
+import { SHARD_SIZE } from '../plan/server-names.js';
+import type { Scene } from '../run/scene.js';
+import type { MemberRoster } from './member-roster.js';
+import { ServedClient } from './served-client.js';
+import type { ServedGroup } from './served-group.js';
+import { STOP_LIMIT_MS } from './served-injection.js';
+import type { ServedWorld } from './served-world.js';
+
+const LIMIT_MS = 60_000;
+
+export class Procedures {
+  private readonly world: ServedWorld;
+  private readonly random: SeededRandom;
+
+  constructor(
+    private readonly scene: Scene,
+    private readonly group: ServedGroup,
+    private readonly roster: MemberRoster,
+  ) {
+    this.world = group.world;
+    this.random = this.world.virtualWorld.randomFor(`procedure at ${scene.nowMs}`);
+  }
+
+  perform(procedure: Procedure): boolean {
+    const { roster, scene } = this;
+    // A group of two stands still while one restarts, and a group with a witness has one size.
+    if (procedure === 'other size' && roster.members.length === 2) {
+      scene.emit('trial-skipped', 'a group of two copies has no other size');
+      return true;
+    }
+    scene.emit('noted', `procedure: ${procedure}`);
+    scene.emit('counted', `procedures: ${procedure}`);
+    switch (procedure) {
+      case 'rolling restart':
+        return this.restartOneByOne(roster.hosts);
+      case 'replacement':
+        return this.replace(oneOf(this.random, roster.members));
+      case 'other size':
+        return this.resize();
+      case 'new password':
+        return this.rotatePassword();
+    }
+  }
+
+  /** `no-errors`: a client at a member that stays sees no error. */
+  private restartOneByOne(hosts: readonly string[]): boolean {
+    const { world, random, roster } = this;
+    for (const left = [...hosts]; left.length > 0;) {
+      const [host] = left.splice(random.integer(left.length), 1);
+      const stays = roster.members.filter((other) => other !== host && world.isReady(other));
+      const client = roster.isCluster
+        ? null
+        : new ServedClient(world, `beside ${host} at ${world.nowMs}`, () => stays);
+      if (client !== null) client.password = roster.password;
+      world.advance(150);
+      world.terminate(host);
+      if (
+        !this.expect(
+          'clean-stop',
+          () => !world.isRunning(host),
+          `${host} still runs after SIGTERM`,
+          STOP_LIMIT_MS,
+        )
+      )
+        return false;
+      world.advance(between(random, 0, 500));
+      roster.start(host);
+      if (!this.expect('liveness', () => world.isReady(host), `${host} is not ready after its restart`))
+        return false;
+      client?.stop();
+      const error = client?.errors.at(0);
+      if (error === undefined) continue;
+      this.scene.violate('no-errors', `while ${host} restarted: ${error}`);
+      return false;
+    }
+    return true;
+  }
+
+  private replace(old: string): boolean {
+    const { roster, random } = this;
+    // Two members need each other to agree on a third.
+    const isGone = random.chance(0.5) && roster.hosts.length > 2;
+    const [successor] = roster.newMachines(1);
+    this.scene.emit('noted', `${successor} replaces ${old}, which ${isGone ? 'is gone' : 'runs'}`);
+    if (isGone) this.discard(old);
+    return this.changeList(roster.members.map((host) => (host === old ? successor : host)));
+  }
+
+  private resize(): boolean {
+    const { roster } = this;
+    const { members, isCluster } = roster;
+    const step = isCluster ? SHARD_SIZE : 2;
+    const isSmall = members.length === (isCluster ? 9 : 3);
+    // A cluster only gives up a shard that has no slots.
+    const first = isCluster ? members.length - step : this.random.integer(members.length - 1);
+    return this.changeList(
+      isSmall ? [...members, ...roster.newMachines(step)] : members.toSpliced(first, step),
+    );
+  }
+
+  private changeList(members: readonly string[]): boolean {
+    const { world, roster } = this;
+    const leaving = roster.members.filter((host) => !members.includes(host));
+    const staying = roster.hosts.filter((host) => !leaving.includes(host));
+    const coming = members.filter((host) => !roster.members.includes(host));
+    this.scene.emit('noted', `the list becomes ${members.join()}`);
+    roster.members = members;
+    for (const host of coming) roster.start(host);
+    const hasLeft = (host: string): boolean =>
+      !world.isRunning(host) || (!world.isReady(host) && world.serverOf(host) === null);
+    const isChanged =
+      this.expect(
+        'liveness',
+        () => coming.every((host) => world.isReady(host)),
+        'a new member is not ready',
+      ) &&
+      this.restartOneByOne(staying) &&
+      this.expect('liveness', () => leaving.every(hasLeft), 'a member that is not listed has not left');
+    if (!isChanged) return false;
+    for (const host of leaving) this.discard(host);
+    const size = roster.isCluster ? SHARD_SIZE : roster.hosts.length;
+    this.group.watch(roster.hosts.slice(0, size), roster.hosts.slice(size));
+    return true;
+  }
+
+  private rotatePassword(): boolean {
+    const { world, roster } = this;
+    const password = `${roster.password}!`;
+    for (const host of roster.hosts) {
+      world.machine(host).passwords = [password];
+      world.advance(between(this.random, 0, 1500));
+    }
+    roster.password = password;
+    return true;
+  }
+
+  private discard(host: string): void {
+    this.world.loseDisk(host);
+    this.scene.emit('files-lost', host, 'all');
+  }
+
+  private expect(rule: string, condition: () => boolean, problem: string, limitMs = LIMIT_MS): boolean {
+    const { scene } = this;
+    if (!this.world.until(() => condition() || scene.violations.length > 0, limitMs))
+      scene.violate(rule, `${problem}${this.group.describe()}`);
+    return scene.violations.length === 0;
+  }
+}

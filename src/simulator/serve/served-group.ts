@@ -1,0 +1,237 @@
+/**
+ * Follows the facts about the members that keep the clients' keys: who runs, who reaches whom, who may have lost data, and how long
+ * a member has been away. majority-table.ts says what follows from them.
+ */
+import type { PlannedMembers } from '../plan/plan.js';
+import { groupMachinesOf, machinesOf } from '../plan/server-names.js';
+import type { Scene } from '../run/scene.js';
+import type { Write } from '../workload/write-ledger.js';
+import { ExcusedLosses } from './excused-losses.js';
+import { mustServe } from './majority-table.js';
+import type { ServedWorld } from './served-world.js';
+import { WatchedMachine } from './watched-machine.js';
+
+/** `everysec` promises that older writes are on the disk. */
+const UNSYNCED_MS = 2000;
+/** A copy that has kept up for this time counts again. */
+const KEEPING_UP_MS = 2000;
+/** With a longer time between two writes the group has not served all along. */
+const LONGEST_GAP_MS = 1500;
+
+export class ServedGroup {
+  readonly losses: ExcusedLosses;
+  /** Called at each {@link look}. */
+  readonly onLook: (() => void)[] = [];
+  /** A group that must serve acknowledges a write within this time. */
+  readonly outageLimitMs: number;
+  /** The last time at which a fault began or ended, or a member started or ended. */
+  changedMs = 0;
+  /** While links are slow, clients may give up before a working group answers. */
+  slowLinks = 0;
+  nameOutages = 0;
+  /** The clients that write. */
+  writers: readonly string[] = [];
+  private group: readonly WatchedMachine[] = [];
+  /** The other shards of a cluster, which have to vote. */
+  private bystanders: readonly WatchedMachine[] = [];
+  /** A member that is away for this time no longer counts. */
+  private readonly awayMs: number;
+  private followedMs = 0;
+  /** The first and the last write since which the group has served without a change. */
+  private service: { readonly sinceMs: number; last: Write } | null = null;
+
+  constructor(
+    private readonly scene: Scene,
+    readonly world: ServedWorld,
+    private readonly plan: PlannedMembers,
+  ) {
+    this.losses = new ExcusedLosses(scene);
+    this.awayMs = 2 * plan.downAfterMs + 1000;
+    this.outageLimitMs = 4 * plan.downAfterMs + 6000;
+    const group = groupMachinesOf(plan);
+    this.watch(group, machinesOf(plan).slice(group.length));
+    scene.on('acknowledged', (write) => this.noteService(write));
+    scene.on('composed', ({ name }) => {
+      this.follow();
+      const machine = this.machineOf(name);
+      if (machine !== undefined) machine.hasStoppedInOrder = false;
+    });
+    scene.on('ending', ({ name, host }, how) => {
+      this.follow();
+      this.service = null;
+      const machine = this.machineOf(host.name);
+      if (machine === undefined) return;
+      machine.knowsAddresses = false;
+      if (name !== machine.name) return;
+      machine.hasStoppedInOrder = how === 'shutdown' && machine.hasServer && machine.diskFaults === 0;
+      machine.syncingSinceMs = null;
+      machine.remember(scene.writes.all);
+    });
+  }
+
+  get machines(): readonly WatchedMachine[] {
+    return this.group;
+  }
+
+  machineOf(name: string): WatchedMachine | undefined {
+    return [...this.group, ...this.bystanders].find((each) => each.name === name);
+  }
+
+  /** Begins anew with members that are all in order. */
+  watch(group: readonly string[], bystanders: readonly string[]): void {
+    const witness = this.plan.shape === 'witness' ? group.at(-1) : undefined;
+    const watched = (name: string): WatchedMachine => new WatchedMachine(this.world, name, name === witness);
+    this.group = group.map(watched);
+    this.bystanders = bystanders.map(watched);
+    this.noteChange();
+  }
+
+  /** Called before any change of the facts. */
+  noteChange(): void {
+    this.follow();
+    this.changedMs = this.scene.nowMs;
+    this.service = null;
+  }
+
+  /** Called often, so that the facts follow the time. */
+  look(): void {
+    this.follow();
+    if (this.scene.isBuilt) for (const listener of this.onLook) listener();
+  }
+
+  /** Called before the machine loses power. */
+  notePowerLoss(machine: WatchedMachine): void {
+    if (!machine.hasServer) this.scene.emit('files-lost', machine.name, 'unsynced');
+    if (machine.isWitness || machine.hasStoppedInOrder || this.plan.persistence === 'aof-always') return;
+    if (this.group.includes(machine)) this.losses.notePowerLoss(machine, this.group);
+    machine.doubt();
+  }
+
+  /** Called after the machine has lost its disk. */
+  noteDiskLoss(machine: WatchedMachine): void {
+    this.scene.emit('files-lost', machine.name, 'all');
+    machine.empty();
+    this.losses.review(this.group, machine);
+  }
+
+  /** A machine has a new address. */
+  noteMove(): void {
+    for (const machine of [...this.group, ...this.bystanders]) machine.knowsAddresses = false;
+  }
+
+  /** The operator goes on with the members that this one reaches, and gives up the others. */
+  noteAcceptedLoss(name: string): void {
+    this.noteChange();
+    const present = this.group.filter((each) => each.isUp && this.areLinked(each.name, name));
+    this.losses.accept(present);
+    for (const machine of this.group) if (!present.includes(machine)) machine.empty();
+  }
+
+  /** The members that must serve now; null: the group may wait. */
+  findMajority(): string[] | null {
+    const majority = this.findCliques().find((present) => mustServe(this.group, present));
+    return majority?.map(({ name }) => name) ?? null;
+  }
+
+  /** Whether enough members are there to go on after `accept-loss`, one of them with data. */
+  mayAcceptLoss(): boolean {
+    const hasData = ({ state, isWitness }: WatchedMachine): boolean => state !== 'empty' && !isWitness;
+    const running = this.group.filter(({ name }) => this.world.isRunning(name));
+    return (
+      this.nameOutages === 0 &&
+      2 * running.length > this.group.length &&
+      running.some(hasData) &&
+      this.findCliques().some((present) => present.length === running.length)
+    );
+  }
+
+  /** The facts and the members' own words, for the text of a violation. */
+  describe(): string {
+    const lines = [...this.world.machines].map(([name, { member, failure }]) => {
+      const { state, isLeftOut, surelyCounts } = this.machineOf(name) ?? {};
+      const facts = `${name} (${state}${isLeftOut ? ', left out' : surelyCounts ? ', counts' : ''})`;
+      if (!this.world.isRunning(name)) return `${facts} does not run ${failure?.message ?? ''}`;
+      const { isReady, hasData, server, sentinel, notes } = member!.report;
+      return `${facts} ${JSON.stringify({ isReady, hasData, server, sentinel, notes })}`;
+    });
+    return ['', ...lines].join('\n  ');
+  }
+
+  /** All sets of working members that reach each other, the other shards and a client. */
+  private findCliques(): WatchedMachine[][] {
+    const works = (each: WatchedMachine): boolean =>
+      each.isUp && (this.nameOutages === 0 || each.knowsAddresses);
+    if (this.slowLinks > 0 || !this.bystanders.every(works)) return [];
+    const subsets = this.group
+      .filter(works)
+      .reduce<WatchedMachine[][]>((sets, each) => [...sets.map((set) => [...set, each]), ...sets], [[]]);
+    return subsets.filter((present) => {
+      const names = [...present, ...this.bystanders].map(({ name }) => name);
+      const reachesAll = (name: string): boolean => names.every((other) => this.areLinked(name, other));
+      return names.every(reachesAll) && this.writers.some(reachesAll);
+    });
+  }
+
+  private areLinked(a: string, b: string): boolean {
+    return a === b || (this.reaches(a, b) && this.reaches(b, a));
+  }
+
+  private reaches(from: string, to: string): boolean {
+    const { virtualWorld } = this.world;
+    const partyOf = (name: string) => ({ host: virtualWorld.host(name), processName: null });
+    return !virtualWorld.network.links.isBlocked(partyOf(from), partyOf(to));
+  }
+
+  /** Draws the conclusions from the present state, which has lasted since the last call. */
+  private follow(): void {
+    const { nowMs } = this.scene;
+    if (nowMs === this.followedMs) return;
+    this.followedMs = nowMs;
+    const copies = this.group.filter(({ isWitness }) => !isWitness);
+    for (const machine of copies) {
+      const works = machine.isUp && machine.hasServer;
+      const others = copies.filter((other) => other !== machine && other.hasServer);
+      const isHeard =
+        works && this.slowLinks === 0 && others.every(({ name }) => this.areLinked(name, machine.name));
+      if (!isHeard && others.length > 0) machine.surelyCounts = false;
+      if (!this.isAway(machine)) machine.isLeftOut = false;
+      machine.syncingSinceMs = works ? (machine.syncingSinceMs ?? nowMs) : null;
+      if (nowMs - (machine.syncingSinceMs ?? nowMs) >= UNSYNCED_MS)
+        machine.syncedUntilMs = nowMs - UNSYNCED_MS;
+    }
+  }
+
+  private isAway(machine: WatchedMachine): boolean {
+    const isCutOff = (other: WatchedMachine): boolean =>
+      other === machine || !this.areLinked(other.name, machine.name);
+    return !this.world.isRunning(machine.name) || this.group.every(isCutOff);
+  }
+
+  private noteService(write: Write): void {
+    const { nowMs } = this.scene;
+    if (write.sentMs < this.changedMs || this.slowLinks > 0) return;
+    this.follow();
+    if (this.service === null || nowMs - this.service.last.acknowledgedMs! > LONGEST_GAP_MS) {
+      this.service = { sinceMs: nowMs, last: write };
+      for (const machine of this.group) machine.keepingUpSinceMs = null;
+    }
+    const { sinceMs, last } = this.service;
+    this.service.last = write;
+    for (const machine of this.group) {
+      if (this.isAway(machine) && nowMs - sinceMs >= this.awayMs && !machine.isWitness) {
+        machine.isLeftOut = true;
+        // The others have confirmed everything that it may have lost.
+        if (machine.state === 'unsure') machine.state = 'whole';
+      }
+      const isThere =
+        machine.isUp && this.group.every((other) => !other.isUp || this.areLinked(other.name, machine.name));
+      if (!isThere || (machine.keepingUpSinceMs === null && !machine.isWitness && !machine.has(last)))
+        continue;
+      machine.keepingUpSinceMs ??= nowMs;
+      if (nowMs - machine.keepingUpSinceMs < KEEPING_UP_MS) continue;
+      machine.state = 'whole';
+      machine.surelyCounts = true;
+      machine.knowsAddresses ||= this.nameOutages === 0 && this.group.every(({ isUp }) => isUp);
+    }
+  }
+}
