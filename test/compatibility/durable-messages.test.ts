@@ -52,19 +52,19 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
 
   describe('a replica that is upgraded among its servers', () => {
     function upgraded(): DrivenMachine {
-      const replica = new DrivenMachine({ master: masterAddress, offset: master.offset });
-      replica.send({
-        kind: 'started',
+      const replica = new DrivenMachine({ master: masterAddress, offset: master.history.offset });
+      replica.start({
         saved: parseState(files.replica),
-        dataset: { replicationId: 'history', offset: master.offset, isExact: true },
+        dataset: { replicationId: 'history', offset: master.history.offset, term: undefined, ending: 'mark' },
       });
+      replica.send({ kind: 'persisted', error: null });
       replica.send({ kind: 'handshake-begun' });
       return replica;
     }
 
     test('tells its former id in the field that they read, and follows their master', () => {
       const replica = upgraded();
-      const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica.facts))) as object;
+      const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica))) as object;
       expect(introduction).toMatchObject({ formerId: replicaAddress.id, record: records.at(-1) });
       // A replica has the id of its master only after the introductions.
       expect([...Object.keys(introduction), 'masterId']).toEqual(
@@ -72,9 +72,8 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       );
       replica.send({ kind: 'master-introduced', master });
       expect(replica.machine.follower.refusal).toBeNull();
-      expect(
-        replica.send({ kind: 'record-received', record: parseRecord(records[0])! }).persist?.record,
-      ).toEqual(parseRecord(records[0]));
+      const record = { ...parseRecord(records[0])!, version: master.record!.version + 1 };
+      expect(replica.send({ kind: 'record-received', record }).persist?.record).toEqual(record);
     });
 
     test('wins an election with their answers', () => {

@@ -6,6 +6,7 @@ import type {
   GroupEvent,
   GroupOutput,
   ServerFacts,
+  Start,
 } from '../../src/failover/durable/steps.js';
 import { SeededRandom } from '../../src/platform/virtual/index.js';
 
@@ -14,19 +15,33 @@ const FACTS: ServerFacts = {
   master: null,
   isLinkUp: false,
   offset: 0,
-  replicationId: 'history',
+  term: undefined,
+  acknowledgedOffset: 0,
+  isSynchronising: false,
+  masterSilentMs: Infinity,
+  electionTimeoutMs: 0,
+  leaseMs: 50,
+  peers: [],
+  witness: null,
+  isStopping: false,
   localAddress: { host: 'self', port: 6379 },
-  logPosition: 0,
-  syncedLogPosition: 0,
+  log: {
+    keeps: 'nothing',
+    isBeingBuilt: false,
+    isFailing: false,
+    id: null,
+    cacheId: null,
+    position: 0,
+    syncedPosition: 0,
+  },
   isLogStalled: false,
-  isPromotable: true,
+  priority: 100,
   address: { host: 'self', port: 6379 },
   replicas: [],
   isClusterNode: false,
   shardAddresses: [],
   mayAppend: true,
   isEmpty: true,
-  logsEveryWrite: false,
   boundForMs: 0,
   hasLostMaster: false,
 };
@@ -40,6 +55,17 @@ export class DrivenMachine {
   constructor(facts: Partial<ServerFacts> = {}, seed = 'group machine') {
     this.machine = new GroupMachine(new SeededRandom(seed));
     this.facts = { ...FACTS, ...facts };
+  }
+
+  start(found: Partial<Start> = {}): GroupOutput {
+    return this.send({
+      kind: 'started',
+      saved: null,
+      dataset: null,
+      folder: 'folder',
+      isFileCopied: false,
+      ...found,
+    });
   }
 
   /** @param changes facts that hold from this event on */

@@ -1,5 +1,6 @@
 /** A master and replicas with a simple group in the place of the one that members agree on. */
 import type { GroupRecord } from '../../src/failover/durable/group-record.js';
+import { requirementsOf } from '../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../src/failover/durable/term.js';
 import type { AcknowledgingGroup } from '../../src/replication/group/acknowledged-stream.js';
 import type { WorldOptions } from '../../src/platform/virtual/index.js';
@@ -22,6 +23,10 @@ export function recordOf(replicas: number, acknowledgements: number): GroupRecor
     acknowledgements,
     members: ids.map((id) => ({ id, host: '', port: 0 })),
     former: null,
+    rules: 2,
+    witnesses: [],
+    away: [],
+    since: null,
   };
 }
 
@@ -48,7 +53,9 @@ export class DurableWorld {
       isEnabled: true,
       isLeading: true,
       isStanding: false,
-      isWithholding: false,
+      limitOffset: Infinity,
+      awaitsWitness: false,
+      requirements: requirementsOf(recordOf(replicas, acknowledgements), []),
       isBlockedByDisk: false,
       expectsReplicas: false,
       isIsolated: false,
@@ -76,6 +83,7 @@ export class DurableWorld {
   /** Changes the state of the group on the master. */
   change(change: Partial<AcknowledgingGroup>): void {
     Object.assign(this.group, change);
+    if (change.record) this.group.requirements = requirementsOf(change.record, []);
     this.master.replication.acknowledged.update();
   }
 

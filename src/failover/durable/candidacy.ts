@@ -154,8 +154,13 @@ export class Candidacy {
     ]);
     this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
     const decision = decideSuccession(own.id, term, answers, poll.isComplete, this.#wiped);
+    const isMasterLost = (record: GroupRecord): boolean =>
+      this.cause !== 'master-lost' ||
+      haveLostMaster(record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers]);
     if (decision.kind === 'refuse') {
       if (!poll.isComplete) return null;
+      if (decision.why.kind === 'behind' && !isMasterLost(this.record))
+        return defeat({ kind: 'master-in-contact' });
       if (!lacksAnswers(decision.why) || !this.#takesHints(step, [own, ...peers]))
         return defeat(decision.why, poll);
       this.#beginPreVote(step);
@@ -165,12 +170,7 @@ export class Candidacy {
       this.#beginPreVote(step);
       return null;
     }
-    if (
-      this.cause === 'master-lost' &&
-      !haveLostMaster(decision.record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers])
-    ) {
-      return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
-    }
+    if (!isMasterLost(decision.record)) return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     if (this.cause === 'leaderless') {
       if (!poll.isComplete) return null;
       const objection = this.lookout.objection(step, decision.record, own, peers, this.#wiped);

@@ -1,7 +1,7 @@
 /** The record with which a master of a durable group begins its term. */
 import { bestAddress, isSameAddress } from './addresses.js';
 import type { Victory } from './candidacy.js';
-import type { GroupMember, GroupRecord } from './group-record.js';
+import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { ServerFacts } from './steps.js';
 import { termAfter } from './term.js';
@@ -23,6 +23,14 @@ export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRe
   };
 }
 
+/** An heir takes the place of the id whose file it has. That changes no quorum. */
+function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: MemberState): Membership {
+  const voter = [id, ...persistent.inheritedIds].find((each) =>
+    hasMember({ acknowledgements, members }, each),
+  );
+  return { acknowledgements, members: members.map((each) => (each.id === voter ? { ...each, id } : each)) };
+}
+
 /** The first record after an election. */
 export function successorRecord(
   member: MemberState,
@@ -35,7 +43,10 @@ export function successorRecord(
   const away = record.away.filter((each) => !member.isOwn(each));
   const since = away.length === record.away.length ? record.since : { term, offset: 0 };
   const next = { ...record, term, version: 1, master: id, away, since };
-  if (manner === 'member') return next;
+  if (manner === 'member') {
+    const { former } = record;
+    return { ...next, ...withOwnId(record, member), former: former && withOwnId(former, member) };
+  }
   // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
   // It still counts among the old members, so nothing is lost if it turns out to be alive.
   const isPredecessor = (each: GroupMember): boolean =>

@@ -42,7 +42,7 @@ export type SuccessionRefusal =
   | { readonly kind: 'cancelled' };
 
 /**
- * - `member`: the record names the candidate.
+ * - `member`: the record names the candidate, or an id whose file the candidate has.
  * - `newcomer`: the candidate has all data under an id that the record does not name.
  * - `alone`: too many voters have lost their files, so the candidate begins as the only one.
  */
@@ -100,9 +100,9 @@ export function decideSuccession(
   if (manner !== null) return { kind: 'succeed', record, manner, waitMs: waitMs(record, answers) };
   const best = answers.reduce((a, b) => (compareHistories(b.history, a.history) > 0 ? b : a), own);
   if (best !== own && mannerOf(best, ballot) !== null) return refuse({ kind: 'behind', best: best.id });
-  const short = membershipsOf(record).find((membership) => !hasPromises(membership, answers, true));
+  const short = membershipsOf(record).find((membership) => !hasPromises(membership, answers));
   if (short !== undefined) {
-    const count = countVoters(short, answers, true);
+    const count = countVoters(short, answers);
     return refuse({ kind: 'too-few-answers', answers: count, needed: answersNeeded(short) });
   }
   const missing = writeSets(record, own.history).flatMap(({ copies }) => silent(copies, ballot));
@@ -116,26 +116,29 @@ export function decideSuccession(
 function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
   const { record, answers } = ballot;
   const memberships = membershipsOf(record);
-  const isNamed = allMembers(record).some(({ id }) => id === own.id);
-  // A newcomer begins a change of members, and only one change can be under way. A member can complete that one.
-  const mayLead = (isNamed || record.former === null) && hasAllWrites(own, ballot);
-  const wins = (countsHeirs: boolean): boolean =>
-    mayLead && memberships.every((membership) => hasPromises(membership, answers, countsHeirs));
-  const manner = isNamed ? 'member' : 'newcomer';
-  if (wins(false)) return manner;
+  if (memberships.every((membership) => hasPromises(membership, answers))) {
+    if (!hasAllWrites(own, ballot) || !mayLead(own, record)) return null;
+    return isVoter(own, record) ? 'member' : 'newcomer';
+  }
+  // The voters that are left cannot elect another master.
   const haveAllAnswered = memberships.every((each) => areGone(silent(each.members, ballot), each, ballot));
-  if (haveAllAnswered && isLongest(own, answers)) return 'alone';
-  return wins(true) ? manner : null;
+  return haveAllAnswered && isLongest(own, answers) ? 'alone' : null;
+}
+
+/** A newcomer begins a change of members, and only one change can be under way. A member can complete that one. */
+function mayLead(server: GroupAnswer, record: GroupRecord): boolean {
+  return record.former === null || isVoter(server, record);
+}
+
+function isVoter(server: GroupAnswer, record: GroupRecord): boolean {
+  return membershipsOf(record).some((membership) => voterOf(server, membership) !== undefined);
 }
 
 function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   const { record, answers, isComplete } = ballot;
   // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
   // possible master among them has more than the candidate.
-  const rivals = answers.filter(
-    ({ id, cannotSave }) =>
-      cannotSave !== true && (record.former === null || allMembers(record).some((each) => each.id === id)),
-  );
+  const rivals = answers.filter((answer) => answer.cannotSave !== true && mayLead(answer, record));
   const trustsLogs = isComplete && isLongest(own, rivals);
   const whole = answers.filter(
     ({ history, isRecovering, isRestored }) =>
@@ -184,15 +187,18 @@ function areGone(
   return leavesCopy && members.length <= most && members.every(({ id }) => wiped.includes(id));
 }
 
-function hasPromises(membership: Membership, answers: readonly GroupAnswer[], countsHeirs: boolean): boolean {
-  return countVoters(membership, answers, countsHeirs) >= answersNeeded(membership);
+function hasPromises(membership: Membership, answers: readonly GroupAnswer[]): boolean {
+  return countVoters(membership, answers) >= answersNeeded(membership);
 }
 
-/** A voter that was reached at two addresses counts once. An heir has a voter's file under a new id, and votes for it. */
-function countVoters(membership: Membership, answers: readonly GroupAnswer[], countsHeirs: boolean): number {
-  const voterOf = ({ id, inheritedIds = [] }: GroupAnswer): MemberId | [] =>
-    [id, ...(countsHeirs ? inheritedIds : [])].find((each) => hasMember(membership, each)) ?? [];
-  return new Set(answers.flatMap(voterOf)).size;
+/** A voter that was reached at two addresses counts once. */
+function countVoters(membership: Membership, answers: readonly GroupAnswer[]): number {
+  return new Set(answers.flatMap((answer) => voterOf(answer, membership) ?? [])).size;
+}
+
+/** An heir has a voter's file under a new id, and votes for that voter. */
+function voterOf({ id, inheritedIds = [] }: GroupAnswer, membership: Membership): MemberId | undefined {
+  return [id, ...inheritedIds].find((each) => hasMember(membership, each));
 }
 
 /** How long the old master may still answer reads. A master that has answered the candidate has stopped. */

@@ -185,7 +185,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     // No replica gives a lease to a master that needs none of them.
     const isAlone = members.reachedOffset === Infinity;
     if (isAlone) lease.end();
-    this.leaseAgeMs = isAlone && this.reachedOffset > 0 ? 0 : lease.ageMs(this.nowMs, wallMs);
+    this.leaseAgeMs = isAlone && group.limitOffset > 0 ? 0 : lease.ageMs(this.nowMs, wallMs);
     this.isStillMaster = group.isLeading && this.leaseAgeMs < lease.usableMs;
     server.heldReplies.update(this);
     this.updateGate();

@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
-import type { ReplicaLink } from '../../../../src/failover/durable/steps.js';
+import { storedTerm } from '../../../../src/failover/durable/history.js';
+import type { ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
 import { NO_TERM } from '../../../../src/failover/durable/term.js';
 import { DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
@@ -21,21 +22,25 @@ function answerOf(number: number, record: GroupRecord | null): GroupAnswer {
     isMaster: false,
     isFollowing: false,
     record,
-    offset: 100,
+    history: { term: promised, offset: 100 },
     boundForMs: 0,
   };
 }
 
 /** A replica that is a member beside `master` and `other`, with its state on disk. */
 function startReplica(): DrivenMachine & { readonly record: GroupRecord } {
-  const replica = new DrivenMachine({ master: { host: 'master', port: 1 }, offset: 100 });
+  const replica = new DrivenMachine({
+    master: { host: 'master', port: 1 },
+    offset: 100,
+    term: storedTerm(recordOf(2, 1)),
+  });
   const members = [
     { id: memberId(0), host: 'master', port: 1 },
     { id: replica.machine.member.id, host: 'self', port: 1 },
     { id: memberId(2), host: 'other', port: 1 },
   ];
   const record = { ...recordOf(2, 1), members };
-  replica.send({ kind: 'started', saved: null, dataset: null });
+  replica.start();
   replica.send({ kind: 'record-received', record });
   replica.send(SAVED);
   return Object.assign(replica, { record });
@@ -114,7 +119,7 @@ describe('a server that has given its promise during a handshake', () => {
 
 it('a master appends a change of members only when the change is on disk', () => {
   const master = new DrivenMachine();
-  master.send({ kind: 'started', saved: null, dataset: null });
+  master.start();
   master.send({ kind: 'appended', offset: 100 }, { offset: 100 });
   master.send(SAVED);
   const replica: ReplicaLink = {
@@ -124,6 +129,8 @@ it('a master appends a change of members only when the change is on disk', () =>
     address: { host: 'replica', port: 1 },
     isOnline: true,
     ackOffset: 100,
+    countedOffset: 100,
+    hasSavedRecords: true,
     resumedOffset: 0,
     silentMs: 0,
   };
@@ -138,38 +145,54 @@ it('a master appends a change of members only when the change is on disk', () =>
   expect(master.actions('append')).toEqual([{ do: 'append', record: joint }]);
 });
 
-describe('a server tells the ids that it has given up', () => {
-  it('after two restarts, although no record has named the id between them', () => {
-    const { machine } = startReplica();
-    const restart = (before: typeof machine): DrivenMachine => {
-      const after = new DrivenMachine({ master: { host: 'master', port: 1 } }, `after ${before.member.id}`);
-      after.send({ kind: 'started', saved: before.member.persistent, dataset: null });
-      return after;
-    };
-    const second = restart(machine).machine;
-    const third = restart(second);
-    expect(third.machine.answer(third.facts)).toMatchObject({
-      formerId: machine.member.id,
-      formerIds: [second.member.id, machine.member.id],
+describe('the id of a server', () => {
+  function restart({ machine }: DrivenMachine, found: Partial<Start> = {}): DrivenMachine {
+    const after = new DrivenMachine({ master: { host: 'master', port: 1 } }, `after ${machine.member.id}`);
+    after.start({ saved: machine.member.persistent, ...found });
+    return after;
+  }
+
+  it('outlives a restart without data, after which the server is recovering', () => {
+    const first = startReplica();
+    const second = restart(first);
+    expect(second.machine.answer(second)).toMatchObject({
+      id: first.machine.member.id,
+      formerIds: [],
+      isRecovering: true,
     });
   });
 
-  it('after a snapshot that broke off, and keeps the id that it told before the next one', () => {
+  it('outlives a snapshot that broke off', () => {
     const replica = startReplica();
-    const { member } = replica.machine;
-    const first = member.id;
+    const { id } = replica.machine.member;
     for (let attempt = 0; attempt < 2; attempt++) {
       replica.send({ kind: 'handshake-begun' });
       replica.send({ kind: 'dataset-discarded' });
     }
-    const told = replica.machine.answer(replica.facts);
-    expect(told.formerId).toBe(first);
-    expect(replica.send({ kind: 'synchronised' }).persist).toMatchObject({ id: told.id, formerIds: [first] });
+    expect(replica.machine.answer(replica)).toMatchObject({ id, isRecovering: true, history: { offset: 0 } });
   });
+
+  it('is given up with each copy of its file, and the server tells all former ones', () => {
+    const first = startReplica();
+    const second = restart(first, { isFileCopied: true });
+    const third = restart(second, { folder: 'another' });
+    expect(third.machine.answer(third)).toMatchObject({
+      formerId: first.machine.member.id,
+      formerIds: [second.machine.member.id, first.machine.member.id],
+    });
+  });
+});
+
+it('a replica that would begin to lead is a broken invariant', () => {
+  const replica = startReplica();
+  replica.send({ kind: 'loss-accepted' });
+  replica.send({ kind: 'promoted' });
+  replica.send(SAVED);
+  expect(() => replica.send(SAVED)).toThrow('only a master can lead');
 });
 
 it('a master tells the sentinels when durable mode is switched off', () => {
   const master = new DrivenMachine();
-  master.send({ kind: 'started', saved: null, dataset: null });
+  master.start();
   expect(master.send({ kind: 'look' }, { acknowledgements: 0 }).actions).toContainEqual({ do: 'announce' });
 });

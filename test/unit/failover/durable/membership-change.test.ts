@@ -30,6 +30,11 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
     const next = nextRecord(record, {
       self: server(0),
       replicas: [successor],
+      witness: null,
+      expected: [],
+      listedCount: Infinity,
+      hasOlderReplica: false,
+      acknowledgedOffset: 0,
       absentMs: new Map(),
       retired: new Set([memberId(1), memberId(2)]),
       acknowledgements: setting,

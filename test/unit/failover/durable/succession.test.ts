@@ -12,7 +12,9 @@ import {
   SHORT_ABSENCE_MS,
   type MembershipFacts,
 } from '../../../../src/failover/durable/membership-change.js';
-import { isCommitted } from '../../../../src/failover/durable/quorum.js';
+import { NO_HISTORY } from '../../../../src/failover/durable/history.js';
+import { forOlderCandidate } from '../../../../src/failover/durable/older-releases/answers.js';
+import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import { decideSuccession } from '../../../../src/failover/durable/succession.js';
 import { NO_TERM, type MemberId, type Term } from '../../../../src/failover/durable/term.js';
 
@@ -34,6 +36,10 @@ function record(members: readonly MemberId[], changes: Partial<GroupRecord> = {}
     acknowledgements: 1,
     members: members.map(member),
     former: null,
+    rules: 2,
+    witnesses: [],
+    away: [],
+    since: null,
     ...changes,
   };
 }
@@ -48,7 +54,7 @@ function answer(which: MemberId, offset: number, changes: Partial<GroupAnswer> =
     isMaster: false,
     isFollowing: false,
     record: THREE,
-    offset,
+    history: offset === 0 ? NO_HISTORY : { term: (changes.record ?? THREE).term, offset },
     boundForMs: 0,
     ...changes,
   };
@@ -140,7 +146,7 @@ describe('A candidate in a durable group', () => {
     expect(decide(answer(B, 100), empty, emptyMaster)).toMatchObject({ kind: 'succeed', manner: 'alone' });
   });
 
-  it('keeps the other members if it has restarted with all data', () => {
+  it('keeps the other members if it has all data under a new id', () => {
     const restarted = answer(id('d'), 100, { formerId: A });
     const decision = decideSuccession(id('d'), SECOND, [restarted, answer(B, 100), answer(C, 90)]);
     expect(decision).toMatchObject({ kind: 'succeed', manner: 'newcomer' });
@@ -152,6 +158,12 @@ describe('A candidate in a durable group', () => {
     const changing = record([A, B, C], { former, version: 4 });
     const answers = [restarted, answer(B, 100, { record: changing }), answer(C, 90)];
     expect(decideSuccession(id('d'), SECOND, answers)).toMatchObject({ kind: 'refuse' });
+  });
+
+  it('takes the vote of a server that has the file of a member under a new id, but not its copy', () => {
+    const heir = answer(id('d'), 100, { formerId: C, inheritedIds: [C] });
+    expect(decide(answer(B, 100), heir)).toMatchObject({ why: { kind: 'missing-copies' } });
+    expect(decideSuccession(heir.id, SECOND, [heir, answer(A, 100)])).toMatchObject({ manner: 'member' });
   });
 
   it('counts a member that was restored from its log only when no reachable member has more', () => {
@@ -187,11 +199,81 @@ describe('A candidate in a durable group', () => {
   });
 });
 
+describe('A recovering server', () => {
+  const recovering = { isRecovering: true };
+  const since = { term: FIRST, offset: 50 };
+  const withoutC = record([A, B, C], { away: [C], since });
+
+  it('votes, but does not show that a write is missing nowhere', () => {
+    expect(decide(answer(B, 100), answer(C, 100, recovering))).toEqual({
+      kind: 'refuse',
+      why: { kind: 'missing-copies', missing: [{ host: 'a', port: 6379 }] },
+    });
+    expect(decide(answer(B, 100, recovering), answer(A, 100))).toMatchObject({ kind: 'succeed' });
+  });
+
+  it('is enough as a voter if its copy does not count', () => {
+    const answers = [answer(B, 100, { record: withoutC }), answer(C, 10, recovering)];
+    expect(decide(...answers)).toMatchObject({ kind: 'succeed', manner: 'member' });
+  });
+
+  it('leads if all copies that count have answered and it has the longest history', () => {
+    const answers = [answer(B, 100, { ...recovering, record: withoutC }), answer(A, 90, recovering)];
+    expect(decide(...answers)).toMatchObject({ kind: 'succeed' });
+    expect(decide(answers[0], answer(A, 110, recovering))).toMatchObject({
+      why: { kind: 'behind', best: A },
+    });
+    expect(decide(answers[0], answer(A, 0, { ...recovering, isLoading: true }))).toMatchObject({
+      kind: 'refuse',
+    });
+  });
+
+  it('does not trust a record that is ahead of its data', () => {
+    const answers = [answer(B, 40, { ...recovering, record: withoutC }), answer(A, 40, recovering)];
+    expect(decide(...answers)).toMatchObject({ why: { kind: 'missing-copies', missing: [{ host: 'c' }] } });
+  });
+
+  it('looks to a candidate of an older release like a server that has restarted there', () => {
+    const told = forOlderCandidate(answer(C, 100, recovering));
+    expect(told).toMatchObject({ formerId: C, inheritedIds: [C] });
+    expect([A, B, C]).not.toContain(told.id);
+    expect(forOlderCandidate(answer(C, 100)).id).toBe(C);
+  });
+});
+
+describe('Beside a witness', () => {
+  const both = record([A, B, C], { witnesses: [C], since: { term: FIRST, offset: 10 } });
+  const alone = { ...both, version: 4, away: [B], since: { term: FIRST, offset: 100 } };
+  const witness = (known: GroupRecord): GroupAnswer => answer(C, 0, { record: known, isWitness: true });
+
+  it('a write needs the replica as long as its copy counts', () => {
+    expect(requirementsOf(both, [])).toEqual([{ replicas: [B], needed: 1 }]);
+    expect(requirementsOf(alone, [])).toEqual([{ replicas: [], needed: 0 }]);
+  });
+
+  it('the replica is elected with the vote of the witness, unless that knows its copy to be stale', () => {
+    const own = answer(B, 100, { record: both });
+    expect(decide(own, witness(both))).toMatchObject({ kind: 'succeed' });
+    expect(decide(own, witness(alone))).toMatchObject({ why: { kind: 'missing-copies' } });
+  });
+
+  it('a replica that counts again is not elected before it has the writes that the master took alone', () => {
+    const again = { ...alone, version: 5, away: [], since: { term: FIRST, offset: 300 } };
+    expect(decide(answer(B, 200, { record: alone }), witness(again))).toMatchObject({ kind: 'refuse' });
+    expect(decide(answer(B, 300, { record: alone }), witness(again))).toMatchObject({ kind: 'succeed' });
+  });
+});
+
 describe('The members of a durable group', () => {
   const D = id('d');
   const facts: MembershipFacts = {
     self: member(A),
     replicas: [],
+    witness: null,
+    expected: [],
+    listedCount: Infinity,
+    hasOlderReplica: false,
+    acknowledgedOffset: 70,
     absentMs: new Map(),
     retired: new Set(),
     acknowledgements: 1,
@@ -210,18 +292,26 @@ describe('The members of a durable group', () => {
     expect(nextRecord(second!, { ...facts, replicas })).toBeNull();
   });
 
-  it('stay members while they are away, until that lasts long and the group can spare them', () => {
+  it('stay voters while they are away, and their copies stop counting if writes can go on', () => {
     const replicas = [member(B)];
-    expect(idsAfter(THREE, { replicas, absentMs: new Map([[C, LONG_ABSENCE_MS - 1]]) })).toBeUndefined();
-    expect(idsAfter(THREE, { replicas, absentMs: new Map([[C, LONG_ABSENCE_MS]]) })).toEqual([A, B]);
-    expect(
-      idsAfter(THREE, {
-        absentMs: new Map([
-          [B, LONG_ABSENCE_MS],
-          [C, LONG_ABSENCE_MS],
-        ]),
-      }),
-    ).toBeUndefined();
+    const after = (absentMs: number, changes: Partial<MembershipFacts> = {}): GroupRecord | null =>
+      nextRecord(THREE, { ...facts, replicas, absentMs: new Map([[C, absentMs]]), ...changes });
+    expect(after(SHORT_ABSENCE_MS - 1)).toBeNull();
+    const without = { ...THREE, version: 4, away: [C], since: { term: FIRST, offset: 70 } };
+    expect(after(SHORT_ABSENCE_MS)).toEqual(without);
+    expect(after(LONG_ABSENCE_MS)).toEqual(without);
+    expect(after(LONG_ABSENCE_MS, { replicas: [] })).toBeNull();
+    expect(after(LONG_ABSENCE_MS, { hasOlderReplica: true })).toMatchObject({ rules: 1, away: [] });
+    expect(nextRecord(without, { ...facts, replicas: [member(B), member(C)] })).toEqual({
+      ...THREE,
+      version: 5,
+    });
+  });
+
+  it('are removed after a long absence if the operator lists fewer', () => {
+    const listed = { replicas: [member(B)], listedCount: 2 };
+    expect(idsAfter(THREE, { ...listed, absentMs: new Map([[C, LONG_ABSENCE_MS - 1]]) })).toEqual([A, B, C]);
+    expect(idsAfter(THREE, { ...listed, absentMs: new Map([[C, LONG_ABSENCE_MS]]) })).toEqual([A, B]);
   });
 
   it('are removed after a short absence if the others survive as many failures without them', () => {
@@ -232,7 +322,7 @@ describe('The members of a durable group', () => {
     expect(idsAfter(record([A, B, C, D]), { replicas })).toBeUndefined();
     expect(
       idsAfter(record([A, B, C, D], { acknowledgements: 2 }), { replicas, absentMs, acknowledgements: 2 }),
-    ).toBeUndefined();
+    ).toEqual([A, B, C, D]);
   });
 
   it('are replaced by a server that has retired their id, and not by one at the same address', () => {

@@ -1,6 +1,5 @@
 /** Late acknowledgement on the master of a durable group, with a simple group and real replicas. */
 import { describe, expect, it } from 'vitest';
-import { LEASE_MS } from '../../../../src/replication/group/lease.js';
 import { DurableWorld, recordOf } from '../../../support/durable-world.js';
 import { errorReply } from '../../../support/resp.js';
 import type { MemoryConnection } from '../../../support/replication-world.js';
@@ -8,6 +7,7 @@ import type { MemoryConnection } from '../../../support/replication-world.js';
 const LATENCY_MS = 5;
 const ROUND_TRIP_MS = 2 * LATENCY_MS;
 const TIMEOUT_MS = 2000;
+const LEASE_MS = 250;
 
 const UNCONFIRMED = errorReply(
   'UNCONFIRMED The outcome is unknown: too few replicas have confirmed it in time. It may or may not have taken effect.',
@@ -23,7 +23,11 @@ const NOTLEADING = errorReply(
 type Options = ConstructorParameters<typeof DurableWorld>[0];
 
 function start(options: Options = {}): DurableWorld & { client: MemoryConnection; other: MemoryConnection } {
-  const durable = new DurableWorld({ world: { latency: LATENCY_MS }, ...options });
+  const durable = new DurableWorld({
+    world: { latency: LATENCY_MS },
+    ...options,
+    directives: { 'durable-lease': String(LEASE_MS), ...options.directives },
+  });
   return Object.assign(durable, { client: durable.master.connect(), other: durable.master.connect() });
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/group-record.js';
-import { isCommitted } from '../../../../src/failover/durable/quorum.js';
+import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';
 import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
 import { MemberOffsets } from '../../../../src/replication/group/member-offsets.js';
@@ -56,7 +56,11 @@ describe('the offset that enough members have', () => {
         offset: random.integer(5) - 1,
       }));
       const servesAlone = random.integer(2) === 0;
-      members.measure({ record, servesAlone }, sessionsOf(acknowledged), false);
+      members.measure(
+        { record, servesAlone, requirements: requirementsOf(record, []) },
+        sessionsOf(acknowledged),
+        false,
+      );
       const having = (offset: number): Set<MemberId> =>
         new Set(
           acknowledged.flatMap((each) =>
@@ -93,7 +97,11 @@ describe('the offset that enough members have', () => {
       { memberId: memberId(1), offset: 9 },
       { memberId: memberId(2), offset: 7 },
     ]);
-    members.measure({ record, servesAlone: false, formerIds }, sessions, false);
+    members.measure(
+      { record, servesAlone: false, requirements: requirementsOf(record, formerIds) },
+      sessions,
+      false,
+    );
     expect(members.reachedOffset).toBe(reachedOffset);
     expect(isCommitted(record, { informed: new Set([memberId(1)]), retired: new Set(), formerIds })).toBe(
       isSafe,
@@ -106,7 +114,8 @@ describe('the offset that enough members have', () => {
       { memberId: memberId(1), offset: 7 },
       { memberId: memberId(1), offset: 9 },
     ]);
-    members.measure({ record: recordOf(3, 2), servesAlone: false }, twice, false);
+    const record = recordOf(3, 2);
+    members.measure({ record, servesAlone: false, requirements: requirementsOf(record, []) }, twice, false);
     expect(members.canConfirmWrites).toBe(false);
     expect(members.reachedOffset).toBe(-1);
   });

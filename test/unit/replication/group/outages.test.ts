@@ -76,26 +76,30 @@ describe('after all servers have stopped', () => {
     },
   );
 
-  it('the visits of a member that has answered make the master campaign no more often', () => {
+  it('a master that cannot win refuses PING all the time, and logs the reason once', () => {
     const group = safeGroup(['appendonly yes']);
-    for (const name of NAMES) group.kill(name);
+    for (const name of NAMES) group.losePower(name, false);
     group.restart('a');
     group.restart('b');
-    group.advance(10_000);
-    const defeats = group
-      .processOf('a')
-      .output.filter((line) => line.includes('does not lead its durable group'));
-    expect(defeats.length).toBeGreaterThan(4);
-    expect(defeats.length).toBeLessThanOrEqual(12);
+    group.advance(2000);
+    for (let look = 0; look < 50; look++) {
+      expect(String(group.call('a', 'PING'))).toContain('NOTLEADING');
+      group.advance(130);
+    }
+    const defeats = group.processOf('a').output.filter((line) => line.includes('may be only at'));
+    expect(defeats).toEqual([expect.stringContaining(group.address('c'))]);
   });
 
-  it('no server leads while a member is missing, because it may have the longest history', () => {
+  it('two servers that sync each write go on without the third, which had only an unacknowledged write more', () => {
     const group = safeGroup(ALWAYS);
     failWithReplicaAhead(group);
     group.restart('a');
     group.restart('c');
-    group.advance(30_000);
-    expect(leaders(group)).toEqual([]);
+    group.untilWrites('a');
+    group.restart('b');
+    group.untilSafe('a');
+    for (const name of NAMES)
+      expect(group.call(name, 'MGET', 'key', 'in-flight')).toEqual(['acknowledged', null]);
   });
 
   it.each([
@@ -123,8 +127,9 @@ describe('after all servers have stopped', () => {
     expect(leaders(group)).toEqual([]);
   });
 
-  it('no server leads if one has lost only the file of the group, because it may have the longest history', () => {
-    const group = safeGroup(ALWAYS);
+  it('no server leads if one has lost only the file of the group, because it may have writes that the others have lost', () => {
+    const group = safeGroup(['appendonly yes']);
+    group.advance(2000);
     failWithReplicaAhead(group);
     group.virtualWorld.host('b').disk.unlink('/b/durable-group.json');
     for (const name of NAMES) group.restart(name);
@@ -280,7 +285,6 @@ describe('a disk that hangs', () => {
     const group = safeGroup([]);
     hang(group, 'a', 'durable-group');
     group.kill('c');
-    group.restart('c');
     group.advance(5000);
     expect(group.call('a', 'PING')).toBe('PONG');
     expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
@@ -288,15 +292,19 @@ describe('a disk that hangs', () => {
   });
 
   it.each(['', 'durable-group'])(
-    'in "/%s" makes a master refuse PING if it cannot admit the replicas that it needs',
+    'in "/%s" makes a master refuse PING if it cannot record that the replica which it needs counts again',
     (path) => {
       const group = safeGroup(['appendonly yes']);
+      group.kill('c');
+      group.advance(3000);
       const end = hang(group, 'a', path);
-      for (const name of ['b', 'c']) group.kill(name);
-      for (const name of ['b', 'c']) group.restart(name);
+      group.kill('b');
+      group.restart('c');
       group.advance(5000);
       expect(String(group.call('a', 'PING'))).toContain('NOTLEADING');
       end();
+      group.untilWrites('a');
+      group.restart('b');
       group.untilSafe('a');
       expect(group.call('a', 'GET', 'key')).toBe('acknowledged');
     },
