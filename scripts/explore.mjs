@@ -13,9 +13,13 @@ const BATCHES = [
     ['--kind', kind],
     ['--kind', kind, '--durable', 'promised'],
   ]),
+  ['--kind', 'serve'],
+  ['--kind', 'sentinel', '--durable', 'promised', '--operator', 'random,proxy'],
   ['--kind', 'cluster', '--fast-moves'],
   ...['sentinel', 'cluster'].map((kind) => ['--kind', kind, '--operator', 'random,down-when-refused']),
 ];
+/** A run of `serve` takes longer than the others, so this batch gets more time. Then it has a quarter of the durable runs. */
+const SERVE_WEIGHT = 3;
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');
 
 const minutes = Number(process.argv[2]);
@@ -34,7 +38,8 @@ process.exitCode = replays.length === 0 ? 0 : 1;
 async function exploreSimulator() {
   const replays = [];
   for (const batch of BATCHES) {
-    const flags = [...batch, '--from', String(newSeed()), '--minutes', String(minutes / BATCHES.length)];
+    const share = (batch.includes('serve') ? SERVE_WEIGHT : 1) / (BATCHES.length - 1 + SERVE_WEIGHT);
+    const flags = [...batch, '--from', String(newSeed()), '--minutes', String(minutes * share)];
     const { status, output } = await runNode([join('scripts', 'simulate.mjs'), ...flags]);
     const summary = /^\w+: (\d+ runs, \d+ failed)/m.exec(output)?.[1];
     console.log(status === 0 ? `simulate ${flags.join(' ')}: ${summary}` : output);

@@ -1,12 +1,12 @@
 /** A deliberate fault in the product that the simulator must find. */
-import type { Plan } from '../../src/simulator/plan/plan.js';
+import type { AnyPlan } from '../../src/simulator/plan/plan.js';
 
 export interface Mutation {
   readonly name: string;
   /** Applies the fault. Returns a function that removes it. */
   readonly apply: () => () => void;
   /** The plan that must show the fault with one of the first `seeds` seeds. */
-  readonly plan: (seed: string) => Plan;
+  readonly plan: (seed: string) => AnyPlan;
   readonly seeds: number;
   /** The mutation takes seconds and is checked only on demand. */
   readonly isSlow?: true;

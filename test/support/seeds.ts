@@ -1,11 +1,11 @@
 /** Runs the simulator as a test, which fails if a rule is broken. */
 import { expect } from 'vitest';
-import type { Plan } from '../../src/simulator/plan/plan.js';
+import type { AnyPlan } from '../../src/simulator/plan/plan.js';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { run } from '../../src/simulator/run/run.js';
 
 /** @param replay the arguments of `npm run simulate` that repeat the run */
-export function expectNothingBroken(plan: Plan, replay: string): void {
+export function expectNothingBroken(plan: AnyPlan, replay: string): void {
   const outcome = run(plan);
   const report = `npm run simulate -- ${replay}\n${outcomeReport(outcome)}`;
   expect(outcome.violations, report).toEqual([]);

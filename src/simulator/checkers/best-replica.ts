@@ -16,14 +16,16 @@ export function checkBestReplica(scene: Scene): void {
   // Members of a durable group decide themselves. Writes that were not acknowledged do not count there.
   if (scene.plan.durability !== undefined) return;
   const origins = followOrigins(scene);
+  const successions = followSuccessions(scene);
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'replica-chosen' || event.master.name !== MASTER_NAME) return;
     const sentinel = member.sentinelService?.sentinel;
     const master = sentinel?.masters.get(MASTER_NAME);
     if (sentinel === undefined || master === undefined) return;
     // After a hand-over the leader has no choice: the successor is the master already, and has all writes of the monitored one.
-    // A greater offset elsewhere belongs to a history that the group had left before. The rule `hand-over` covers this case.
-    if (event.reasons === HAS_TAKEN_OVER) return;
+    // A greater offset elsewhere belongs to a history that the group had left before.
+    const [former, successor] = [event.master.host, event.peer.host].map((host) => scene.world.nameOf(host));
+    if (event.reasons === HAS_TAKEN_OVER && successions.has(`${former} ${successor}`)) return;
     const nowMs = sentinel.nowMs();
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
@@ -59,6 +61,25 @@ function isAsGood(other: ReplicaFacts, chosen: ReplicaFacts, maxMasterLinkDownMs
     other.masterLinkDownMs >= 0 &&
     other.masterLinkDownMs <= maxMasterLinkDownMs
   );
+}
+
+/** The pairs `former successor` in which a server went from master to the replica of one that is a master. The servers show that, not a sentinel. */
+function followSuccessions(scene: Scene): ReadonlySet<string> {
+  const successions = new Set<string>();
+  /** By server: the host that it followed at its last turn; null: it was a master. */
+  const followed = new Map<string, string | null>();
+  const formerMasters = new Set<string>();
+  scene.on('turn', ({ name }, { replication: { role } }) => {
+    const host = role?.link.host ?? null;
+    if (followed.get(name) === host) return;
+    followed.set(name, host);
+    if (host === null) formerMasters.add(name);
+    for (const former of formerMasters) {
+      const successor = scene.world.nameOf(followed.get(former) ?? '');
+      if (followed.get(successor) === null) successions.add(`${former} ${successor}`);
+    }
+  });
+  return successions;
 }
 
 /** By name and by address of a server, also a former address: the initial master whose data the server has. */

@@ -18,7 +18,7 @@ import type { ProxiedCommand } from '../workload/pipelining-client.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 
 export function checkEachCommandOnce(scene: Scene): void {
-  if (scene.plan.kind !== 'sentinel' || scene.plan.proxyClients === undefined) return;
+  if (!('proxyClients' in scene.plan)) return;
   /** By list: the commands that have their replies. The index is the number less one. */
   const answered = new Map<string, ProxiedCommand[]>();
   /** Lists as servers had them. They are judged at the end, when all replies are known. */
@@ -58,7 +58,8 @@ function report(scene: Scene, rule: string, subject: string, problem: string | n
   if (problem !== null) scene.violate(rule, `${subject}: ${problem}`);
 }
 
-function keepsAllWrites({ plan, losses, mode, histories }: Scene): boolean {
+function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
+  if (served !== null) return !served.losses.isAnyPossible;
   if ((plan.durability?.acknowledgements ?? 0) === 0 || losses?.isPromiseExceeded === true) return false;
   return mode.hasAlwaysPromised && histories.flushes.length === 0;
 }

@@ -96,6 +96,8 @@ export class Injection {
    * @param hasWaited whether the members have had time to agree by themselves
    */
   repair(hasWaited: boolean): void {
+    for (const { name, isRunning } of this.scene.world.members)
+      if (!isRunning) this.scene.emit('repaired', 'start of a process that has ended', name);
     this.startAll();
     this.newIdentities.repair();
     if (!hasWaited) return;

@@ -48,6 +48,7 @@ export class NewIdentities {
     });
     const master = successor === undefined ? undefined : viewOf(successor)?.myself;
     if (view === undefined || successor === undefined || master === undefined) return false;
+    this.scene.emit('repaired', 'step for a node with a new id', member.name);
     const knowing = world.members.filter((each) => viewOf(each)?.find(former.id) !== undefined);
     for (const each of knowing) send(each, 'FORGET', former.id);
     if (view.find(master.id) === undefined) send(member, 'MEET', successor.address, successor.port);

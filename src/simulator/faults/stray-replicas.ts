@@ -8,7 +8,8 @@ import { MASTER_NAME } from '../world/simulated-sentinels.js';
  * Sentinels correct only the replicas that a master has told them of. The others follow an address that no server has any
  * more, or are newcomers to a durable group behind a replica, or have come back as masters after the sentinels forgot them.
  */
-export function redirectStrayReplicas({ world, plan, dataServers }: Scene, masterName: string | null): void {
+export function redirectStrayReplicas(scene: Scene, masterName: string | null): void {
+  const { world, plan, dataServers } = scene;
   const master = world.members.find(({ name }) => name === masterName);
   if (plan.kind !== 'sentinel' || master === undefined) return;
   for (const { member, service } of dataServers) {
@@ -19,8 +20,9 @@ export function redirectStrayReplicas({ world, plan, dataServers }: Scene, maste
         ? plan.hasGuards === true && isInFirstGroup(member.name) && isForgotten(world, member.name)
         : !world.members.some(({ name }) => name === world.nameOf(host)) ||
           replicationField(member, 'durable_is_member') === '0';
-    if (isStray)
-      world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
+    if (!isStray) continue;
+    scene.emit('repaired', 'REPLICAOF at a stray replica', member.name);
+    world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
   }
 }
 
@@ -47,6 +49,7 @@ export function releaseFormerMembers(scene: Scene): void {
     const group = replicationField(member, 'durable_group') ?? '';
     if (master === undefined || service.replication.role?.link.isUp !== false) continue;
     if (group === '' || group === replicationField(master, 'durable_group')) continue;
+    scene.emit('repaired', 'durable mode off and on', member.name);
     const set = ['CONFIG', 'SET', 'min-replicas-to-acknowledge'];
     const value = acknowledgementsAt(member);
     scene.world.send(member.name, [...set, 0], () =>

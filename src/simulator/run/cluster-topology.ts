@@ -156,6 +156,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       if (chosen === null) continue;
       this.world.send(chosen, ['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], () => undefined);
     }
+    if ([...this.manager.openSlots].length > 0) scene.emit('repaired', 'open slots', '');
     this.manager.fix();
   }
 

@@ -42,7 +42,9 @@ export class LossAcceptance {
     if (!(isExceeded || hasNoMember) || ++this.repairs <= PATIENCE) return null;
     if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
-    return running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member.name;
+    const { name } = running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member;
+    scene.emit('repaired', 'accept-loss', name);
+    return name;
   }
 
   /** All servers are plain replicas, and the sentinels promote none, because they have last seen the master in durable mode. */

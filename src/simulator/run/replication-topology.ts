@@ -111,6 +111,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
       return;
     }
     const { masterName, world } = this;
+    scene.emit('repaired', 'roles ordered again', masterName);
     if (world.member(masterName).dataService?.replication.role !== null) {
       this.order(masterName, ['REPLICAOF', 'NO', 'ONE']);
     }

@@ -4,8 +4,7 @@ import type { LogLevel } from '../../log/logger.js';
 import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
-import { IdleSubscriber } from '../workload/idle-subscriber.js';
-import { PipeliningClient } from '../workload/pipelining-client.js';
+import { ProxyClients } from '../workload/proxy-clients.js';
 import { OtherMasters } from '../world/other-masters.js';
 import { SimulatedProxy } from '../world/simulated-proxy.js';
 import { MASTER_NAME, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
@@ -26,8 +25,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   private readonly lossAcceptance: LossAcceptance;
   private readonly otherMasters: OtherMasters;
   private proxy: SimulatedProxy | null = null;
-  private subscriber: IdleSubscriber | null = null;
-  private proxyClients: readonly PipeliningClient[] = [];
+  private proxyClients: ProxyClients | null = null;
 
   constructor(
     private readonly plan: SentinelPlan,
@@ -105,13 +103,8 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     const { proxyClients } = this.plan;
     if (proxyClients === undefined) return direct;
     this.proxy = new SimulatedProxy(this.world, this.sentinelNames, this.logLevel);
-    const proxy = this.proxy.address;
-    this.subscriber = new IdleSubscriber(scene, this.world.virtualWorld.createProcess('subscriber'), proxy);
-    this.proxyClients = Array.from({ length: proxyClients }, (_, index) => {
-      const process = this.world.virtualWorld.createProcess(`proxy-client-${index + 1}`);
-      return new PipeliningClient(scene, process, proxy);
-    });
-    return [...direct, ...this.proxyClients];
+    this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients);
+    return [...direct, ...this.proxyClients.pipelining];
   }
 
   master(): string | null {
@@ -168,6 +161,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   repair(scene: Scene): void {
     const master = this.master();
     if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene)) {
+      scene.emit('repaired', 'promotion after a change of the mode', master);
       if (this.world.members.some(({ name }) => name === master))
         this.world.send(master, ['REPLICAOF', 'NO', 'ONE'], () => undefined);
       else this.forceFailover();
@@ -186,13 +180,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   }
 
   findProblem(): string | null {
-    return this.sentinelsProblem() ?? this.serversProblem() ?? this.proxyProblem();
-  }
-
-  private proxyProblem(): string | null {
-    const waiting = this.proxyClients.find(({ awaitsLastReplies }) => awaitsLastReplies);
-    if (waiting !== undefined) return `${waiting.name} has not got all replies`;
-    return this.subscriber?.hasMessage === false ? 'the idle subscriber gets no messages' : null;
+    return this.sentinelsProblem() ?? this.serversProblem() ?? this.proxyClients?.findProblem() ?? null;
   }
 
   private sentinelsProblem(): string | null {

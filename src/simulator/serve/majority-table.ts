@@ -19,6 +19,11 @@ export function acknowledgementsOf(members: readonly MemberFacts[]): number {
   return Math.max(1, Math.floor((members.filter(({ isWitness }) => !isWitness).length - 1) / 2));
 }
 
+/** Whether two copies that are cut off from each other must serve if both reach the witness. It is open which one goes on. */
+export function mustServeApart(members: readonly MemberFacts[]): boolean {
+  return members.some(({ isWitness }) => isWitness) && members.every(({ state }) => state === 'whole');
+}
+
 /** @param present members that run with working disks, and reach each other */
 export function mustServe(members: readonly MemberFacts[], present: readonly MemberFacts[]): boolean {
   const voters = present.filter(({ state }) => state !== 'empty');

@@ -7,7 +7,7 @@ import { groupMachinesOf, machinesOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { ExcusedLosses } from './excused-losses.js';
-import { mustServe } from './majority-table.js';
+import { mustServe, mustServeApart } from './majority-table.js';
 import type { ServedWorld } from './served-world.js';
 import { WatchedMachine } from './watched-machine.js';
 
@@ -129,7 +129,11 @@ export class ServedGroup {
 
   /** The members that must serve now; null: the group may wait. */
   findMajority(): string[] | null {
-    const majority = this.findCliques().find((present) => mustServe(this.group, present));
+    const cliques = this.findCliques();
+    const isWithWitness = (copy: WatchedMachine): boolean =>
+      cliques.some((present) => present.includes(copy) && present.some(({ isWitness }) => isWitness));
+    const apart = mustServeApart(this.group) && this.group.every(isWithWitness) ? this.group : undefined;
+    const majority = cliques.find((present) => mustServe(this.group, present)) ?? apart;
     return majority?.map(({ name }) => name) ?? null;
   }
 
@@ -190,7 +194,7 @@ export class ServedGroup {
     const copies = this.group.filter(({ isWitness }) => !isWitness);
     for (const machine of copies) {
       const works = machine.isUp && machine.hasServer;
-      const others = copies.filter((other) => other !== machine && other.hasServer);
+      const others = copies.filter((other) => other !== machine && this.mayGoOn(other));
       const isHeard =
         works && this.slowLinks === 0 && others.every(({ name }) => this.areLinked(name, machine.name));
       if (!isHeard && others.length > 0) machine.surelyCounts = false;
@@ -199,6 +203,13 @@ export class ServedGroup {
       if (nowMs - (machine.syncingSinceMs ?? nowMs) >= UNSYNCED_MS)
         machine.syncedUntilMs = nowMs - UNSYNCED_MS;
     }
+  }
+
+  /** Whether this copy can ask another voter to let it go on without a member. */
+  private mayGoOn(copy: WatchedMachine): boolean {
+    const isAsked = ({ name }: WatchedMachine): boolean =>
+      name !== copy.name && this.world.isRunning(name) && this.reaches(copy.name, name);
+    return copy.hasServer && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
   }
 
   private isAway(machine: WatchedMachine): boolean {

@@ -1,16 +1,18 @@
 /** Builds the members of `vedette serve` of a plan, and demands that they serve while faults stay for good. */
 import type { LogLevel } from '../../log/logger.js';
 import { maxOf } from '../../platform/arrays.js';
+import { CLIENT_PORT } from '../../serve/member-list.js';
 import type { Procedure } from '../faults/fault.js';
 import type { Injection } from '../faults/injection.js';
 import { between } from '../plan/draw.js';
 import type { ServedPlan } from '../plan/plan.js';
-import { groupMachinesOf, machinesOf, SHARD_SIZE } from '../plan/server-names.js';
+import { groupMachinesOf, machinesOf, PROXY, SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { RunSteps, SimulatedTopology } from '../run/topology.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient } from '../workload/cluster-client.js';
 import { MemberClient } from '../workload/member-client.js';
+import { ProxyClients } from '../workload/proxy-clients.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import { MemberRoster } from './member-roster.js';
 import { Procedures } from './procedures.js';
@@ -32,6 +34,7 @@ export class ServedTopology implements SimulatedTopology {
   private readonly roster: MemberRoster;
   private scene: Scene | null = null;
   private injection: Injection | null = null;
+  private proxyClients: ProxyClients | null = null;
   private orderedMs = -Infinity;
 
   constructor(
@@ -83,11 +86,22 @@ export class ServedTopology implements SimulatedTopology {
     const names = Array.from({ length: this.plan.workload.clients }, (_, index) => `client-${index + 1}`);
     // The first of several clients only reads.
     this.group.writers = names.slice(names.length > 1 ? 1 : 0);
-    return names.map((name) => {
+    const direct = names.map((name) => {
       const process = this.world.virtualWorld.createProcess(name);
       if (roster.isCluster) return new ClusterClient(scene, process, roster.members, FIRST_SHARD_TAGS);
       return new MemberClient(scene, process, () => roster.members);
     });
+    const { proxyClients } = this.plan;
+    if (proxyClients === undefined) return direct;
+    const front = this.served.startFront(PROXY, roster.optionsOf(PROXY));
+    if (!this.served.until(() => front.isReady, FORMATION_LIMIT_MS))
+      scene.violate('liveness', 'the further proxy is not ready');
+    this.proxyClients = new ProxyClients(
+      scene,
+      { host: this.world.address(PROXY), port: CLIENT_PORT },
+      proxyClients,
+    );
+    return [...direct, ...this.proxyClients.pipelining];
   }
 
   endure(scene: Scene, steps: RunSteps): boolean {
@@ -132,7 +146,7 @@ export class ServedTopology implements SimulatedTopology {
       const problem = this.findReplicationProblem(roster.members.slice(first, first + size));
       if (problem !== null) return problem;
     }
-    return null;
+    return this.proxyClients?.findProblem() ?? null;
   }
 
   /** The server that has acknowledged the latest write; before that any master of the clients' keys. */

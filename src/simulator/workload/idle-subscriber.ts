@@ -7,6 +7,7 @@ import { CommandLink } from '../../client/command-link.js';
 import type { Timer } from '../../platform/platform.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
+import { logIn } from './pipelining-client.js';
 
 const CHANNEL = 'idle';
 const PUBLISH_INTERVAL_MS = 500;
@@ -32,7 +33,7 @@ export class IdleSubscriber {
   }
 
   private connect(): CommandLink {
-    return new CommandLink(
+    const link = new CommandLink(
       this.process.network,
       this.proxy,
       {},
@@ -46,5 +47,7 @@ export class IdleSubscriber {
         },
       },
     );
+    logIn(this.scene, link);
+    return link;
   }
 }

@@ -28,6 +28,10 @@ const LONGEST_PIPELINE = 6;
 /** With this many replies outstanding the client sends no further pipeline. */
 const MOST_PENDING = 24;
 
+export function logIn({ world }: Scene, link: CommandLink): void {
+  if (world.clientPassword !== null) link.send(['AUTH', world.clientPassword], null);
+}
+
 export class PipeliningClient implements RunClient {
   acknowledgedCount = 0;
   private readonly key: string;
@@ -60,6 +64,7 @@ export class PipeliningClient implements RunClient {
       { onConnect: () => undefined, onClose },
     );
     this.link = link;
+    logIn(this.scene, link);
     this.think(link);
   }
 

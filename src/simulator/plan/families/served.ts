@@ -4,7 +4,7 @@ import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../.
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
 import type { ServedPlan } from '../plan.js';
-import { groupMachinesOf, machinesOf } from '../server-names.js';
+import { groupMachinesOf, machinesOf, PROXY } from '../server-names.js';
 import { drawTimes, withFaults, type Family } from './family.js';
 import { drawEnding, sequences } from './sequences.js';
 
@@ -135,10 +135,33 @@ const formations: Family<ServedPlan> = {
   },
 };
 
+/** Pipelines and a subscriber use a `--proxy-only`, whose connections to the master fail. */
+const proxy: Family<ServedPlan> = {
+  name: 'proxy',
+  share: 0.1,
+  add(plan, random) {
+    if (plan.topology.shape === 'cluster') return plan;
+    const [left, right] = [[PROXY], [MASTER]];
+    const faults = Array.from({ length: between(random, 0, 3) }, (): Fault => ({
+      ...oneOf<FaultDetail>(random, [
+        { kind: 'cut', left, right },
+        { kind: 'cut', left, right, isOneSided: true },
+        { kind: 'partition', left, right },
+        { kind: 'one-way', from: right, to: left },
+        { kind: 'drop', left, right },
+      ]),
+      ...drawTimes(random, plan),
+    }));
+    return withFaults({ ...plan, proxyClients: 1 }, faults);
+  },
+};
+
 const procedures: Family<ServedPlan> = {
   name: 'procedures',
-  share: 0.15,
+  share: 0.1,
   add(plan, random) {
+    // The further proxy keeps its list and its password.
+    if (plan.proxyClients !== undefined) return plan;
     const trials = Array.from({ length: between(random, 1, 2) }, (): Fault => ({
       kind: 'procedure',
       name: oneOf(random, PROCEDURES),
@@ -157,5 +180,6 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   outages,
   twoLostDisks,
   formations,
+  proxy,
   procedures,
 ];

@@ -1,0 +1,26 @@
+/** The clients of a run that know only a proxy: some that send pipelines, and a subscriber. */
+import type { HostAndPort } from '../../client/address.js';
+import type { Scene } from '../run/scene.js';
+import { IdleSubscriber } from './idle-subscriber.js';
+import { PipeliningClient } from './pipelining-client.js';
+
+export class ProxyClients {
+  readonly pipelining: readonly PipeliningClient[];
+  private readonly subscriber: IdleSubscriber;
+
+  constructor(scene: Scene, proxy: HostAndPort, count: number) {
+    const { virtualWorld } = scene.world;
+    this.subscriber = new IdleSubscriber(scene, virtualWorld.createProcess('subscriber'), proxy);
+    this.pipelining = Array.from(
+      { length: count },
+      (_, index) =>
+        new PipeliningClient(scene, virtualWorld.createProcess(`proxy-client-${index + 1}`), proxy),
+    );
+  }
+
+  findProblem(): string | null {
+    const waiting = this.pipelining.find(({ awaitsLastReplies }) => awaitsLastReplies);
+    if (waiting !== undefined) return `${waiting.name} has not got all replies`;
+    return this.subscriber.hasMessage ? null : 'the idle subscriber gets no messages';
+  }
+}
