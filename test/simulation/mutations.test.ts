@@ -15,6 +15,7 @@ import { mutations } from './mutations.js';
 import { outageMutations } from './outage-mutations.js';
 import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
+import { serveMutations } from './serve-mutations.js';
 import { sessionMutations } from './session-mutations.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
@@ -41,6 +42,7 @@ const chosen = [
   ...fileMutations,
   ...reshardingMutations,
   ...sessionMutations,
+  ...serveMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 
 describe('the simulator finds a violation if', () => {

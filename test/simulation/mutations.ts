@@ -200,6 +200,27 @@ export const mutations: readonly Mutation[] = [
     rules: ['best-replica'],
   },
   {
+    name: 'a leader takes the replica with the least data for one that has taken over',
+    apply: () =>
+      patch(
+        Leadership,
+        'step',
+        (original) =>
+          function (this: Leadership, input, nowMs, around) {
+            const successor =
+              around.replicas.toSorted((a, b) => Number(a.offset - b.offset)).at(0)?.name ?? null;
+            return original.call(this, input, nowMs, { ...around, successor });
+          },
+      ),
+    plan: (seed) =>
+      sentinelScenario(seed, [
+        at(1000, 8000, { kind: 'partition', left: ['server-1'], right: ['server-3'] }),
+        at(3000, 6000, { kind: 'kill', target: 'server-1' }),
+      ]),
+    seeds: 3,
+    rules: ['best-replica'],
+  },
+  {
     name: 'a replica does not notice that it belongs to another shard',
     apply: () => patch(Lineage, 'beforeFollowing', () => () => false),
     plan: (seed) => clusterScenario(seed, REPLICA_MOVES, { validityFactor: 0 }),

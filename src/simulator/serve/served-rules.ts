@@ -1,10 +1,10 @@
-/** The rules for the members of `vedette serve`. Each function returns how its rule is broken, or null. */
+/** Judges the list of a {@link ServedClient}. */
 import { listAt } from '../checkers/each-command-once.js';
 import type { ServedClient } from './served-client.js';
 import type { ServedWorld } from './served-world.js';
 
 /**
- * `kept-data`: a master has each acknowledged write, once.
+ * The reason why the masters do not have each acknowledged write once; null: they have.
  * @param mayBeLost whether the operator has accepted the loss of the writes from this time
  */
 export function findLostWrite(

@@ -1,0 +1,48 @@
+/** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
+import { describe, expect, test, vi } from 'vitest';
+import type { Procedure } from '../../src/simulator/faults/fault.js';
+import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
+import type { Coverage } from '../../src/simulator/report/coverage.js';
+import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
+import { run } from '../../src/simulator/run/run.js';
+import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
+
+// A run takes a second or two of CPU time. The long limit only protects against a busy machine.
+vi.setConfig({ testTimeout: 600_000 });
+
+function coverageOfSoundRun(plan: ServedPlan): Coverage {
+  const outcome = run(plan);
+  expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
+  expect(outcome.coverage.get('writes acknowledged')).toBeGreaterThan(0);
+  return outcome.coverage;
+}
+
+describe('no rule is broken by the procedures', () => {
+  test.each<[PlannedMembers['shape'], Procedure[]]>([
+    ['three', ['rolling restart', 'new password', 'replacement', 'other size']],
+    ['five', ['other size']],
+    ['witness', ['rolling restart', 'replacement']],
+    ['cluster', ['replacement']],
+  ])('of the shape %s: %j', (shape, names) => {
+    const trials = names.map((name) => at(0, 0, { kind: 'procedure', name }));
+    const coverage = coverageOfSoundRun({ ...servedScenario('1', [], { shape }), trials });
+    expect(names.filter((name) => !coverage.has(`procedures: ${name}`))).toEqual([]);
+  });
+});
+
+test.each(['three', 'cluster'] as const)(
+  'after two lost disks the shape %s goes on with accept-loss',
+  (shape) => {
+    const faults = ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target }));
+    expect(coverageOfSoundRun(servedScenario('1', faults, { shape })).get('repairs: accept-loss')).toBe(1);
+  },
+);
+
+test('a run repeats the same events, with logs or without', () => {
+  const plan = servedScenario('replay', [at(300, 500, { kind: 'reboot', target: 'node-1' })]);
+  const lines: string[] = [];
+  const logged = run(plan, { logLevel: 'debug', onLogLine: (_atMs, _member, line) => lines.push(line) });
+  expect(logged.traceHash).toBe(run(plan).traceHash);
+  expect(lines.length).toBeGreaterThan(0);
+});
