@@ -1,23 +1,35 @@
 /**
  * The acknowledged writes that a group of `vedette serve` may lose: those whose loss an operator has accepted, and with `everysec`
- * the unsynced ones, if all copies that can have confirmed them have lost power.
+ * the unsynced ones, if all copies that can have confirmed them have lost them.
  */
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { acknowledgementsOf } from './majority-table.js';
 import type { WatchedMachine } from './watched-machine.js';
 
+/**
+ * How a copy may have lost a write that it had.
+ *
+ * - `awaited`: it has lost power while it surely counted, and is not back. It may still have the write, so the group must wait.
+ * - `power`: it has lost power, and has come back without the write, or may not have counted.
+ */
+type Loss = 'awaited' | 'power' | 'disk';
+
 export class ExcusedLosses {
   /** Whether any write may have been lost so far. */
   isAnyPossible = false;
-  private readonly excused = new Set<Write>();
-  /** The machines that have lost power while they had the write and may not have synced it. */
-  private readonly losers = new Map<Write, Set<WatchedMachine>>();
+  private readonly accepted = new Set<Write>();
+  /** The writes that enough copies may have lost, and that no other copy keeps. */
+  private readonly endangered = new Set<Write>();
+  private readonly losses = new Map<Write, Map<WatchedMachine, Loss>>();
 
   constructor(private readonly scene: Scene) {}
 
   excuses(write: Write): boolean {
-    return this.excused.has(write);
+    if (this.accepted.has(write)) return true;
+    const losses = [...(this.losses.get(write)?.values() ?? [])];
+    // Lost disks alone excuse nothing, because the group must then wait for the operator.
+    return this.endangered.has(write) && losses.includes('power') && !losses.includes('awaited');
   }
 
   /** Called before the machine loses its unsynced data. */
@@ -25,29 +37,53 @@ export class ExcusedLosses {
     const { nowMs, writes } = this.scene;
     const { syncedUntilMs } = machine;
     machine.lostPowerMs = nowMs;
-    for (const write of writes.all) {
-      if ((write.acknowledgedMs ?? nowMs) < syncedUntilMs || !machine.hasHad(write)) continue;
-      this.losers.set(write, (this.losers.get(write) ?? new Set<WatchedMachine>()).add(machine));
-    }
-    const together = group.filter(({ lostPowerMs }) => lostPowerMs >= syncedUntilMs);
+    const unsynced = writes.all.filter(({ acknowledgedMs }) => (acknowledgedMs ?? nowMs) >= syncedUntilMs);
+    const together = group.filter(
+      ({ lostPowerMs, state }) => lostPowerMs >= syncedUntilMs || state === 'empty',
+    );
     if (mayHaveConfirmed(together, group)) this.allowLoss();
-    this.review(group, machine);
+    this.add(machine, unsynced, machine.surelyCounts ? 'awaited' : 'power', group);
   }
 
-  /** Called when a copy is about to fail. It may have been the last one with a write that the others have lost. */
-  review(group: readonly WatchedMachine[], failing: WatchedMachine): void {
-    const keepers = group.filter((each) => each !== failing && each.state === 'whole' && each.surelyCounts);
-    for (const [write, losers] of this.losers) {
-      const isKept = keepers.some((keeper) => !losers.has(keeper) && keeper.has(write));
-      if (!isKept && mayHaveConfirmed([...losers], group)) this.excused.add(write);
+  noteDiskLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
+    const doubted = group.filter((each) => each === machine || each.state !== 'whole');
+    const hasUnsure = doubted.some((each) => each !== machine && each.state === 'unsure');
+    if (hasUnsure && mayHaveConfirmed(doubted, group)) this.allowLoss();
+    this.add(machine, this.scene.writes.all, 'disk', group);
+  }
+
+  /** The machine's server has loaded its data, so it shows what is lost. */
+  noteReturn(machine: WatchedMachine): void {
+    for (const [write, losses] of this.losses) {
+      if (losses.get(machine) !== 'awaited') continue;
+      losses.set(machine, 'power');
+      if (!machine.has(write)) continue;
+      losses.delete(machine);
+      this.endangered.delete(write);
     }
   }
 
   /** The operator gives up the writes that none of these machines has. */
   accept(present: readonly WatchedMachine[]): void {
     for (const write of this.scene.writes.all)
-      if (!present.some((machine) => machine.has(write))) this.excused.add(write);
+      if (!present.some((machine) => machine.has(write))) this.accepted.add(write);
     this.allowLoss();
+  }
+
+  private add(
+    machine: WatchedMachine,
+    writes: readonly Write[],
+    loss: Loss,
+    group: readonly WatchedMachine[],
+  ): void {
+    const keepers = group.filter((each) => each.state === 'whole' && each.surelyCounts);
+    for (const write of writes.filter((each) => machine.hasHad(each))) {
+      const losses = this.losses.get(write) ?? new Map<WatchedMachine, Loss>();
+      const isLostAlready = losses.get(machine) === 'power' && !machine.has(write);
+      if (!isLostAlready) this.losses.set(write, losses.set(machine, loss));
+      const isKept = keepers.some((keeper) => !losses.has(keeper) && keeper.has(write));
+      if (!isKept && mayHaveConfirmed([...losses.keys()], group)) this.endangered.add(write);
+    }
   }
 
   private allowLoss(): void {

@@ -56,6 +56,10 @@ export class ServedGroup {
       const machine = this.machineOf(name);
       if (machine !== undefined) machine.hasStoppedInOrder = false;
     });
+    scene.on('started', ({ name }) => {
+      const machine = this.machineOf(name);
+      if (machine !== undefined) this.losses.noteReturn(machine);
+    });
     scene.on('ending', ({ name, host }, how) => {
       this.follow();
       this.service = null;
@@ -110,8 +114,8 @@ export class ServedGroup {
   /** Called after the machine has lost its disk. */
   noteDiskLoss(machine: WatchedMachine): void {
     this.scene.emit('files-lost', machine.name, 'all');
+    if (!machine.isWitness) this.losses.noteDiskLoss(machine, this.group);
     machine.empty();
-    this.losses.review(this.group, machine);
   }
 
   /** A machine has a new address. */
