@@ -34,7 +34,7 @@ function untilReplaced(limitMs = 5000): string {
 /** Waits until all nodes of each shard are members of its group. */
 function untilAllCount(): void {
   cluster.untilHolds(() =>
-    ['m1', 'm2', 'm3'].every((name) => cluster.cluster(name).replication.group.record?.members.length === 3),
+    ['m1', 'm2', 'm3'].every((name) => cluster.cluster(name).replication.group.survivesFailure),
   );
 }
 
