@@ -9,6 +9,13 @@ export const LINES = {
       'replicas that must have a write before its reply; above 0 is [durable mode](durability.md)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
     'durable-group-file': 'the [state of a counted server](durability.md#the-group-file), in `dir`',
+    'durable-election-timeout':
+      'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
+    'durable-lease':
+      'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
+    'durable-peers': 'hosts and ports of the other servers of the group',
+    'durable-witness':
+      'host and port of the [witness](production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
@@ -82,10 +89,16 @@ export const LINES = {
     'durable_group durable_member': 'the ids of the group and of this server',
     'durable_term durable_history_term':
       'the latest term that the server has promised, and the term of its data',
-    durable_is_member: '1: this server counts',
-    durable_members: 'the servers that count, with absent ones that are still needed',
+    durable_history_offset: 'the offset of its data in that term',
+    durable_is_member: '1: this server is a member, and has all that it has acknowledged',
+    durable_recovering: '1: it may lack writes that it has acknowledged',
+    durable_counts: '1: it has caught up, and its acknowledgements count',
+    'durable_witnesses durable_copies': 'the voters without data, and the servers whose copies count',
+    durable_members: 'the servers that vote, with absent ones',
     durable_replicas: 'the addresses of the replicas among them',
     durable_members_connected: 'the replicas that count and respond',
+    durable_replicas_needed:
+      'the replicas that must have a write now; 0 if a witness lets the master go on alone',
     durable_members_changing: '1: a server is joining or leaving',
     durable_answers_needed: 'the servers that must answer in an election',
     durable_replicas_without_mode: 'replicas that are not in durable mode',

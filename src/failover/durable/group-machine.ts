@@ -378,6 +378,7 @@ export class GroupMachine {
     if (outcome.kind === 'won') {
       // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
       this.lookout.promisedAtMs = -Infinity;
+      this.lookout.lookAtMs = Infinity;
       this.#setRole(step, { kind: 'elected', victory: outcome, isForced: false });
       if (step.facts.master === null) this.#lead(step);
       else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });
