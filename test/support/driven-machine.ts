@@ -29,6 +29,8 @@ const FACTS: ServerFacts = {
     keeps: 'nothing',
     isBeingBuilt: false,
     isFailing: false,
+    isWritten: true,
+    awaitsMark: false,
     id: null,
     cacheId: null,
     position: 0,

@@ -41,7 +41,7 @@ export function successorRecord(
   const { acknowledgements, members } = record;
   // A master's own copy always counts.
   const away = record.away.filter((each) => !member.isOwn(each));
-  const since = away.length === record.away.length ? record.since : { term, offset: 0 };
+  const since = away.length === record.away.length ? record.since : member.history(facts);
   const next = { ...record, term, version: 1, master: id, away, since };
   if (manner === 'member') {
     const { former } = record;

@@ -307,13 +307,12 @@ export class GroupMachine {
     const isOwnGroup =
       member.record === null ? step.facts.master !== null : member.record.group === record.group;
     const master = allMembers(record).find(({ id }) => id === record.master);
-    if (
-      !isOwnGroup ||
-      compareTerms(record.term, member.promised) < 0 ||
-      master === undefined ||
-      master.host === ''
-    )
-      return;
+    if (!isOwnGroup || master === undefined || master.host === '') return;
+    // After a promise to a candidate that has failed, this server's visit makes the master take a later term.
+    const isOutbid = compareTerms(record.term, member.promised) < 0;
+    const awaitsWinner =
+      this.#role.kind === 'elected' || this.isCampaigning || this.lookout.awaitsCandidate(step.nowMs);
+    if (isOutbid && (awaitsWinner || compareTerms(record.term, member.record?.term ?? NO_TERM) < 0)) return;
     if (isLinkUp && follower.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
     if (step.facts.master === null || !isSameAddress(master, step.facts.master)) this.#follow(step, master);
     // The master's machine may have restarted, and the connection to its former process may look open.

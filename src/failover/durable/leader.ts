@@ -8,6 +8,7 @@
 import { haveOwnAddresses, isSameAddress } from './addresses.js';
 import { formerIdsOf } from './answer.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
+import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
 import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
@@ -51,6 +52,9 @@ export class Leader {
   needsNewMembers = false;
   readonly #replicas = new ReplicaTracker();
   readonly #quorumCheck: QuorumCheck;
+  /** The history with which this master was elected, and the offset of its stream then. */
+  readonly #startHistory: HistoryPosition;
+  readonly #startOffset: number;
   #record: GroupRecord;
   /** The offset after the present record; Infinity while it is being appended. */
   #recordOffset = Infinity;
@@ -75,6 +79,8 @@ export class Leader {
     private expected: readonly MemberId[],
   ) {
     const { facts, actions } = step;
+    this.#startHistory = member.history(facts);
+    this.#startOffset = facts.offset;
     this.#quorumCheck = new QuorumCheck(member, poller);
     this.#record = firstRecord;
     this.#revision = member.adopt(firstRecord, facts.offset);
@@ -316,7 +322,10 @@ export class Leader {
       listedCount:
         facts.peers.length === 0 ? Infinity : facts.peers.length + (facts.witness === null ? 1 : 2),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
-      acknowledgedOffset: facts.acknowledgedOffset,
+      acknowledged:
+        facts.acknowledgedOffset > this.#startOffset
+          ? { term: this.#record.term, offset: facts.acknowledgedOffset }
+          : this.#startHistory,
       absentMs: new Map([...this.#absentSinceMs].map(([id, sinceMs]) => [id, nowMs - sinceMs])),
       retired: new Set([...this.#retired].filter((id) => !returning.includes(id))),
       acknowledgements: facts.acknowledgements,

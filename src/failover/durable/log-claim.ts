@@ -50,16 +50,13 @@ export class LogClaims {
   /** The position of the log since which this server has acknowledged only synced writes; null if it does not. */
   #syncedFromPosition: number | null = null;
   #isStopping = false;
+  /** A stronger claim is possible as soon as the log has got further. */
+  awaitsLog = false;
 
   constructor(private readonly saves: SaveProgress) {}
 
   get isSettled(): boolean {
     return this.saves.hasSaved(this.#revision);
-  }
-
-  /** The next fsync allows a stronger claim. */
-  get awaitsSync(): boolean {
-    return this.#syncedFromPosition !== null && (this.current === null || this.current.kind === 'written');
   }
 
   /** The offset up to which this server may acknowledge. It runs in every turn. */
@@ -79,9 +76,15 @@ export class LogClaims {
     const wasStopping = this.#isStopping;
     this.#isStopping = stoppedAt !== null;
     if (wasStopping && this.#isStopping) return;
-    this.#syncedFromPosition = log?.keeps === 'synced' ? (this.#syncedFromPosition ?? log.position) : null;
+    if (log?.keeps !== 'synced') this.#syncedFromPosition = null;
+    else if (!log.awaitsMark) this.#syncedFromPosition ??= log.position;
     const next: LogClaim | null =
       stoppedAt === null ? this.#claimOf(log) : { kind: 'stopped', history: stoppedAt };
+    const isPossible =
+      log !== null &&
+      log.id !== null &&
+      (log.keeps === 'synced' || (log.keeps === 'written' && log.cacheId !== null));
+    this.awaitsLog = isPossible && stoppedAt === null && next?.kind !== log.keeps;
     if (JSON.stringify(next) === JSON.stringify(this.current)) return;
     const { current } = this;
     if (current !== null)
@@ -93,7 +96,9 @@ export class LogClaims {
   #claimOf(log: LogFacts | null): LogClaim | null {
     if (log === null || log.id === null || log.keeps === 'nothing') return null;
     if (log.syncedPosition >= (this.#syncedFromPosition ?? Infinity)) return { kind: 'synced', log: log.id };
-    return log.cacheId === null ? null : { kind: 'written', log: log.id, cache: log.cacheId };
+    // A copy that has just become whole may have the last writes only in memory.
+    const hasAll = this.current !== null || log.isWritten;
+    return log.cacheId === null || !hasAll ? null : { kind: 'written', log: log.id, cache: log.cacheId };
   }
 
   #limitBy(claim: LogClaim, log: LogOffsets): number {

@@ -34,9 +34,13 @@ export class Lookout {
   #contactAtMs = -Infinity;
   #deferredSinceMs = Infinity;
 
+  awaitsCandidate(nowMs: number): boolean {
+    return nowMs - this.promisedAtMs < CANDIDATE_MS;
+  }
+
   /** Whether this replica, or master that does not lead, knows of no working master and of no candidate. */
   hasLostMaster({ nowMs, facts }: Pick<Step, 'nowMs' | 'facts'>): boolean {
-    if (nowMs - this.promisedAtMs < CANDIDATE_MS) return false;
+    if (this.awaitsCandidate(nowMs)) return false;
     if (facts.master === null || this.#contactAtMs === -Infinity) return true;
     const silentMs = Math.min(facts.masterSilentMs, nowMs - this.#contactAtMs);
     return facts.electionTimeoutMs > 0 && silentMs >= facts.electionTimeoutMs - AGREEMENT_MS;
@@ -88,7 +92,7 @@ export class Lookout {
       facts.electionTimeoutMs > 0
         ? isMasterGone || haveLostMaster(record, [own, ...peers])
         : isPassedOver(own, peers, isMasterGone);
-    if (!isNeeded || facts.priority === 0 || nowMs - this.promisedAtMs < CANDIDATE_MS)
+    if (!isNeeded || facts.priority === 0 || this.awaitsCandidate(nowMs))
       return { kind: 'master-in-contact' };
     const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
     if (better === undefined) return null;

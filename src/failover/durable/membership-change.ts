@@ -8,6 +8,7 @@ import {
   type GroupRecord,
   type Membership,
 } from './group-record.js';
+import type { HistoryPosition } from './history.js';
 import { hasWitness } from './quorum.js';
 import type { MemberId } from './term.js';
 
@@ -38,8 +39,8 @@ export interface MembershipFacts {
   readonly listedCount: number;
   /** One of the replicas runs an older release. */
   readonly hasOlderReplica: boolean;
-  /** No write beyond this offset has been acknowledged. */
-  readonly acknowledgedOffset: number;
+  /** No write beyond this place has been acknowledged. */
+  readonly acknowledged: HistoryPosition;
 }
 
 /** The record after a committed one; null if nothing has to change. */
@@ -81,10 +82,7 @@ function withCounting(before: GroupRecord, members: GroupRecord, facts: Membersh
   };
   const away = absent.filter(isAway);
   const isSameCounting = away.join() === before.away.join() && before.former === null;
-  const since = (isSameCounting ? before.since : null) ?? {
-    term: record.term,
-    offset: facts.acknowledgedOffset,
-  };
+  const since = (isSameCounting ? before.since : null) ?? facts.acknowledged;
   return { ...record, rules, away, since: away.length + witnesses.length === 0 ? null : since };
 }
 

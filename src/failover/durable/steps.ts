@@ -48,6 +48,10 @@ export interface LogFacts {
   readonly isBeingBuilt: boolean;
   /** Writes are refused, because the log cannot be written. */
   readonly isFailing: boolean;
+  /** The kernel has all of it. */
+  readonly isWritten: boolean;
+  /** The term of the last record is not in it yet. */
+  readonly awaitsMark: boolean;
   /** The identities of its folder and of the kernel's cache; null if they are unknown. */
   readonly id: string | null;
   readonly cacheId: string | null;

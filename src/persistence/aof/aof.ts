@@ -152,6 +152,10 @@ export class Aof implements RewrittenLog {
     this.log?.requestMark();
   }
 
+  get awaitsMark(): boolean {
+    return this.log?.isMarkRequested === true;
+  }
+
   /** The position up to which the log is on disk; 0 without a log. */
   get syncedPosition(): number {
     return this.log?.syncedPosition ?? 0;

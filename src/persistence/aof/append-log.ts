@@ -67,7 +67,7 @@ export class AppendLog implements PropagationSink {
   private lastWarningMs = -Infinity;
   private lastMarkMs = -Infinity;
   private isClosed = false;
-  private isMarkRequested = false;
+  isMarkRequested = false;
   /** The kernel may have dropped the bytes of a failed fsync, although later ones succeed. */
   hasFailedToSync = false;
   private hasCurrentFileFailed = false;

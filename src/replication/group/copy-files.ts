@@ -29,6 +29,8 @@ export class CopyFiles {
       keeps,
       isBeingBuilt: isWanted && !aof.isComplete,
       isFailing: !server.persistenceStatus.aofLastWriteOk,
+      isWritten: aof.writtenOffset === Infinity,
+      awaitsMark: aof.awaitsMark,
       id: identity?.id ?? null,
       cacheId: identity?.cacheId ?? null,
       position: server.logPosition,

@@ -388,7 +388,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     if (!this.isEnabled || !this.hasStarted) return;
     const { leader, member } = this.machine;
     const { keeps } = this.files;
-    const hasLogNews = keeps !== this.lastKeeps || member.claims.awaitsSync;
+    const hasLogNews = keeps !== this.lastKeeps || member.claims.awaitsLog;
     if (!hasLogNews && (leader === null || (!leader.awaitsAcknowledgement && !this.haveSessionsChanged)))
       return;
     this.haveSessionsChanged = false;

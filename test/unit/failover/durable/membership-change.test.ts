@@ -34,7 +34,7 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
       expected: [],
       listedCount: Infinity,
       hasOlderReplica: false,
-      acknowledgedOffset: 0,
+      acknowledged: { term: record.term, offset: 0 },
       absentMs: new Map(),
       retired: new Set([memberId(1), memberId(2)]),
       acknowledgements: setting,

@@ -273,7 +273,7 @@ describe('The members of a durable group', () => {
     expected: [],
     listedCount: Infinity,
     hasOlderReplica: false,
-    acknowledgedOffset: 70,
+    acknowledged: { term: FIRST, offset: 70 },
     absentMs: new Map(),
     retired: new Set(),
     acknowledgements: 1,
