@@ -21,6 +21,7 @@ import {
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
   PROMISE_NEEDED,
+  PROMOTION_WITHIN_LEASE,
   STRANGER_JOINS,
 } from '../../src/simulator/scenarios/durable-scenarios.js';
 import {
@@ -31,28 +32,12 @@ import {
   shardMasterCutFromReplicas,
   unwritableGroupFile,
 } from '../../src/simulator/scenarios/operator-scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { patch, wrapGetter, type Mutation } from './mutation.js';
 
 const RULES = ['durable-writes', 'linearizable'];
 
-/** Replaces a getter of a class until the returned function is called. */
-function patchGetter<Class extends object, Name extends keyof Class>(
-  { prototype }: { readonly prototype: Class },
-  name: Name,
-  replace: (original: Class[Name], self: Class) => Class[Name],
-): () => void {
-  const descriptor = Object.getOwnPropertyDescriptor(prototype, name)!;
-  Object.defineProperty(prototype, name, {
-    ...descriptor,
-    get(this: Class) {
-      return replace(descriptor.get!.call(this) as Class[Name], this);
-    },
-  });
-  return () => Object.defineProperty(prototype, name, descriptor);
-}
-
 /** Changes the description that each server gives of itself. */
-function patchAnswer(change: (answer: Description) => Description): () => void {
+export function patchAnswer(change: (answer: Description) => Description): () => void {
   return patch(
     MemberState,
     'describe',
@@ -64,13 +49,26 @@ function patchAnswer(change: (answer: Description) => Description): () => void {
 }
 
 /** Changes the facts that each server's state machine decides by. */
-function patchFacts(change: (facts: ServerFacts, machine: GroupMachine) => ServerFacts): () => void {
+export function patchFacts(change: (facts: ServerFacts, machine: GroupMachine) => ServerFacts): () => void {
   return patch(
     GroupMachine,
     'step',
     (original) =>
       function (this: GroupMachine, event, nowMs, facts) {
         return original.call(this, event, nowMs, change(facts, this));
+      },
+  );
+}
+
+/** Each server takes its copy for whole after a restart. */
+export function takeRecoveringForWhole(): () => void {
+  return patch(
+    MemberState,
+    'restore',
+    (original) =>
+      function (this: MemberState, start, facts) {
+        original.call(this, start, facts);
+        this.noteWhole();
       },
   );
 }
@@ -91,7 +89,7 @@ export const durableMutations: readonly Mutation[] = [
         'takeRequest',
         (original) =>
           function (this: Voter, step, request) {
-            original.call(this, step, request, NO_TERM);
+            return original.call(this, step, request, NO_TERM);
           },
       ),
     plan: durable('replication'),
@@ -117,7 +115,7 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a master counts its own copy of a write for members that do not know it',
     apply: () =>
-      patchGetter(DurableGroup, 'record', (record) => {
+      wrapGetter(DurableGroup, 'record', (record) => {
         if (record === null || record.former === null) return record;
         const master = record.members.filter(({ id }) => id === record.master);
         return { ...record, former: { ...record.former, members: [...record.former.members, ...master] } };
@@ -158,11 +156,7 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'offsets of different histories are compared',
     apply: () =>
-      patchAnswer((answer) =>
-        answer.record === null
-          ? answer
-          : { ...answer, record: { ...answer.record, term: { number: 1, owner: NO_TERM.owner } } },
-      ),
+      patchAnswer((answer) => ({ ...answer, history: { ...answer.history, term: { ...NO_TERM, number: 1 } } })),
     plan: (seed) => durableScenario(seed, LONGER_OLD_HISTORY),
     seeds: 5,
     rules: RULES,
@@ -175,14 +169,22 @@ export const durableMutations: readonly Mutation[] = [
     rules: RULES,
   },
   {
+    name: 'a successor does not wait for the lease of the old master',
+    apply: () => patchAnswer((answer) => ({ ...answer, boundForMs: 0 })),
+    plan: (seed) => durableScenario(seed, PROMOTION_WITHIN_LEASE),
+    seeds: 10,
+    rules: ['linearizable'],
+  },
+  {
     name: 'a restarted member forgets whom it has promised to ignore',
     apply: () =>
       patch(
         MemberState,
         'restore',
         (original) =>
-          function (this: MemberState, saved, ...rest) {
-            original.call(this, { ...saved, promised: NO_TERM }, ...rest);
+          function (this: MemberState, start, facts) {
+            original.call(this, start, facts);
+            this.promised = NO_TERM;
           },
       ),
     plan: (seed) => durableScenario(seed, PROMISE_NEEDED),
@@ -218,18 +220,8 @@ export const durableMutations: readonly Mutation[] = [
     rules: RULES,
   },
   {
-    name: 'a replica that has lost its data keeps its id',
-    apply: () =>
-      patch(
-        MemberState,
-        'restore',
-        (original) =>
-          function (this: MemberState, saved, ...rest) {
-            original.call(this, saved, ...rest);
-            this.id = saved.id;
-            this.formerIds = [];
-          },
-      ),
+    name: 'a replica that has lost its data is taken for whole',
+    apply: takeRecoveringForWhole,
     plan: durable('replication'),
     seeds: 60,
     rules: RULES,
@@ -296,8 +288,8 @@ export const durableMutations: readonly Mutation[] = [
     rules: RULES,
   },
   {
-    name: 'a master keeps its id with any log',
-    apply: () => patchFacts((facts) => ({ ...facts, logsEveryWrite: true })),
+    name: 'a master is whole after a power failure with any log',
+    apply: takeRecoveringForWhole,
     plan: (seed) => masterAloneWithLogScenario(seed, 'aof-everysec'),
     seeds: 3,
     rules: RULES,
@@ -358,14 +350,14 @@ export const durableMutations: readonly Mutation[] = [
   },
   {
     name: 'an isolated master answers sentinels',
-    apply: () => patchGetter(DurableGroup, 'asksToBeReplaced', () => false),
+    apply: () => wrapGetter(DurableGroup, 'asksToBeReplaced', () => false),
     plan: masterCutFromReplicas,
     seeds: 1,
     rules: ['availability'],
   },
   {
     name: 'a shard keeps its isolated master',
-    apply: () => patchGetter(MasterFitness, 'hasLostMaster', () => false),
+    apply: () => wrapGetter(MasterFitness, 'hasLostMaster', () => false),
     plan: shardMasterCutFromReplicas,
     seeds: 1,
     rules: ['availability'],

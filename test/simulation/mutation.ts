@@ -38,6 +38,22 @@ export function patchGetter<Class, Name extends keyof Class>(
   return () => Object.defineProperty(prototype, name, original);
 }
 
+/** As {@link patchGetter}, with the value of the original getter. */
+export function wrapGetter<Class extends object, Name extends keyof Class>(
+  { prototype }: { readonly prototype: Class },
+  name: Name,
+  replace: (original: Class[Name], self: Class) => Class[Name],
+): () => void {
+  const descriptor = Object.getOwnPropertyDescriptor(prototype, name)!;
+  Object.defineProperty(prototype, name, {
+    ...descriptor,
+    get(this: Class) {
+      return replace(descriptor.get!.call(this) as Class[Name], this);
+    },
+  });
+  return () => Object.defineProperty(prototype, name, descriptor);
+}
+
 /** Joins the functions that remove several patches. */
 export function all(...removals: readonly (() => void)[]): () => void {
   return () => removals.forEach((remove) => remove());

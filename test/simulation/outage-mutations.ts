@@ -19,7 +19,7 @@ export const outageMutations: readonly Mutation[] = [
         'step',
         (original) =>
           function (this: GroupMachine, event, nowMs, facts) {
-            return original.call(this, event, nowMs, { ...facts, isPromotable: false });
+            return original.call(this, event, nowMs, { ...facts, priority: 0 });
           },
       ),
     plan: powerFailsWithReplicasAhead,

@@ -1,11 +1,16 @@
 /** Deliberate faults in the members of `vedette serve`. */
+import { LogClaims } from '../../src/failover/durable/log-claim.js';
+import { Lookout } from '../../src/failover/durable/lookout.js';
+import { Poller } from '../../src/failover/durable/poll.js';
+import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
+import { takeRecoveringForWhole } from './durable-mutations.js';
+import { all, patch, type Mutation } from './mutation.js';
 
 function twoLostDisks(seed: string): ServedPlan {
   return servedScenario(
@@ -39,6 +44,87 @@ function withFalseAgreement(): () => void {
 }
 
 export const serveMutations: readonly Mutation[] = [
+  {
+    name: 'a recovering copy is taken for whole',
+    apply: takeRecoveringForWhole,
+    plan: (seed) => namedScenario('two fail together, and one returns from a power failure', seed),
+    seeds: 5,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'a copy that no longer counts is taken as evidence',
+    apply: () =>
+      patch(
+        Poller,
+        'take',
+        (original) =>
+          function (this: Poller, id, address, result, peerHost) {
+            const record = typeof result === 'string' ? null : result.record;
+            const answer = typeof result === 'string' || record === null ? result : { ...result, record: { ...record, away: [], since: null } };
+            original.call(this, id, address, answer, peerHost);
+          },
+      ),
+    plan: (seed) => namedScenario('beside a witness the only copy that counts stops, and the stale one starts', seed),
+    seeds: 3,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'the mark of an orderly stop stays',
+    apply: () =>
+      all(
+        patch(
+          LogClaims,
+          'follow',
+          (original) =>
+            function (this: LogClaims, ...args) {
+              if (this.current?.kind !== 'stopped') original.apply(this, args);
+            },
+        ),
+        patch(
+          LogClaims,
+          'limitOffset',
+          (original) =>
+            function (this: LogClaims, log) {
+              return this.current?.kind === 'stopped' ? Infinity : original.call(this, log);
+            },
+        ),
+      ),
+    plan: (seed) => namedScenario('the same after that one has stopped in order before', seed),
+    seeds: 5,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'a master goes on alone without asking the witness',
+    apply: () =>
+      all(
+        patch(
+          QuorumCheck,
+          'witnessOf',
+          (original) =>
+            function (this: QuorumCheck, record) {
+              return record.members.find(({ id }) => record.witnesses.includes(id)) ?? original.call(this, record);
+            },
+        ),
+        patch(
+          QuorumCheck,
+          'informedOf',
+          (original) =>
+            function (this: QuorumCheck, record) {
+              return record.away.length > 0 ? [...record.witnesses] : original.call(this, record);
+            },
+        ),
+      ),
+    plan: (seed) => namedScenario('beside a witness the master is cut off with a client', seed),
+    seeds: 3,
+    rules: ['durable-writes', 'linearizable'],
+  },
+  {
+    name: 'a replica has no election timer',
+    apply: () => patch(Lookout, 'watch', () => () => undefined),
+    plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
   {
     name: 'an empty member takes a member that has a group for one that agrees to a new group',
     apply: withFalseAgreement,

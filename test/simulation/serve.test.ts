@@ -1,12 +1,15 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
 import type { Procedure } from '../../src/simulator/faults/fault.js';
+import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
+import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
 import type { Coverage } from '../../src/simulator/report/coverage.js';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { run } from '../../src/simulator/run/run.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
+import { namedScenario, SERVED_SCENARIOS, servedScenario, type ServedScenarioName } from '../../src/simulator/scenarios/served-scenarios.js';
+import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
@@ -17,6 +20,21 @@ function coverageOfSoundRun(plan: ServedPlan): Coverage {
   expect(outcome.coverage.get('writes acknowledged')).toBeGreaterThan(0);
   return outcome.coverage;
 }
+
+describe.each(['serves', 'waits'] as const)('while the missing members stay away, the group %s if', (result) => {
+  const names = (Object.keys(SERVED_SCENARIOS) as ServedScenarioName[]).filter((name) => SERVED_SCENARIOS[name].result === result);
+
+  test.each(names)('%s', (name) => {
+    const counted = [...coverageOfSoundRun(namedScenario(name, '1')).keys()];
+    const isDemanded = counted.some((each) => each.startsWith('the table demands service'));
+    const repairs = counted.filter((each) => each.startsWith('repairs'));
+    expect([isDemanded, repairs]).toEqual(result === 'serves' ? [true, []] : [false, ['repairs: accept-loss']]);
+  });
+});
+
+test.each(['1', '2', '3', '4', '5', '6', '7', '8'])('seed %s breaks no rule', (seed) =>
+  expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
+);
 
 describe('no rule is broken by the procedures', () => {
   test.each<[PlannedMembers['shape'], Procedure[]]>([

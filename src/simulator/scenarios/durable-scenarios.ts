@@ -47,6 +47,13 @@ export const PROMISE_NEEDED: readonly Fault[] = [
   at(5300, 0, { kind: 'command', target: 'server-3', args: ['REPLICAOF', 'server-1', '6379'] }),
 ];
 
+/** The master is cut off with the client that reads, and is replaced at once. Its lease still holds. */
+export const PROMOTION_WITHIN_LEASE: readonly Fault[] = [
+  at(1000, 2000, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3'] }),
+  at(1000, 2000, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
+  at(1001, 0, { kind: 'promotion', target: 'server-2' }),
+];
+
 /** A replica joins a master that is cut off from all members of its group. */
 export const STRANGER_JOINS: readonly Fault[] = [
   at(1000, 5000, { kind: 'partition', left: ['server-1', 'server-4', 'client-2'], right: null }),

@@ -65,6 +65,13 @@ const withWitness = (scenario: ServedScenario): ServedScenario => ({
   members: { shape: 'witness' },
 });
 
+/** B lags, so only the master and A have the last writes. */
+const twoFailTogether = (atMs: number): Fault[] => [
+  at(atMs, 400, cutOff(B, M)),
+  gone(losePower(M), atMs + 350),
+  back(losePower(A), atMs + 350),
+];
+
 export const SERVED_SCENARIOS = {
   'the master is killed': serves(gone(kill(M))),
   'the master is cut off': serves(gone(cutOff(M, A, B))),
@@ -107,14 +114,13 @@ export const SERVED_SCENARIOS = {
     gone({ kind: 'sentinels-hang' }),
     gone(kill(M), FIRST_MS + 500),
   ),
-  // B lags, so only the master and A have the last writes.
-  'two fail together, and one returns from a power failure': waits(
-    at(FIRST_MS, 300, cutOff(B, M)),
-    gone(losePower(M), FIRST_MS + 250),
-    back(losePower(A), FIRST_MS + 250),
-  ),
+  'two fail together, and one returns from a power failure': waits(...twoFailTogether(FIRST_MS)),
+  'the same after that one has stopped in order before': waits(back(stop(A)), ...twoFailTogether(LATER_MS)),
   'one is away, and a second has lost its disk': waits(gone(kill(A)), back(loseDisk(B), LATER_MS)),
   'beside a witness the master loses power': withWitness(serves(gone(losePower(M)))),
+  'beside a witness the master is cut off with a client': withWitness(
+ serves(gone({ kind: 'partition', left: [M, 'client-2'], right: null })),
+),
   'beside a witness the replica is killed': withWitness(serves(gone(kill(A)))),
   'the witness is killed': withWitness(serves(gone(kill(B)))),
   'beside a witness the two copies are cut off from each other': withWitness(serves(gone(cutOff(M, A)))),
@@ -122,3 +128,10 @@ export const SERVED_SCENARIOS = {
     waits(at(FIRST_MS, LATER_MS, stop(A)), gone(stop(M), LATER_MS)),
   ),
 } as const satisfies Record<string, ServedScenario>;
+
+export type ServedScenarioName = keyof typeof SERVED_SCENARIOS;
+
+export function namedScenario(name: ServedScenarioName, seed: string): ServedPlan {
+  const { faults, members }: ServedScenario = SERVED_SCENARIOS[name];
+  return servedScenario(seed, faults, members);
+}
