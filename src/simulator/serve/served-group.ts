@@ -209,11 +209,12 @@ export class ServedGroup {
     }
   }
 
-  /** Whether this copy can ask another voter to let it go on without a member. */
+  /** Whether this copy is a master that can ask another voter to let it go on without a member. */
   private mayGoOn(copy: WatchedMachine): boolean {
     const isAsked = ({ name }: WatchedMachine): boolean =>
       name !== copy.name && this.world.isRunning(name) && this.reaches(copy.name, name);
-    return copy.hasServer && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
+    const isMaster = copy.hasServer && this.world.serverOf(copy.name)?.replication.role === null;
+    return isMaster && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
   }
 
   private isAway(machine: WatchedMachine): boolean {
