@@ -292,7 +292,9 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     const members = await newMembers();
     for (const number of THREE) members.start(number, [1, 2], '--witness', members.nameOf(3));
     await members.untilReady(...THREE);
-    expect(members.members.get(3)!.log).toContain('a failover can lose the last acknowledged writes');
+    expect(members.members.get(3)!.log).toContain(
+      'any one member may fail, and no acknowledged write is lost',
+    );
     await whileCounting(clientAt(members, 2), () => members.stop(1));
   });
 

@@ -153,7 +153,9 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   const isCovered = ({ copies, size, membership }: WriteSets): boolean => {
     if (copies.filter(({ id }) => !whole.some((answer) => answer.id === id)).length < size) return true;
     const missing = silent(copies, ballot);
-    return missing.length < size && areGone(missing, membership, ballot) && isLongest(own, answers);
+    return (
+      isComplete && missing.length < size && areGone(missing, membership, ballot) && isLongest(own, answers)
+    );
   };
   return writeSets(record, own.history).every(isCovered);
 }

@@ -14,7 +14,7 @@ import {
 } from './election.js';
 import { isPingRefused, isReached, viewOf } from './sentinel-views.js';
 import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
-import { refusesPing } from './writes.js';
+import { acknowledgementsAt, refusesPing } from './writes.js';
 
 /** Vedette's sentinels send the order alone if a server refuses the rest of the transaction. */
 const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
@@ -123,8 +123,7 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     return { sentinel, votes, unheard, ranking: { ranked: [], refused }, winner: undefined, substitutes: [] };
   }
   const followed = ranked.findIndex(
-    (replica) =>
-      followersOf(replica, directed).length >= (numberIn(replica.info, 'min_replicas_to_acknowledge') ?? 0),
+    (replica) => followersOf(replica, directed).length >= acknowledgementsAt(replica),
   );
   return {
     sentinel,

@@ -61,7 +61,7 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
     text: `${replica.address} would refuse writes, because ${cause}`,
     mend,
   });
-  const acknowledgements = numberIn(replica.info, 'min_replicas_to_acknowledge') ?? 0;
+  const acknowledgements = acknowledgementsAt(replica);
   if (followers < acknowledgements)
     return refusal(`min-replicas-to-acknowledge is ${acknowledgements} and ${followers} would follow it`);
   const needed = replicasToWrite(replica);
@@ -103,8 +103,12 @@ export function lacksReplicas(master: Server): boolean {
 
 /** The replicas without which a master takes no writes. */
 export function replicasNeededBy(server: Server): number {
-  const count = (name: string): number => numberIn(server.info, name) ?? 0;
-  return Math.max(replicasToWrite(server), count('min_replicas_to_acknowledge') - count('durable_witnesses'));
+  return Math.max(replicasToWrite(server), acknowledgementsAt(server));
+}
+
+/** The replicas that a durable server needs as the master. A witness stands in for one. */
+export function acknowledgementsAt({ info }: Server): number {
+  return (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) - (numberIn(info, 'durable_witnesses') ?? 0);
 }
 
 function replicasToWrite(server: Server): number {

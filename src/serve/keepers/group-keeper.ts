@@ -63,7 +63,7 @@ export class GroupKeeper implements Keeper {
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
     const server = this.server?.view?.shared ?? null;
     const sentinel = this.sentinel.view?.shared ?? null;
-    this.hasData ||= server?.counts === true;
+    this.hasData ||= server !== null && (server.counts || server.term > 0);
     // The link to a machine without power stays up for a minute.
     const isLinkDead =
       server !== null &&
