@@ -352,7 +352,7 @@ test('two members and a witness go on with either member, and a master that is c
   expect(call(world, 'b', 'INCR', 'n')).toBe(2);
   const direct = connect(world, 'a', 16379);
   direct('AUTH', PASSWORD);
-  expect(direct('INCR', 'n')).toBe('NOREPLICAS');
+  expect(direct('INCR', 'n')).toBe('NOTLEADING');
   heal();
   untilReady(world, ['a', 'b', 'c']);
   world.losePower('b');
