@@ -21,7 +21,7 @@ import {
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
   PROMISE_NEEDED,
-  PROMOTION_WITHIN_LEASE,
+  promotionWithinLeaseScenario,
   STRANGER_JOINS,
 } from '../../src/simulator/scenarios/durable-scenarios.js';
 import {
@@ -171,7 +171,7 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a successor does not wait for the lease of the old master',
     apply: () => patchAnswer((answer) => ({ ...answer, boundForMs: 0 })),
-    plan: (seed) => durableScenario(seed, PROMOTION_WITHIN_LEASE),
+    plan: promotionWithinLeaseScenario,
     seeds: 10,
     rules: ['linearizable'],
   },

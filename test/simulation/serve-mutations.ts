@@ -114,7 +114,7 @@ export const serveMutations: readonly Mutation[] = [
             },
         ),
       ),
-    plan: (seed) => namedScenario('beside a witness the master is cut off with a client', seed),
+    plan: (seed) => ({ ...namedScenario('beside a witness the master is cut off with a client', seed), chaosMs: 6000 }),
     seeds: 3,
     rules: ['durable-writes', 'linearizable'],
   },

@@ -47,12 +47,15 @@ export const PROMISE_NEEDED: readonly Fault[] = [
   at(5300, 0, { kind: 'command', target: 'server-3', args: ['REPLICAOF', 'server-1', '6379'] }),
 ];
 
-/** The master is cut off with the client that reads, and is replaced at once. Its lease still holds. */
-export const PROMOTION_WITHIN_LEASE: readonly Fault[] = [
-  at(1000, 2000, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3'] }),
-  at(1000, 2000, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
-  at(1001, 0, { kind: 'promotion', target: 'server-2' }),
-];
+/** The master is cut off with the client that reads, and is replaced at once. Everything is quick, so its lease still holds. */
+export function promotionWithinLeaseScenario(seed: string): Plan {
+  const plan = durableScenario(seed, [
+    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3'] }),
+    at(200, 200, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
+    at(200, 0, { kind: 'promotion', target: 'server-2' }),
+  ]);
+  return { ...plan, workload: { ...plan.workload, thinkMs: 2 }, latency: 0.1, syncLatency: 1, chaosMs: 500 };
+}
 
 /** A replica joins a master that is cut off from all members of its group. */
 export const STRANGER_JOINS: readonly Fault[] = [

@@ -115,7 +115,7 @@ export const SERVED_SCENARIOS = {
     gone(kill(M), FIRST_MS + 500),
   ),
   'two fail together, and one returns from a power failure': waits(...twoFailTogether(FIRST_MS)),
-  'the same after that one has stopped in order before': waits(back(stop(A)), ...twoFailTogether(LATER_MS)),
+  'the same after that one has stopped in order before': waits(back(stop(A)), ...twoFailTogether(LATER_MS - 1200)),
   'one is away, and a second has lost its disk': waits(gone(kill(A)), back(loseDisk(B), LATER_MS)),
   'beside a witness the master loses power': withWitness(serves(gone(losePower(M)))),
   'beside a witness the master is cut off with a client': withWitness(
