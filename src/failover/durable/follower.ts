@@ -12,9 +12,10 @@ import {
   masterBehind,
   type FollowingRefusal,
 } from './following.js';
-import { formatAddress, type GroupRecord } from './group-record.js';
+import type { GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
 import type { MemberState } from './member-state.js';
+import { follow } from './redirection.js';
 import type { ServerFacts, Step } from './steps.js';
 import { compareTerms, type MemberId } from './term.js';
 
@@ -79,9 +80,7 @@ export class Follower {
     if (isOtherGroup(self, master)) member.forgetGroup();
     member.promise(master.promised);
     const behind = step.facts.isClusterNode ? null : masterBehind(self, master);
-    if (behind === null) return;
-    const reason = `The master of this durable group is ${formatAddress(behind)}. Following it.`;
-    step.actions.push({ do: 'follow', master: { host: behind.host, port: behind.port }, reason });
+    if (behind !== null) follow(step, behind);
   }
 
   takeRecord(step: Step, record: GroupRecord): void {

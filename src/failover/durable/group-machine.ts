@@ -5,24 +5,18 @@
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
  * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
  */
-import { isSameAddress } from './addresses.js';
 import type { DissolvedGroup, GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, hasLedAlone } from './following.js';
-import {
-  allMembers,
-  formatAddress,
-  membershipsOf,
-  type GroupRecord,
-  type MemberAddress,
-} from './group-record.js';
+import { formatAddress, membershipsOf, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
-import { hasMissedNewMaster, intervalMs, Lookout } from './lookout.js';
+import { intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
 import { Poller } from './poll.js';
 import { isFormed } from './quorum.js';
+import { followLeader, followMissedMaster } from './redirection.js';
 import type {
   CampaignCause,
   GroupAction,
@@ -83,6 +77,12 @@ const STALLED: GroupAction = {
   text: 'The write of the durable-group-file does not end. Until it does, this server takes no part in a failover or in a change of members.',
 };
 
+const STEPS_DOWN: GroupAction = {
+  do: 'log',
+  level: 'warning',
+  text: 'This master cannot acknowledge writes, and steps down.',
+};
+
 const FOLLOWER: Role = { kind: 'follower' };
 const DEPOSED: Role = { kind: 'deposed' };
 
@@ -105,8 +105,6 @@ export class GroupMachine {
   #campaignAtMs = Infinity;
   /** The last campaign of this master lacked answers, so a replica that arrives may be the missing one. */
   #lacksAnswers = false;
-  /** Since when this leading master has been unable to acknowledge writes. */
-  #unableSinceMs = Infinity;
   #dissolved: readonly DissolvedGroup[] = [];
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
@@ -156,7 +154,7 @@ export class GroupMachine {
   }
 
   #hasLostMaster(step: Pick<Step, 'nowMs' | 'facts'>): boolean {
-    if (this.leader !== null) return step.facts.electionTimeoutMs > 0 && this.#unableSinceMs !== Infinity;
+    if (this.leader !== null) return this.leader.isUnable;
     return !this.isCampaigning && this.lookout.hasLostMaster(step);
   }
 
@@ -235,7 +233,10 @@ export class GroupMachine {
       this.#campaignAsMaster(step, this.leader === null);
     }
     if (!isInsideLink) this.#advanceCandidacy(step);
-    this.#watchOwnHealth(step);
+    if (this.leader?.mustStepDown === true) {
+      step.actions.push(STEPS_DOWN);
+      this.#becomeDeposed(step);
+    }
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
     if (record !== undefined && !this.#isPromised(record.term)) this.#becomeDeposed(step);
@@ -268,84 +269,26 @@ export class GroupMachine {
       this.#campaign('leaderless', member.record);
   }
 
-  /**
-   * A master that cannot acknowledge writes steps down after the timeout if the others can go on. Its replicas may still hear it, and
-   * would not replace it otherwise.
-   */
-  #watchOwnHealth(step: Step): void {
-    const { nowMs, facts } = step;
-    const { leader, member } = this;
-    const needsFile =
-      leader?.needsNewMembers === true || leader?.isEstablished === false || !member.claims.isSettled;
-    const isUnable =
-      leader?.isReplaceable === true &&
-      (leader.isIsolated ||
-        facts.isLogStalled ||
-        facts.log.isFailing ||
-        (member.saves.isFailing && needsFile));
-    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, nowMs) : Infinity;
-    const hasSuccessor = facts.replicas.some(({ introduction }) => introduction.cannotSave !== true);
-    if (
-      facts.electionTimeoutMs === 0 ||
-      !hasSuccessor ||
-      nowMs < this.#unableSinceMs + facts.electionTimeoutMs
-    )
-      return;
-    step.actions.push({
-      do: 'log',
-      level: 'warning',
-      text: 'This master cannot acknowledge writes, and steps down.',
-    });
-    this.#becomeDeposed(step);
-  }
-
-  /** With `durable-election-timeout` every server follows the leading master with the greatest term. */
-  #noteLeader(step: Step, record: GroupRecord): void {
-    const { electionTimeoutMs, mayAppend, isLinkUp, masterSilentMs } = step.facts;
-    const { member, follower } = this;
-    if (!this.#isEnabled || electionTimeoutMs === 0 || !mayAppend || record.master === member.id) return;
-    const isOwnGroup =
-      member.record === null ? step.facts.master !== null : member.record.group === record.group;
-    const master = allMembers(record).find(({ id }) => id === record.master);
-    if (!isOwnGroup || master === undefined || master.host === '') return;
-    // After a promise to a candidate that has failed, this server's visit makes the master take a later term.
-    const isOutbid = compareTerms(record.term, member.promised) < 0;
+  #noteLeader(step: Step, record: GroupRecord | null): void {
     const awaitsWinner =
       this.#role.kind === 'elected' || this.isCampaigning || this.lookout.awaitsCandidate(step.nowMs);
-    if (isOutbid && (awaitsWinner || compareTerms(record.term, member.record?.term ?? NO_TERM) < 0)) return;
-    if (isLinkUp && follower.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
-    if (step.facts.master === null || !isSameAddress(master, step.facts.master)) this.#follow(step, master);
-    // The master's machine may have restarted, and the connection to its former process may look open.
-    else step.actions.push({ do: isLinkUp ? 'reconnect' : 'hurry' });
+    if (this.#isEnabled && record !== null) followLeader(step, this.answer(step), record, awaitsWinner);
   }
 
-  /**
-   * This replica has found that the group does not need it as master. Replicas in a circle find the master only so, and
-   * without sentinels also those that were away during a hand-over.
-   */
+  /** This replica has found that the group does not need it as master. */
   #stayReplica(step: Step, { why, master }: Defeat): void {
     this.#endCandidacy(step);
-    const { facts } = step;
     const isWorking = why.kind === 'outbid' && why.isMaster;
     this.lookout.noteLook(step, isWorking);
-    if (facts.electionTimeoutMs > 0) {
-      this.refusal = lacksAnswers(why) ? describeSuccessionRefusal(why) : '';
-      if (master?.answer.record == null) return;
-      if (master.answer.rules === 2 || !facts.isLinkUp) this.#noteLeader(step, master.answer.record);
+    if (step.facts.electionTimeoutMs === 0) {
+      if (isWorking && master !== null)
+        followMissedMaster(step, this.answer(step), master, this.follower.refusal);
       return;
     }
-    if (!isWorking || master === null || facts.master === null || isSameAddress(master.address, facts.master))
-      return;
-    const { refusal, masterId } = this.follower;
-    // The link is also down during a full synchronisation with the right master.
-    const isLost =
-      masterId !== why.by.owner && hasMissedNewMaster(this.answer(step), facts.master, master.address);
-    if (refusal === 'not-leading' || isLost) this.#follow(step, master.address);
-  }
-
-  #follow({ actions }: Step, { host, port }: MemberAddress): void {
-    const reason = `The master of this durable group is ${formatAddress({ host, port })}. Following it.`;
-    actions.push({ do: 'follow', master: { host, port }, reason });
+    this.refusal = lacksAnswers(why) ? describeSuccessionRefusal(why) : '';
+    // An older master sends no heartbeats, so a silent link to it may be sound.
+    if (master !== null && (master.answer.rules === 2 || !step.facts.isLinkUp))
+      this.#noteLeader(step, master.answer.record);
   }
 
   #campaign(cause: CampaignCause, record: GroupRecord, visitorsPromise?: Term, isQuiet?: boolean): void {
@@ -478,7 +421,7 @@ export class GroupMachine {
     this.#becomeDeposed(step);
     this.#lacksAnswers = lacksAnswers(why);
     const { electionTimeoutMs, isClusterNode } = step.facts;
-    if (electionTimeoutMs > 0 && master?.answer.record != null) this.#noteLeader(step, master.answer.record);
+    if (electionTimeoutMs > 0 && master !== null) this.#noteLeader(step, master.answer.record);
     else if (why.kind === 'outbid' && why.isMaster && master !== null && !isClusterNode) {
       const reason = `This server was replaced as master by ${formatAddress(master.address)}, and follows it.`;
       step.actions.push({ do: 'follow', master: master.address, reason });
@@ -520,7 +463,6 @@ export class GroupMachine {
     this.member.proposal = null;
     this.#campaignAtMs = Infinity;
     this.#lacksAnswers = false;
-    this.#unableSinceMs = Infinity;
     this.#role = role;
   }
 

@@ -46,6 +46,8 @@ export class Leader {
   requirements: readonly Requirement[] = [];
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
+  /** With `durable-election-timeout`: it has been unable for that time, and replicas that still hear it would not replace it. */
+  mustStepDown = false;
   /** The next acknowledgement can change something. Otherwise the driver need not report it. */
   awaitsAcknowledgement = true;
   /** Too few members are present to acknowledge a write, and other replicas wait to count. */
@@ -63,6 +65,7 @@ export class Leader {
   /** The last record of this term that is committed. */
   #committed: GroupRecord | null = null;
   #gatheringSinceMs = Infinity;
+  #unableSinceMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
   /** Ids of the record that no server will use again. */
   #retired = new Set<MemberId>();
@@ -107,6 +110,11 @@ export class Leader {
 
   get #isCommitted(): boolean {
     return this.#committed === this.#record;
+  }
+
+  /** With `durable-election-timeout`: this master cannot acknowledge writes, and the others could go on without it. */
+  get isUnable(): boolean {
+    return this.#unableSinceMs !== Infinity;
   }
 
   get isIsolated(): boolean {
@@ -178,6 +186,7 @@ export class Leader {
       hasNewcomer ||
       hasReturned ||
       this.#quorumCheck.isShort;
+    this.#watchHealth(step);
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
@@ -188,6 +197,16 @@ export class Leader {
 
   get #writesAlone(): boolean {
     return this.isEstablished && this.requirements.every(({ needed }) => needed === 0);
+  }
+
+  #watchHealth({ nowMs, facts }: Step): void {
+    const { saves, claims } = this.member;
+    const needsFile = this.needsNewMembers || !this.isEstablished || !claims.isSettled;
+    const hasDiskProblem = facts.isLogStalled || facts.log.isFailing || (saves.isFailing && needsFile);
+    const isUnable = facts.electionTimeoutMs > 0 && this.isReplaceable && (this.isIsolated || hasDiskProblem);
+    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, nowMs) : Infinity;
+    const hasSuccessor = facts.replicas.some(({ introduction }) => introduction.cannotSave !== true);
+    this.mustStepDown = hasSuccessor && nowMs >= this.#unableSinceMs + facts.electionTimeoutMs;
   }
 
   #noteCommitted(facts: ServerFacts): void {

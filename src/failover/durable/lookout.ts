@@ -4,9 +4,8 @@
  * With `durable-election-timeout` this timer alone is responsible for finding a master. Without it a replica takes over only
  * after restarts, where sentinels and operators would choose a server that cannot win.
  */
-import { addressesOf, isSameAddress } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
-import { allMembers, membershipsOf, type GroupRecord, type MemberAddress } from './group-record.js';
+import { membershipsOf, type GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
 import { withOlderFacts } from './older-releases/answers.js';
 import { membersNeeded } from './quorum.js';
@@ -136,25 +135,4 @@ function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
     (b.priority ?? Number.MAX_SAFE_INTEGER) - (a.priority ?? Number.MAX_SAFE_INTEGER) ||
     (a.id < b.id ? 1 : -1)
   );
-}
-
-/**
- * Whether another member leads than the one that this member takes for its master. A former master that is gone cannot
- * tell it so. The configured address may be an alias, and then stands for the master of the record.
- */
-export function hasMissedNewMaster(
-  own: GroupAnswer,
-  configured: MemberAddress,
-  leading: MemberAddress,
-): boolean {
-  const { record } = own;
-  if (record === null) return false;
-  const members = allMembers(record);
-  if (!members.some(({ id }) => answersFor(own, id))) return false;
-  const idAt = (address: MemberAddress): MemberId | undefined =>
-    members.find((member) =>
-      addressesOf(record, [member], configured.host).some((each) => isSameAddress(each, address)),
-    )?.id;
-  const leader = idAt(leading);
-  return leader !== undefined && leader !== (idAt(configured) ?? record.master);
 }
