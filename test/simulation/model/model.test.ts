@@ -1,0 +1,122 @@
+/** Searches the model of a durable group. `VEDETTE_MODEL_TRACES=1` prints the numbers of states and the counterexamples. */
+import { describe, expect, it } from 'vitest';
+import type { Rule } from './rules.js';
+import { search, type Bounds, type Outcome } from './search.js';
+
+const THREE: Bounds = {
+  servers: ['copy', 'copy', 'copy'],
+  policy: 'everysec',
+  faults: [],
+  elections: 0,
+  writes: 1,
+  restarts: 0,
+  changes: 0,
+};
+const WITNESS: Bounds = { ...THREE, servers: ['copy', 'copy', 'witness'] };
+const SPARE: Bounds = { ...THREE, servers: ['copy', 'copy', 'copy', 'spare'] };
+const ALL_FAULTS: Bounds['faults'] = [
+  'kill',
+  'power loss',
+  'orderly reboot',
+  'lost disk',
+  'failed candidate',
+  'long absence',
+];
+
+const SEARCHES: Readonly<Record<string, Bounds>> = {
+  'three copies, two restarts': { ...THREE, faults: ALL_FAULTS, restarts: 2, changes: 2 },
+  'three copies, an election': { ...THREE, faults: ALL_FAULTS, elections: 1, restarts: 1, changes: 1 },
+  'three copies with `always`': { ...THREE, policy: 'always', faults: ALL_FAULTS, restarts: 2, changes: 1 },
+  'a witness, two restarts': { ...WITNESS, faults: ALL_FAULTS, restarts: 2, changes: 3 },
+  'a witness, an election': { ...WITNESS, faults: ALL_FAULTS, elections: 1, restarts: 1, changes: 2 },
+  'a witness with `always`': {
+    ...WITNESS,
+    policy: 'always',
+    faults: ALL_FAULTS,
+    elections: 1,
+    restarts: 1,
+    changes: 1,
+  },
+  'a witness, two elections': { ...WITNESS, elections: 2, changes: 2 },
+  'a fourth copy joins or replaces one': { ...SPARE, changes: 2 },
+  'a third copy joins two and a witness': {
+    ...THREE,
+    servers: ['copy', 'copy', 'witness', 'spare'],
+    changes: 2,
+  },
+};
+
+const REMOVALS: Readonly<Record<Rule, Bounds>> = {
+  'a recovering copy is no evidence': { ...THREE, faults: ['power loss'], restarts: 1 },
+  'a candidate needs a majority of promises': { ...THREE, elections: 1 },
+  'a record proves nothing for a history before `since`': { ...THREE, changes: 1 },
+  'a copy counts again only when that record is committed': { ...THREE, changes: 2 },
+  'a master goes on alone only when the witness has the record': { ...WITNESS, changes: 1 },
+  'a master acknowledges only when a record of its term is committed': {
+    ...THREE,
+    faults: ['kill'],
+    elections: 1,
+    restarts: 1,
+  },
+  'the mark of an orderly stop is removed before an acknowledgement': {
+    ...THREE,
+    faults: ['orderly reboot', 'power loss'],
+    restarts: 2,
+  },
+  // The replica must go back to an old master that still leads, although neither has voted for the new one. That takes five servers.
+  'a replica acknowledges only when its promise is saved': {
+    ...THREE,
+    servers: ['copy', 'copy', 'copy', 'copy', 'copy'],
+    faults: ['kill'],
+    elections: 1,
+    restarts: 1,
+    opening: [
+      'B is elected by CD',
+      'C follows B, and confirms',
+      'D follows B, and confirms',
+      'B executes a write',
+      'C follows B, and confirms',
+    ],
+  },
+  'a copy claims to be whole only when its log is written': {
+    ...THREE,
+    faults: ['power loss', 'kill'],
+    restarts: 2,
+  },
+  'histories are compared by term first': { ...THREE, elections: 1, writes: 3 },
+  'members change by a joint record': { ...SPARE, changes: 1 },
+};
+
+function printed(name: string, outcome: Outcome): Outcome {
+  if (process.env.VEDETTE_MODEL_TRACES === '1')
+    console.log(`${name}: ${outcome.stateCount} states\n${outcome.counterexample?.trace ?? ''}`);
+  return outcome;
+}
+
+describe('the rules of a durable group', () => {
+  it.each(Object.entries(SEARCHES))('keep the promises of the table: %s', (name, bounds) => {
+    const { counterexample, stateCount } = printed(name, search(bounds));
+    expect(counterexample?.trace ?? null).toBeNull();
+    // A model in which few steps are possible would keep every promise.
+    expect(stateCount).toBeGreaterThan(2000);
+  });
+
+  it.each(Object.entries(REMOVALS) as [Rule, Bounds][])(
+    'lose a write without the rule: %s',
+    (rule, bounds) => {
+      const { counterexample } = printed(rule, search(bounds, rule));
+      expect(counterexample?.violation).toMatch(/without the acknowledged write|which a later master lacks/);
+    },
+  );
+
+  it('give the shortest counterexample as a trace', () => {
+    const rule = 'a recovering copy is no evidence';
+    expect(search(REMOVALS[rule], rule).counterexample?.trace.split('\n')).toEqual([
+      'A executes a write  [A*=1x B=1 C=1]',
+      'B follows A, and confirms  [A*=1x B=1x C=1]',
+      'A restarts (power loss), without the last 1 of its stream  [A?=1 B=1x C=1]',
+      'A is elected by C  [A*=12 B=1x C=1; record 2.1 of A, 2 of ABC]',
+      'A leads without the acknowledged write x, which is still on B',
+    ]);
+  });
+});
