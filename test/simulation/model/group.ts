@@ -50,7 +50,9 @@ export class Group {
   follow(state: State, place: Place, master: Place, delivery: Delivery): State | null {
     const before = state.servers[place];
     const source = state.servers[master];
-    if (source.leading === null || before.kind === 'wiped' || source.promised < before.promised) return null;
+    if (source.leading === null || before.kind === 'wiped') return null;
+    if (source.promised < before.promised && this.rules.has('a voter ignores the masters before its promise'))
+      return null;
     const record = source.record!;
     const isWitness = before.kind === 'witness';
     const follower = isWitness

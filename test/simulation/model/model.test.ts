@@ -1,6 +1,6 @@
 /** Searches the model of a durable group. `VEDETTE_MODEL_TRACES=1` prints the numbers of states and the counterexamples. */
 import { describe, expect, it } from 'vitest';
-import type { Rule } from './rules.js';
+import type { ProgressRule, SafetyRule } from './rules.js';
 import { search, type Bounds, type Outcome } from './search.js';
 
 const THREE: Bounds = {
@@ -42,11 +42,24 @@ const SEARCHES: Readonly<Record<string, Bounds>> = {
   'a third copy joins two and a witness': {
     ...THREE,
     servers: ['copy', 'copy', 'witness', 'spare'],
+    faults: ['lost disk'],
+    restarts: 1,
     changes: 2,
   },
 };
 
-const REMOVALS: Readonly<Record<Rule, Bounds>> = {
+const PROGRESS_REMOVALS: Readonly<Record<ProgressRule, Bounds>> = {
+  'a copy that stays away stops counting': {
+    ...THREE,
+    faults: ['long absence', 'power loss'],
+    restarts: 1,
+    changes: 1,
+  },
+  '`since` of a first record is the history of its master': { ...WITNESS, elections: 1, changes: 1 },
+};
+
+const REMOVALS: Readonly<Record<SafetyRule, Bounds>> = {
+  'a voter ignores the masters before its promise': { ...THREE, elections: 1 },
   'a recovering copy is no evidence': { ...THREE, faults: ['power loss'], restarts: 1 },
   'a candidate needs a majority of promises': { ...THREE, elections: 1 },
   'a record proves nothing for a history before `since`': { ...THREE, changes: 1 },
@@ -101,17 +114,24 @@ describe('the rules of a durable group', () => {
     expect(stateCount).toBeGreaterThan(2000);
   });
 
-  it.each(Object.entries(REMOVALS) as [Rule, Bounds][])(
+  it.each(Object.entries(REMOVALS) as [SafetyRule, Bounds][])(
     'lose a write without the rule: %s',
     (rule, bounds) => {
-      const { counterexample } = printed(rule, search(bounds, rule));
+      const { counterexample } = printed(rule, search(bounds, rule, false));
       expect(counterexample?.violation).toMatch(/without the acknowledged write|which a later master lacks/);
+    },
+  );
+
+  it.each(Object.entries(PROGRESS_REMOVALS) as [ProgressRule, Bounds][])(
+    'wait for ever without the rule: %s',
+    (rule, bounds) => {
+      expect(printed(rule, search(bounds, rule)).counterexample?.violation).toMatch(/cannot serve/);
     },
   );
 
   it('give the shortest counterexample as a trace', () => {
     const rule = 'a recovering copy is no evidence';
-    expect(search(REMOVALS[rule], rule).counterexample?.trace.split('\n')).toEqual([
+    expect(search(REMOVALS[rule], rule, false).counterexample?.trace.split('\n')).toEqual([
       'A executes a write  [A*=1x B=1 C=1]',
       'B follows A, and confirms  [A*=1x B=1x C=1]',
       'A restarts (power loss), without the last 1 of its stream  [A?=1 B=1x C=1]',

@@ -39,7 +39,15 @@ import {
   type State,
 } from './state.js';
 
-export type Rule =
+export type Rule = SafetyRule | ProgressRule;
+
+/** Without such a rule the group waits where it must serve. */
+export type ProgressRule =
+  'a copy that stays away stops counting' | '`since` of a first record is the history of its master';
+
+/** Without such a rule the group loses a write. */
+export type SafetyRule =
+  | 'a voter ignores the masters before its promise'
   | 'a recovering copy is no evidence'
   | 'a candidate needs a majority of promises'
   | 'a record proves nothing for a history before `since`'
@@ -115,7 +123,12 @@ export class Rules {
         self: memberAt(master),
         replicas: responding('copy').map(memberAt),
         witness: responding('witness').map(memberAt).at(0) ?? null,
-        absentMs: new Map(absent.map(({ id }) => [id, SHORT_ABSENCE_MS])),
+        absentMs: new Map(
+          absent.map(({ id }) => [
+            id,
+            this.has('a copy that stays away stops counting') ? SHORT_ABSENCE_MS : 0,
+          ]),
+        ),
         expected: [],
         retired: new Set(),
         acknowledgements: record.acknowledgements,
@@ -147,7 +160,8 @@ export class Rules {
       if (decision.kind === 'refuse') return null;
       const member = new MemberState({ hex: () => idOf(candidate), integer: () => 0 });
       member.record = decision.record;
-      const history = historyOf(servers[candidate].stream);
+      const isEarly = this.has('`since` of a first record is the history of its master');
+      const history = historyOf(servers[candidate].stream + (isEarly ? '' : term));
       const facts: Partial<ServerFacts> = {
         address: memberAt(candidate),
         term: storedTerm({ term: history.term, group: decision.record.group }),

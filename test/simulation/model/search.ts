@@ -63,8 +63,8 @@ interface Visit {
   readonly before: Visit | null;
 }
 
-/** @param removed the rule that is taken out. Progress is checked only with all rules. */
-export function search(bounds: Bounds, removed: Rule | null = null): Outcome {
+/** @param removed the rule that is taken out */
+export function search(bounds: Bounds, removed: Rule | null = null, checksProgress = true): Outcome {
   const group = new Group(new Rules(bounds.policy, removed), bounds.policy);
   const progress = new Progress(group);
   const steps = stepsOf(bounds, group, progress);
@@ -88,7 +88,7 @@ export function search(bounds: Bounds, removed: Rule | null = null): Outcome {
       if (state.violation === null && seen.has(key)) continue;
       seen.add(key);
       const visit = { state, step, before };
-      const violation = state.violation ?? (removed === null ? progress.violationIn(state) : null);
+      const violation = state.violation ?? (checksProgress ? progress.violationIn(state) : null);
       if (violation !== null)
         return { stateCount: seen.size, counterexample: { violation, trace: traceOf(visit, violation) } };
       queue.push(visit);
