@@ -87,7 +87,9 @@ describe('CONFIG GET', () => {
   it('lists the directives of this server like those of Redis', () => {
     const names = (pattern: string): string[] => config.get([pattern]).map(([name]) => name);
     expect(names('min-replicas*')).toContain('min-replicas-to-acknowledge');
-    expect(names('durable*')).toEqual(['durable-group-file']);
+    expect(names('durable*').sort()).toEqual(
+      ['election-timeout', 'group-file', 'lease', 'peers', 'witness'].map((name) => `durable-${name}`),
+    );
     expect(names('*')).toEqual(
       expect.arrayContaining(['session-timeout', 'rdb-dialect', 'shutdown-hand-over']),
     );
