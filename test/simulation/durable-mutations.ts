@@ -2,7 +2,7 @@
 import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
-import { allMembers } from '../../src/failover/durable/group-record.js';
+import { allMembers, hasMember } from '../../src/failover/durable/group-record.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
 import { SaveProgress } from '../../src/failover/durable/save-progress.js';
 import type { ServerFacts } from '../../src/failover/durable/steps.js';
@@ -18,11 +18,16 @@ import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import {
   cutOffScenario,
   durableScenario,
+  LONE_CANDIDATE,
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
+  NEWCOMER_ELECTED,
   PROMISE_NEEDED,
   promotionWithinLeaseScenario,
+  REPLACED_WITH_REPLIES,
+  SECOND_COPY_LOST,
   STRANGER_JOINS,
+  VOTER_STAYS_WITH_MASTER,
 } from '../../src/simulator/scenarios/durable-scenarios.js';
 import {
   masterCutFromReplicas,
@@ -76,10 +81,6 @@ export function takeRecoveringForWhole(): () => void {
 type TakeReport = ServerInstance['takeReport'];
 type Description = ReturnType<MemberState['describe']>;
 
-function durable(kind: 'replication' | 'sentinel'): Mutation['plan'] {
-  return (seed) => drawDurablePlan(kind, seed, 'promised');
-}
-
 export const durableMutations: readonly Mutation[] = [
   {
     name: 'a member of a durable group answers a candidate and goes on acknowledging',
@@ -92,8 +93,8 @@ export const durableMutations: readonly Mutation[] = [
             return original.call(this, step, request, NO_TERM);
           },
       ),
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => durableScenario(seed, VOTER_STAYS_WITH_MASTER),
+    seeds: 5,
     rules: RULES,
   },
   {
@@ -115,13 +116,19 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a master counts its own copy of a write for members that do not know it',
     apply: () =>
-      wrapGetter(DurableGroup, 'record', (record) => {
-        if (record === null || record.former === null) return record;
-        const master = record.members.filter(({ id }) => id === record.master);
-        return { ...record, former: { ...record.former, members: [...record.former.members, ...master] } };
-      }),
-    plan: (seed) => ({ ...drawDurablePlan('replication', '6888', 'promised'), seed }),
-    seeds: 20,
+      patch(
+        MemberState,
+        'adopt',
+        (original) =>
+          function (this: MemberState, record, offset) {
+            const { master, former } = record;
+            if (master === this.id && former !== null && !hasMember(former, master))
+              this.formerIds = [former.members[0]!.id];
+            return original.call(this, record, offset);
+          },
+      ),
+    plan: (seed) => durableScenario(seed, NEWCOMER_ELECTED),
+    seeds: 5,
     rules: RULES,
   },
   {
@@ -148,8 +155,8 @@ export const durableMutations: readonly Mutation[] = [
         if (record === null) return answer;
         return { ...answer, record: { ...record, acknowledgements: record.acknowledgements + 1 } };
       }),
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => durableScenario(seed, LONE_CANDIDATE),
+    seeds: 3,
     // A restarted master writes the wrong number into its next record, and may then wait for replicas that do not exist.
     rules: [...RULES, 'liveness', 'availability'],
   },
@@ -222,8 +229,8 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a replica that has lost its data is taken for whole',
     apply: takeRecoveringForWhole,
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => durableScenario(seed, SECOND_COPY_LOST),
+    seeds: 3,
     rules: RULES,
   },
   {
@@ -253,8 +260,8 @@ export const durableMutations: readonly Mutation[] = [
             this['server'].heldReplies.update(null);
           },
       ),
-    plan: durable('replication'),
-    seeds: 60,
+    plan: (seed) => durableScenario(seed, REPLACED_WITH_REPLIES),
+    seeds: 5,
     rules: RULES,
   },
   {

@@ -1,9 +1,9 @@
 /** Deliberate faults after which a group that could serve does not. */
-import { GroupMachine } from '../../src/failover/durable/group-machine.js';
+import { Lookout } from '../../src/failover/durable/lookout.js';
 import { LogStall } from '../../src/server/log-stall.js';
 import {
   masterDiskHangs,
-  powerFailsWithReplicasAhead,
+  masterFollowsEmptyReplica,
   shardMasterDiskHangs,
 } from '../../src/simulator/scenarios/operator-scenarios.js';
 import { patch, type Mutation } from './mutation.js';
@@ -12,17 +12,9 @@ const ignoreStalls = (): (() => void) => patch(LogStall, 'noteWaiting', () => ()
 
 export const outageMutations: readonly Mutation[] = [
   {
-    name: 'a restarted replica with the longest history waits for an order',
-    apply: () =>
-      patch(
-        GroupMachine,
-        'step',
-        (original) =>
-          function (this: GroupMachine, event, nowMs, facts) {
-            return original.call(this, event, nowMs, { ...facts, priority: 0 });
-          },
-      ),
-    plan: powerFailsWithReplicasAhead,
+    name: 'a replica that sentinels pass over waits for an order although it has the longest history',
+    apply: () => patch(Lookout, 'objection', () => () => ({ kind: 'master-in-contact' })),
+    plan: masterFollowsEmptyReplica,
     seeds: 1,
     rules: ['availability'],
   },

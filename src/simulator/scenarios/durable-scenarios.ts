@@ -1,5 +1,5 @@
 /** Plans of durable groups for explicit faults. The clients read and write the same keys, quickly. */
-import type { Fault } from '../faults/fault.js';
+import { GROUP_FILE, type Fault } from '../faults/fault.js';
 import type { Plan } from '../plan/plan.js';
 import { at, replicationScenario, sentinelScenario } from './scenarios.js';
 
@@ -50,16 +50,58 @@ export const PROMISE_NEEDED: readonly Fault[] = [
 /** The master is cut off with the client that reads, and is replaced at once. Everything is quick, so its lease still holds. */
 export function promotionWithinLeaseScenario(seed: string): Plan {
   const plan = durableScenario(seed, [
-    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3'] }),
-    at(200, 200, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
+    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: null }),
+    // A read would wait for a write that no replica confirms, so the writers go first.
+    at(195, 200, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
     at(200, 0, { kind: 'promotion', target: 'server-2' }),
   ]);
   return { ...plan, workload: { ...plan.workload, thinkMs: 2 }, latency: 0.1, syncLatency: 1, chaosMs: 500 };
 }
 
+/** Only the master and server-2 have the last writes. Then server-2 restarts without its data, and the master hangs. */
+export const SECOND_COPY_LOST: readonly Fault[] = [
+  at(1000, 600, { kind: 'partition', left: ['server-1'], right: ['server-3'] }),
+  at(1000, 0, { kind: 'cut', left: ['server-1'], right: ['server-3'] }),
+  at(1500, 50, { kind: 'kill', target: 'server-2' }),
+  at(1500, 4000, { kind: 'pause', target: 'server-1' }),
+];
+
+/** A replica that is cut off from both others is ordered to lead. */
+export const LONE_CANDIDATE: readonly Fault[] = [
+  at(1000, 1500, { kind: 'partition', left: ['server-2'], right: ['server-1', 'server-3'] }),
+  at(1300, 0, { kind: 'promotion', target: 'server-2' }),
+];
+
+/** The master is replaced during a short cut, and learns that while its clients still wait for their replies. */
+export const REPLACED_WITH_REPLIES: readonly Fault[] = [
+  at(1000, 300, { kind: 'partition', left: ['server-1'], right: ['server-2', 'server-3'] }),
+  at(1000, 2000, { kind: 'partition', left: ['server-1'], right: ['failover-operator'] }),
+  at(1010, 0, { kind: 'promotion', target: 'server-2' }),
+];
+
+/** server-3 votes for server-2, and no order takes it from the old master. */
+export const VOTER_STAYS_WITH_MASTER: readonly Fault[] = [
+  at(950, 0, { kind: 'command', target: 'server-1', args: ['CLIENT', 'PAUSE', '200', 'WRITE'] }),
+  at(1000, 2000, { kind: 'partition', left: ['server-1'], right: ['server-2', 'failover-operator'] }),
+  at(1000, 2000, { kind: 'partition', left: ['server-3'], right: ['failover-operator'] }),
+  at(1010, 0, { kind: 'promotion', target: 'server-2' }),
+];
+
+/** A server that is no member yet wins an election, and then reaches only one of the three members. */
+export const NEWCOMER_ELECTED: readonly Fault[] = [
+  at(500, 1000, { kind: 'disk-hang', target: 'server-1', path: GROUP_FILE }),
+  at(550, 8000, { kind: 'guest', target: 'server-4' }),
+  at(950, 0, { kind: 'command', target: 'server-1', args: ['CLIENT', 'PAUSE', '200', 'WRITE'] }),
+  at(1000, 0, { kind: 'promotion', target: 'server-4' }),
+  at(1030, 6000, { kind: 'partition', left: ['server-1', 'server-3'], right: ['server-2', 'server-4', 'failover-operator'] }),
+];
+
 /** A replica joins a master that is cut off from all members of its group. */
 export const STRANGER_JOINS: readonly Fault[] = [
-  at(1000, 5000, { kind: 'partition', left: ['server-1', 'server-4', 'client-2'], right: null }),
+  at(1000, 5000, { kind: 'partition', left: ['server-1', 'server-4'], right: ['server-2', 'server-3', 'failover-operator', 'client-1', 'client-3'] }),
+  // So this client finds the old master again at once.
+  at(1000, 5000, { kind: 'firewall', target: 'server-2', rejected: ['client-2'] }),
+  at(1000, 5000, { kind: 'firewall', target: 'server-3', rejected: ['client-2'] }),
   at(1050, 4000, { kind: 'guest', target: 'server-4' }),
 ];
 

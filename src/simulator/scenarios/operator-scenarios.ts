@@ -108,6 +108,16 @@ export function powerFailsWithReplicasAhead(seed: string): Plan {
   );
 }
 
+/** The master is told to follow its only replica, which has just lost its data. Sentinels never promote the server that they take for the master. */
+export function masterFollowsEmptyReplica(seed: string): Plan {
+  const faults = [
+    at(1000, 100, { kind: 'kill', target: 'server-2' }),
+    at(1050, 0, { kind: 'command', target: 'server-1', args: ['REPLICAOF', 'server-2', '6379'] }),
+  ];
+  const topology = { replicas: 1, upstreams: ['server-1'], persistence: 'none', downAfterMs: 500 } as const;
+  return { ...asDurable(sentinelScenario(seed, faults, topology), 1), hasNames: true };
+}
+
 export function masterDiskHangs(seed: string): Plan {
   return { ...logging(durableSentinelScenario(seed, [])), trials: [DISK_HANGS] };
 }
@@ -121,7 +131,7 @@ export const operatorScenarios: readonly Scenario[] = [
   {
     name: 'a durable group loses power while the replicas are ahead of the master',
     story:
-      'All servers and sentinels start again. A replica has the longest history, and leads without an order.',
+      'All servers and sentinels start again. A replica has the longest history, and takes over.',
     plan: powerFailsWithReplicasAhead('replicas-ahead'),
   },
   {
