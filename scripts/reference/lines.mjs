@@ -12,6 +12,10 @@ export const LINES = {
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
+    'repl-backlog-follows-maxmemory':
+      '`repl-backlog-size` is a sixteenth of `maxmemory`, up to 64 MB; `CONFIG SET` of that size switches this off',
+    'maxclients-exempt-users':
+      'users that can [log in beyond `maxclients`](production.md#too-many-clients), in one argument with blanks between them',
     'aof-resume-replication':
       '[resynchronise partially](persistence.md#after-a-restart) after loading the AOF',
     'cluster-down-when-refused': '[replace a dead master at once](failover.md#replace-a-dead-master-at-once)',
@@ -57,6 +61,10 @@ export const LINES = {
       'no effect',
       'proxy: the link broke, and the command, or the reply to a read, was too large to keep; a transaction gets `EXECABORT`',
     ],
+    STALLED: [
+      'no effect',
+      'proxy: the server was lost [while it ran the command](clients.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
+    ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
@@ -96,7 +104,7 @@ export const LINES = {
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',
     replica_dataset:
-      '`lost`, `missing` or `partial`: the replica has [no whole dataset](troubleshooting.md#a-replica-cannot-follow-its-master)',
+      '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no whole dataset](troubleshooting.md#a-replica-cannot-follow-its-master)',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',
     'sessions sessions_connected sessions_memory':
       '`INFO sessions`: all sessions, those with a connection, and their bytes',

@@ -55,6 +55,8 @@ export class Eligibility {
     const { values, nodeTimeoutMs } = context;
     const factor = values['cluster-replica-validity-factor'];
     const hasData = lineage.offset > 0;
+    const isGuarded = values['replica-refuse-empty-master'] && values['min-replicas-to-acknowledge'] === 0;
+    if (!hasData && isGuarded) return { kind: 'never-synchronised' };
     if (factor === 0) return hasData || !this.isDataElsewhere(master) ? null : { kind: 'without-data' };
     const { ageMs } = lineage;
     if (!hasData || ageMs === null) return { kind: 'never-synchronised' };

@@ -107,10 +107,9 @@ export class HandOver implements HandOverWay {
     const { server, context, messenger } = this.parts;
     context.log.notice(`Asking replica ${replica.id} to take over before this node shuts down.`);
     attempt.asked.add(replica);
-    if ((this.sessionOf(replica)?.kind ?? 'any') === 'any') {
-      messenger.startManualFailover(replica);
-      return;
-    }
+    const kinds = this.sessionsOf(replica).map(({ kind }) => kind);
+    if (kinds.length === 0 || kinds.includes('any')) messenger.startManualFailover(replica);
+    if (kinds.every((kind) => kind === 'any')) return;
     const address = { host: replica.host, port: replicationPortOf(replica, context.view) };
     const link = openPeerLink(server, address, () => undefined);
     attempt.links.push(link);
@@ -153,14 +152,28 @@ export class HandOver implements HandOverWay {
     let best: KnownNode | null = null;
     let bestOffset = -1;
     for (const node of context.view.myself.replicas) {
-      const session = this.sessionOf(node);
-      if (asked.has(node) || !node.isUsable || node.neverFailsOver || session?.isOnline !== true) continue;
-      const isOutsider = group.isEnabled && !members.some(({ id }) => id === session.memberId);
-      if (isOutsider || session.ackOffset <= bestOffset) continue;
+      const sessions = this.sessionsOf(node);
+      if (asked.has(node) || !node.isUsable || node.neverFailsOver || sessions.length === 0) continue;
+      // Each of these may be the node's, so the worst one counts.
+      const mayLead = ({ isOnline, memberId }: ReplicaSession): boolean =>
+        isOnline && (!group.isEnabled || members.some(({ id }) => id === memberId));
+      const offset = sessions.reduce((least, { ackOffset }) => Math.min(least, ackOffset), Infinity);
+      if (!sessions.every(mayLead) || offset <= bestOffset) continue;
       best = node;
-      bestOffset = session.ackOffset;
+      bestOffset = offset;
     }
     return best;
+  }
+
+  /** The session of a replica. Stock replicas do not tell their ids, so behind NAT it is one of those that no node has. */
+  private sessionsOf(replica: KnownNode): ReplicaSession[] {
+    const { context, replication } = this.parts;
+    const own = this.sessionOf(replica);
+    if (own !== null) return [own];
+    const taken = new Set([...context.view.myself.replicas].map((node) => this.sessionOf(node)));
+    return replication.replicas.list.filter(
+      (session) => session.options.nodeId === null && session.port > 0 && !taken.has(session),
+    );
   }
 
   private sessionOf(replica: KnownNode): ReplicaSession | null {
@@ -169,6 +182,7 @@ export class HandOver implements HandOverWay {
     const port = replicationPortOf(replica, context.view);
     // With `replica-announce-ip` a replica has another address in replication than on the bus, such as its name.
     return (
+      replicas.list.find(({ options }) => options.nodeId === replica.id) ??
       replicas.find(replica.host, port) ??
       replicas.find(replica.hostname, port) ??
       replicas.list.find(

@@ -26,6 +26,8 @@ export interface ReplicaFacts {
   readonly runId: string;
   /** `replica-priority`: lower is better, 0 means never. */
   readonly priority: number;
+  /** It says itself that it has never had its master's dataset, and reports priority 0 for that reason. */
+  readonly isUnsynchronised?: boolean;
   /** The operator prefers a master in its zone. */
   readonly isInPreferredZone: boolean;
   /** How many bytes of the replication stream it has processed. */
@@ -137,6 +139,7 @@ export function refusalOf(replica: ReplicaFacts, limits: EligibilityLimits): Rep
   if (replica.silentMs > limits.maxSilentMs) {
     return { kind: 'silent', forMs: replica.silentMs, limitMs: limits.maxSilentMs };
   }
+  if (replica.isUnsynchronised === true) return { kind: 'never-synchronised' };
   if (replica.priority === 0) return { kind: 'priority-zero' };
   if (replica.infoAgeMs === null || replica.infoAgeMs > limits.maxInfoAgeMs) {
     return { kind: 'stale-info', ageMs: replica.infoAgeMs, limitMs: limits.maxInfoAgeMs };

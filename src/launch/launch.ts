@@ -198,7 +198,7 @@ class Launch {
     this.pidFile = pidFile;
     const listener: StartListener<Service> = {
       onComposed: ({ server, runningMode }) => {
-        server.clients.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
+        server.clients.admission.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
         pidFile.write(host.daemonStarter !== null);
         keepTitle(host, config, runningMode);
         this.showLogo(runningMode);

@@ -22,6 +22,8 @@ export interface HttpOptions {
   readonly port: number;
   /** Called for each connection, so that it gets a renewed certificate; null without TLS. */
   readonly tls: (() => TlsServerSettings) | null;
+  /** Beyond this number the oldest connection is closed, so that a health check always finds room. Default: no limit. */
+  readonly mostConnections?: number;
 }
 
 export interface HttpListener {

@@ -338,6 +338,24 @@ export interface ChildExit {
   readonly signal: NodeJS.Signals | null;
 }
 
+/** Notices work that does not end, although that work blocks the event loop. */
+export interface Watchdog {
+  /** Work begins. The two byte strings describe it. */
+  enter(what: string, forWhom: string): void;
+  leave(): void;
+  close(): void;
+}
+
+export interface WatchdogOptions {
+  /**
+   * An absolute path. The file has the line `what forWhom` while one piece of work has lasted for the period. It stays if the
+   * process ends during the work.
+   */
+  readonly path: string;
+  readonly periodMs: number;
+  readonly onError: (error: Error) => void;
+}
+
 export interface Processes {
   /** The id of this process. That of a simulated process is made up. */
   readonly pid: number;
@@ -366,6 +384,8 @@ export interface Processes {
   onScriptAbandoned(callback: () => void): () => void;
   /** Blocks the event loop, for DEBUG SLEEP and the delays that tests configure. */
   blockingSleep(ms: number): void;
+  /** Absent for a process within a process. */
+  startWatchdog?(options: WatchdogOptions): Watchdog;
   /** The CPU seconds used by this process. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   readonly environment: Readonly<Record<string, string | undefined>>;

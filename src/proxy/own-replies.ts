@@ -31,6 +31,13 @@ export function transactionFailedFor(error: Buffer): Buffer {
   return Buffer.concat([Buffer.from('-EXECABORT '), error.subarray(1)]);
 }
 
+/** Its code is none of those after which client libraries send a command again. */
+export const NOT_REPEATED = errorReply(
+  'STALLED The server was lost while it ran this command, so the proxy does not send it to another one. It has had no effect.',
+);
+
+export const TRANSACTION_NOT_REPEATED = transactionFailedFor(NOT_REPEATED);
+
 export const REPLY_NOT_KEPT = errorReply(
   'TRYAGAIN The reply is lost: the connection to the master broke, and the master had no room to keep the reply.',
 );

@@ -1,6 +1,7 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
+import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
 import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
@@ -115,6 +116,11 @@ export class Proxy {
     this.finishIfEmpty();
   }
 
+  /** A server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
+  noteStall(server: HostAndPort, stall: StalledCommand): void {
+    for (const client of this.clients) client.noteStall(server, stall);
+  }
+
   /** Closes the connections of all clients at once. */
   disconnectClients(): void {
     for (const client of this.clients) client.destroy();
@@ -164,6 +170,7 @@ export class Proxy {
       onAcceptError,
       tls: {
         settings: settings.listenTls,
+        admits: (descriptor) => descriptor < (settings.firstReservedDescriptor ?? Infinity),
         onFailure: (error, peer) =>
           log.verbose(`No TLS connection with ${formatAddress(peer)}: ${error.message}`),
       },

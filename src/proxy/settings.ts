@@ -43,6 +43,8 @@ export interface ProxyBasics {
 export interface ProxySettings extends ProxyBasics {
   /** Makes both ports TLS ports. It is called for each connection, so that the next one has a renewed certificate. */
   readonly listenTls?: () => TlsServerSettings;
+  /** A connection with a descriptor from this number on is closed before its TLS handshake. Default: none. */
+  readonly firstReservedDescriptor?: number;
   /** Replaces the arguments of a client's accepted AUTH for later links, so that the client outlasts a change of its password. */
   readonly renewLogin?: (login: readonly string[]) => readonly string[];
 }

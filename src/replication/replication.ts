@@ -12,6 +12,7 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { INFO_ORDER } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { followBacklogSize } from './backlog-size.js';
 import { AcknowledgedStream } from './group/acknowledged-stream.js';
 import { AckWaiters } from './master/ack-waiters.js';
 import { failoverCommand } from './commands/failover-command.js';
@@ -386,7 +387,7 @@ export class Replication {
       server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());
     server.clientCloseListeners.push((client) => this.onClientClosed(client));
-    server.config.follow(['repl-backlog-size'], ({ 'repl-backlog-size': sizeBytes }) => {
+    followBacklogSize(server, (sizeBytes) => {
       for (const history of [this.history, this.translated.history])
         history?.stream.backlog?.resize(sizeBytes);
     });

@@ -33,7 +33,7 @@ export type DatasetEvent = 'synchronised' | 'given-up';
  * Why a replica must not be promoted. `lost`: it has discarded its keys and has not loaded new ones. `missing`: it has no keys,
  * and cannot load the snapshot of its master. `partial`: it has a part of a transaction or a script.
  */
-export type DatasetDefect = 'lost' | 'missing' | 'partial';
+export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
 
 /**
  * If another server has become master in the meantime, a restarted master is told so within this time, by Redis Sentinel
@@ -91,7 +91,9 @@ export class ServerRole {
     const { persistenceStatus, keyspace } = this.context.server;
     if (persistenceStatus.isDatasetLost) return 'lost';
     if (this.replicaRole?.link.problem?.kind === 'snapshot-refused' && keyspace.size === 0) return 'missing';
-    return this.isPartlyApplied ? 'partial' : null;
+    if (this.isPartlyApplied) return 'partial';
+    const isUnlinked = this.replicaRole !== null && !this.replicaRole.link.isUp;
+    return isUnlinked && this.context.guard.lacksDataset ? 'unsynchronised' : null;
   }
 
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
@@ -301,6 +303,7 @@ export class ServerRole {
         onAcknowledge: () => group().onAcknowledge(),
         check: () => guard.check,
         judgeNode: this.context.clusterNode()?.judgeMaster,
+        nodeId: this.context.clusterNode()?.id,
       },
       target.host,
       target.port,

@@ -174,6 +174,7 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
   const { flags, isOutOfMemory } = run.parts;
   switch (rank) {
     // The call of the script has passed these gates. The slot rules check the keys of each command.
+    case GateRank.Admission:
     case GateRank.Cluster:
     case GateRank.Redirect:
     case GateRank.Loading:

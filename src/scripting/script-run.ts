@@ -8,6 +8,7 @@ import type { ProtocolVersion } from '../resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptSlots } from '../server/dispatch/slot-rules.js';
+import { describeOrigin } from '../server/dispatch/stall-watch.js';
 import { LuaError } from './lua/error.js';
 import type { LuaFunction } from './lua/function.js';
 import { plainText } from './lua/library/base.js';
@@ -81,6 +82,7 @@ export class ScriptRun implements ScriptSlots {
     engine.machine.start(target, args);
     const thresholdMs = client.server.config.values['busy-reply-threshold'];
     while (!this.advance()) {
+      client.server.stalls.check();
       const isSlow = this.elapsedMs >= thresholdMs || this.work > thresholdMs * WORK_PER_MS;
       // A script in the master's stream is never suspended, because the stream must be applied in order.
       if (isSlow && thresholdMs > 0 && client.kind !== 'master') {
@@ -92,6 +94,7 @@ export class ScriptRun implements ScriptSlots {
 
   /** redis.call: returns the reply, which may be an error. */
   call(values: readonly LuaValue[], from: number, count: number): LuaValue {
+    this.client.server.stalls.check();
     return this.parts.engine.scriptClient.call(this, values, from, count);
   }
 
@@ -199,6 +202,7 @@ export class ScriptRun implements ScriptSlots {
       `Slow script detected: still in execution after ${Math.round(this.elapsedMs)} milliseconds. ` +
         `You can try killing the script using the ${killCommand} command. Script name is: ${name}.`,
     );
+    if (client.connection !== null) server.log.warning(`The slow script is from ${describeOrigin(client)}.`);
     server.suspension.begin(client);
     this.continueLater();
   }

@@ -4,7 +4,7 @@ import type { Proxy } from '../proxy/proxy.js';
 import type { ServeError } from './errors.js';
 import type { MemberName } from './member-list.js';
 import { Notes } from './notes.js';
-import { startGroupProxy } from './parts/proxy.js';
+import { startGroupProxy, tellStalls } from './parts/proxy.js';
 import { Passwords } from './passwords.js';
 import { Peers } from './peers/peers.js';
 import type { AccessSettings, Machine } from './settings.js';
@@ -70,6 +70,10 @@ export class Front {
     const contacts = [...this.peers.contacts];
     const secrets = contacts.flatMap(([, contact]) =>
       contact.kind === 'answered' ? (contact.secret ?? []) : [],
+    );
+    tellStalls(
+      this.proxy,
+      contacts.flatMap(([, contact]) => (contact.kind === 'answered' ? [contact.report] : [])),
     );
     this.isReady ||= running?.proxy.isReady === true;
     const waiting = contacts.map(

@@ -24,10 +24,13 @@ import { Lasting } from './keepers/lasting.js';
 import { addressOf, type MemberName } from './member-list.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
+import { tellStalls } from './parts/proxy.js';
+import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
 import { PeerPort } from './peers/peer-port.js';
 import { Peers } from './peers/peers.js';
 import type { Order, PeerAnswer, PeerRequest } from './peers/protocol.js';
+import { UNLIMITED_PROCESS } from './process-limits.js';
 import type { Group, Report } from './report.js';
 import type { Machine, MemberSettings } from './settings.js';
 import { Users } from './users.js';
@@ -51,6 +54,7 @@ export class Member {
   private readonly notes: Notes;
   private readonly peers: Peers;
   private readonly port: PeerPort;
+  private readonly serverWatch: ServerWatch;
   private readonly lasting: Lasting<'unready'>;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
@@ -82,7 +86,13 @@ export class Member {
     this.passwords = new Passwords(platform, settings);
     this.notes = new Notes(platform.clock, this.log);
     this.lasting = new Lasting(platform.clock);
-    this.port = new PeerPort(platform.timers, (request, reply) => this.answer(request, reply));
+    this.serverWatch = new ServerWatch(platform, settings.directory, this.log);
+    const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
+    this.port = new PeerPort(
+      platform.timers,
+      (request, reply) => this.answer(request, reply),
+      portConnections,
+    );
     const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
     this.peers = new Peers({ timers: platform.timers, network }, owner);
     this.checkFolder();
@@ -112,6 +122,7 @@ export class Member {
       isReady: this.isReady,
       notes: this.notes.texts,
       backup: this.backup,
+      stall: this.serverWatch.stall,
       ...parts,
     };
   }
@@ -210,12 +221,24 @@ export class Member {
 
   private look(): void {
     if (this.phase === 'stopping') return;
+    this.watchServer();
     // A rollout must not take the next member while this one lacks a part.
     if (this.isResting()) return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
     this.announce();
+  }
+
+  private watchServer(): void {
+    const { report, otherReports } = this;
+    const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
+    const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
+    this.serverWatch.look(
+      report.server,
+      fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster),
+    );
+    tellStalls(this.proxy, [{ ...report, stall: this.serverWatch.stall }, ...fellows]);
   }
 
   private isResting(): boolean {
@@ -359,6 +382,7 @@ export class Member {
       folder,
       log,
       users,
+      serverWatch: this.serverWatch,
       configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),

@@ -1,5 +1,6 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
 import type { BackupReport } from '../monitoring/model/backup.js';
+import { STALL_OUTCOMES, type StallReport } from '../monitoring/model/stall.js';
 import { isMemberName, type MemberList, type MemberName } from './member-list.js';
 import { isCount, isFlag, isHex, isText, listOf, objectOf, oneOf, orNull } from './shape.js';
 
@@ -87,6 +88,8 @@ export interface Report {
   readonly notes: readonly string[];
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
+  /** The last command that has stalled the server, for some minutes. */
+  readonly stall?: StallReport;
 }
 
 const isNames = listOf(isMemberName);
@@ -110,6 +113,14 @@ const isBackupReport = objectOf<BackupReport>({
   isStandby: isFlag,
   newestMs: orNull(isCount),
   problem: orNull(isText),
+});
+
+const isStallReport = objectOf<StallReport>({
+  command: isText,
+  clientId: isCount,
+  client: isText,
+  sinceMs: isCount,
+  outcome: oneOf(STALL_OUTCOMES),
 });
 
 export const isReport = objectOf<Report>({
@@ -142,4 +153,5 @@ export const isReport = objectOf<Report>({
   ),
   notes: listOf(isText),
   backup: (value) => value === undefined || isBackupReport(value),
+  stall: (value) => value === undefined || isStallReport(value),
 });

@@ -5,6 +5,7 @@ import type { LogFormat, Logger, LogLevel } from '../log/logger.js';
 import type { Network, Platform } from '../platform/platform.js';
 import type { TlsServerSettings } from '../platform/tls.js';
 import type { MemberList, MemberName } from './member-list.js';
+import type { ProcessLimits } from './process-limits.js';
 
 export const DEFAULT_DOWN_AFTER_MS = 3000;
 
@@ -17,6 +18,8 @@ export interface AccessSettings {
   passwords(): readonly string[];
   /** Gives the present certificate for each connection; null without TLS. */
   readonly listenTls: (() => TlsServerSettings) | null;
+  /** Absent where the system sets none. */
+  readonly limits?: ProcessLimits;
 }
 
 export interface MemberSettings extends AccessSettings {
@@ -49,6 +52,7 @@ export interface OperatorConfig {
   readonly oldLogFile: string;
   readonly manifestFile: string;
   readonly minReplicasToWrite: number;
+  readonly hasBacklogSize?: boolean;
 }
 
 /** The server of `--replicate-from`. */

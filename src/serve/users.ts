@@ -50,13 +50,18 @@ export class Users {
     return { username: `vedette-${user}`, password: this.derive(user) };
   }
 
-  /** The `user` lines of a configuration file. */
+  /** The lines of a configuration file that define the users. */
   lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
     const own = Object.entries(RIGHTS[part]).map(([user, rights]) => {
       const { username, password } = this.loginOf(user as User);
       return `user ${username} on #${this.hash.sha256Hex(password)} ${rights}`;
     });
-    return [`user default on ${this.passwordRules(clientHashes).join(' ')} ~* &* +@all`, ...own];
+    const names = Object.keys(RIGHTS[part]).map((user) => this.loginOf(user as User).username);
+    return [
+      `user default on ${this.passwordRules(clientHashes).join(' ')} ~* &* +@all`,
+      ...own,
+      `maxclients-exempt-users "${names.join(' ')}"`,
+    ];
   }
 
   /** The ACL rules that give the default user exactly these passwords. */

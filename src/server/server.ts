@@ -29,6 +29,7 @@ import { LongArguments } from './dispatch/long-arguments.js';
 import { Pause } from './dispatch/pause.js';
 import { Propagation } from './dispatch/propagation.js';
 import type { SlotRules } from './dispatch/slot-rules.js';
+import { StallWatch } from './dispatch/stall-watch.js';
 import { Suspension } from './dispatch/suspension.js';
 import {
   NO_SCRIPT_MEMORY,
@@ -131,6 +132,7 @@ export class Server {
   readonly tracking: Tracking;
   readonly watching: Watching;
   readonly suspension: Suspension;
+  readonly stalls = new StallWatch(this);
   readonly activeExpiry: ActiveExpiry;
   readonly slotDeletion: SlotDeletion;
   readonly commandLogs: CommandLogs;
@@ -297,6 +299,7 @@ export class Server {
   /** Starts periodic work. Listening is separate, so that a server can load its data first. */
   start(): void {
     this.memory.start();
+    this.stalls.start();
     this.cronTimer = this.platform.timers.every(100, () => this.cron());
   }
 
@@ -309,6 +312,7 @@ export class Server {
     this.tls.close();
     this.pause.close();
     this.suspension.close();
+    this.stalls.close();
     for (const listener of this.listeners) listener.close();
     this.listeners.length = 0;
     this.clients.closeAll();

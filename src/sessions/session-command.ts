@@ -8,6 +8,9 @@ import { formatToken, parseToken } from './token.js';
 
 const INVALID_TOKEN = 'ERR invalid session token';
 const NOAUTH = 'NOAUTH Authentication required.';
+const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
+/** The count stays a small integer for V8. */
+const MOST_SUSPECTS = 2 ** 30 - 1;
 /** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
 const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
 
@@ -47,6 +50,15 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
           'stale',
         ]),
         handler: links,
+      },
+      {
+        ...declare('watch', 'Asks for notices about the commands that may stall this server.', 4, [
+          ...FLAGS,
+          'loading',
+          'stale',
+          'allow_busy',
+        ]),
+        handler: watch,
       },
       subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
       subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
@@ -103,6 +115,17 @@ function links({ server, reply, needsAuthentication }: Client, request: Request)
   reply.arrayHeader(request.count - 2);
   for (let index = 2; index < request.count; index++)
     reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
+}
+
+/** It needs no login, because it comes before the client's own and changes only this connection. */
+function watch(client: Client, request: Request): void {
+  const address = request.text(2);
+  const suspects = request.safeInteger(3);
+  if (!ADDRESS.test(address) || !(suspects >= 0)) return client.reply.error('ERR syntax error');
+  client.proxiedAddress = address;
+  client.suspectCommands = Math.min(suspects, MOST_SUSPECTS);
+  client.label = null;
+  client.reply.ok();
 }
 
 function resume(sessions: Sessions, client: Client, request: Request): void {

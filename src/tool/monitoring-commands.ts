@@ -31,7 +31,11 @@ export function addMonitoringCommands(
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
       const { status } = await import('./status/status.js');
       onStatus(
-        await status(await accessFrom(platform, flags, command), screenFor(flags), flags.all ?? false),
+        await status(
+          await accessFrom(platform, flags, command, 'show'),
+          screenFor(flags),
+          flags.all ?? false,
+        ),
       );
     });
 

@@ -5,6 +5,7 @@ import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
+import { ServeError } from '../serve/errors.js';
 import { parseMemberName } from '../serve/member-list.js';
 import type { Report } from '../serve/report.js';
 import { changeLog } from './change-log.js';
@@ -30,6 +31,8 @@ export interface Access {
   readonly cli: readonly string[];
   /** The reports of the members of `vedette serve`, if the command names one. */
   readonly reports?: readonly Report[];
+  /** Why the named member gives no report. */
+  readonly absence?: string;
 }
 
 export function addTargetOptions(command: Command): Command {
@@ -46,15 +49,34 @@ export function addTargetOptions(command: Command): Command {
   return addTlsOptions(addLoginOptions(command));
 }
 
-/** @throws TlsFileError, PasswordFileError, ServeError */
-export async function accessFrom(platform: Platform, flags: TargetFlags, command: Command): Promise<Access> {
+/**
+ * @param absentMember whether a member that does not answer is an error, or a state to be shown
+ * @throws TlsFileError, PasswordFileError, ServeError
+ */
+export async function accessFrom(
+  platform: Platform,
+  flags: TargetFlags,
+  command: Command,
+  absentMember: 'fail' | 'show' = 'fail',
+): Promise<Access> {
   const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
   const seeds = flags.cluster ?? flags.sentinel;
   const member = command.args.at(0);
   if (member !== undefined && seeds === undefined) {
     const { MemberAccess } = await import('./serve/member-access.js');
     const access = new MemberAccess(platform, flags);
-    const reports = await access.askAll(parseMemberName(member));
+    const name = parseMemberName(member);
+    let reports: Report[];
+    try {
+      reports = await access.askAll(name);
+    } catch (error) {
+      if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER')
+        throw error;
+      // The member's sentinel may still answer, and lead to the others.
+      const list = { names: [name], witnesses: [], isCluster: false };
+      const target = { ...targetOfMembers(list, access.credentials), timeoutMs: flags.timeout };
+      return { machine: access.machine, target, cli, absence: error.message };
+    }
     const target = {
       ...targetOfMembers(reports[0].list, access.credentials, access.keptCurrent(reports)),
       timeoutMs: flags.timeout,

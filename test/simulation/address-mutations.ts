@@ -3,7 +3,7 @@ import { FailureDetector } from '../../src/cluster/failure-detector.js';
 import { NodeSearch } from '../../src/cluster/node-search.js';
 import { OwnRole } from '../../src/cluster/own-role.js';
 import type { KnownNode } from '../../src/cluster/view/node.js';
-import { StockSentinel } from '../../src/replication/hand-over/stock-sentinel.js';
+import { Sentinels } from '../../src/replication/hand-over/sentinels.js';
 import { Successors } from '../../src/replication/hand-over/successors.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
 import { Reinstatement } from '../../src/sentinel/failover/reinstatement.js';
@@ -103,7 +103,7 @@ export const addressMutations: readonly Mutation[] = [
       all(
         patch(ReplicaSession, 'hasApplied', () => () => true),
         patch(Successors, 'accepts', () => () => true),
-        patch(StockSentinel, 'isSettled', () => () => true),
+        patch(Sentinels, 'isSettled', () => () => true),
       ),
     plan: laggingHandOver,
     seeds: 3,

@@ -36,6 +36,7 @@ export const infoCommand: CommandSpec = {
   categories: ['dangerous'],
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   handler: (client, request) => {
+    client.infoRequests++;
     client.reply.verbatim('txt', client.server.info.render(request.texts(1).map(toLowerAscii)));
   },
 };

@@ -31,6 +31,7 @@ export const networkDirectives = {
   'io-threads-do-reads': yesNo(false, { immutable: true, effect: 'none' }),
 
   maxclients: integer({ default: 10000, min: 1, max: UINT_MAX }),
+  'maxclients-exempt-users': optionalText(),
   'maxmemory-clients': memoryOrPercent(0),
   'client-output-buffer-limit': outputBufferLimits({
     normal: { hardBytes: 0, softBytes: 0, softSeconds: 0 },

@@ -40,7 +40,7 @@ export const processDirectives = {
   'crash-log-enabled': yesNo(true, { effect: 'none' }),
   'crash-memcheck-enabled': yesNo(true, { effect: 'none' }),
   'use-exit-on-panic': yesNo(false, { hidden: true, effect: 'none' }),
-  'watchdog-period': integer({ default: 0, min: 0, max: INT_MAX, hidden: true, effect: 'none' }),
+  'watchdog-period': integer({ default: 0, min: 0, max: INT_MAX, hidden: true }),
   'disable-thp': yesNo(true, { immutable: true, effect: 'none' }),
   'jemalloc-bg-thread': yesNo(true, { effect: 'none' }),
   'oom-score-adj': choice(['no', 'yes', 'absolute'], 'no', { synonyms: { relative: 'yes' } }),

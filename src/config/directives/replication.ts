@@ -35,6 +35,7 @@ export const replicationDirectives = {
     max: SAFE_MAX,
     clamp: { min: 16 * 1024, max: SAFE_MAX },
   }),
+  'repl-backlog-follows-maxmemory': yesNo(false),
   'repl-backlog-ttl': integer({ default: 3600, min: 0, max: SAFE_MAX }),
   'repl-disable-tcp-nodelay': yesNo(false),
   'repl-diskless-sync': yesNo(true),

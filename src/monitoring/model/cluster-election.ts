@@ -101,6 +101,8 @@ function ownRefusal(replica: Candidate, { limits }: Group): string | null {
   if (absence !== null) return `it ${absence}`;
   const setting = (name: string, fallback: number): number => numberSetting(replica, name) ?? fallback;
   const factor = setting('cluster-replica-validity-factor', CLUSTER_DEFAULTS.validityFactor);
+  if (info.get('replica_dataset') === 'unsynchronised')
+    return describeRefusal({ kind: 'never-synchronised' });
   if (factor === 0 || limits.membersOnly || info.get('empty_master') === 'refused') return null;
   if (facts.masterLinkDownMs < 0) return describeRefusal({ kind: 'never-synchronised' });
   const maxMasterLinkDownMs =

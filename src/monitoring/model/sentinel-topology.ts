@@ -8,6 +8,7 @@ import {
   answersById,
   commonest,
   compareAddresses,
+  isSignOfLife,
   isVedette,
   majorityOf,
   type Group,
@@ -91,7 +92,7 @@ function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
         : (reading?.problem ?? null),
       isAlive:
         answer !== null ||
-        reading?.problem?.kind === 'denied' ||
+        isSignOfLife(reading?.problem) ||
         (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
       isSuspected: isSuspectedByMost(known),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
@@ -220,7 +221,7 @@ function serverOf({ byAddress }: Readings, address: string, opinions: readonly O
     answer,
     lastAnswer,
     problem,
-    isAlive: answer !== null || problem?.kind === 'denied' || isVouchedFor(opinions, problem),
+    isAlive: answer !== null || isSignOfLife(problem) || isVouchedFor(opinions, problem),
     isSuspected: isSuspectedByMost(opinions),
     epoch: null,
     disagreement: null,

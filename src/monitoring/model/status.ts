@@ -110,6 +110,8 @@ export const FINDING_CODES = [
   'no-successor',
   'shared-host',
   'unchecked',
+  'stalled-command',
+  'too-many-clients',
   'member-down',
   'unreachable-address',
   'no-access',

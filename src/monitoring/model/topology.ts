@@ -68,6 +68,11 @@ export function answersById(readings: Iterable<Reading>): Map<string, Reading & 
   return byId;
 }
 
+/** Whether the member has shown that it runs, although it has not answered the questions. */
+export function isSignOfLife(problem: Problem | null | undefined): boolean {
+  return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
+}
+
 export function isVedette({ lastAnswer }: Pick<Peer, 'lastAnswer'>): boolean {
   return lastAnswer?.info.has('vedette_version') === true;
 }

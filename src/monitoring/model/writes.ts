@@ -8,9 +8,10 @@ import { numberSetting, settingOf, type Group, type Server } from './topology.js
 const TOO_FEW_REPLICAS = 'it has too few replicas to accept writes';
 const DISK_FAILS = 'it refuses writes, because its disk fails';
 const OUT_OF_MEMORY = 'it refuses writes, because it is out of memory (OOM)';
+/** An idle server uses this much, so less is no cause. */
+const LEAST_HOG_BYTES = 1024 * 1024;
 /** By the code of the reply to a write. */
 const CAUSES: ReadonlyMap<string, string> = new Map([
-  ['OOM', OUT_OF_MEMORY],
   ['MISCONF', DISK_FAILS],
   ['NOREPLICAS', TOO_FEW_REPLICAS],
   ['NOTLEADING', TOO_FEW_REPLICAS],
@@ -22,6 +23,7 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
 export function outageOf({ master, replicas, outage, suspicion }: Group): string | null {
   const { info, problem, answer } = master;
   if (!master.isAlive) return problem?.text ?? 'it does not answer';
+  if (problem?.kind === 'busy' || problem?.kind === 'full') return problem.text;
   if (answer === null && problem?.kind === 'unexpected') return `it replies "${problem.text}"`;
   if (info.get('role') === 'slave') return 'it acts as a replica';
   if (info.get('loading') === '1') return 'it is loading its data';
@@ -32,11 +34,28 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
   if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
   const write = answer?.write ?? null;
   if (write !== null && write.code !== 'QUEUED')
-    return CAUSES.get(write.code) ?? `it replies "${write.text}"`;
-  if (write === null && isFull(master) && !canEvict(master)) return OUT_OF_MEMORY;
+    return write.code === 'OOM'
+      ? memoryOutage(master)
+      : (CAUSES.get(write.code) ?? `it replies "${write.text}"`);
+  if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
   if (write === null && answer?.checks.rights?.hasWriter === false) return 'none of its users may write';
   if (!takesClients(master)) return 'it takes no more clients, because it has maxclients of them';
   return master.isSuspected ? suspicion : outage;
+}
+
+function memoryOutage(master: Server): string {
+  const limit = formatBytes(numberIn(master.info, 'maxmemory') ?? 0);
+  const hog = memoryHogOf(master);
+  if (hog === null) return OUT_OF_MEMORY;
+  const user = hog === 'backlog' ? 'its backlog takes' : 'the buffers of its clients take';
+  return `${OUT_OF_MEMORY}: ${user} most of its maxmemory of ${limit}`;
+}
+
+/** The part of a server besides its data that takes most of `maxmemory`; null without one. */
+export function memoryHogOf({ info }: Server): 'backlog' | 'clients' | null {
+  const halfBytes = Math.max(LEAST_HOG_BYTES, (numberIn(info, 'maxmemory') || Infinity) / 2);
+  if ((numberIn(info, 'mem_replication_backlog') ?? 0) > halfBytes) return 'backlog';
+  return (numberIn(info, 'mem_clients_normal') ?? 0) > halfBytes ? 'clients' : null;
 }
 
 /** Null if the master has accepted a write, or if its INFO and its settings leave no reason for a refusal. */
@@ -122,7 +141,7 @@ function hasFailedDisk(server: Server): boolean {
   );
 }
 
-function takesClients({ info }: Server): boolean {
+export function takesClients({ info }: Pick<Server, 'info'>): boolean {
   const connections = ['connected_clients', 'connected_slaves', 'cluster_connections'];
   const count = connections.reduce((sum, name) => sum + (numberIn(info, name) ?? 0), 0);
   return count < (numberIn(info, 'maxclients') ?? Infinity);

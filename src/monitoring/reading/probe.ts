@@ -26,6 +26,7 @@ export interface ProbeOptions {
 }
 
 const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED']);
+const FULL = /^ERR max number of clients/;
 /** Over a shorter time one command would look like a high rate. */
 const SHORTEST_RATE_MS = 150;
 
@@ -69,8 +70,10 @@ export class Probe {
     });
     const { username, password } = credentials;
     // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
-    if (password !== undefined)
-      connection.ask(['AUTH', ...[username ?? []].flat(), password], () => undefined);
+    if (password === undefined) return connection;
+    connection.ask(['AUTH', ...[username ?? []].flat(), password], (_error, reply) => {
+      if (reply instanceof ReplyError && FULL.test(reply.message)) connection.close(reply);
+    });
     return connection;
   }
 
@@ -107,7 +110,8 @@ export class Probe {
       this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
     } catch (error) {
       if (!isError(error)) throw error;
-      const problem = problemOf(error, this.reading?.problem?.sinceMs ?? atMs, this.options.timeoutMs);
+      const sinceMs = this.reading?.problem?.sinceMs ?? atMs;
+      const problem = problemOf(error, sinceMs, this.options.timeoutMs, wasConnected);
       this.connection?.close();
       // Sentinels disconnect the clients of a server whose role they change. That is no failure of the server.
       if (wasConnected && problem.kind === 'refused' && !this.isClosed) return this.attempt(false);
@@ -123,11 +127,14 @@ function streamRate(info: Fields, atMs: number, earlier: Answer | null): number 
   return (Math.max(0, to - from) * 1000) / (atMs - earlier.atMs);
 }
 
-function problemOf(error: Error, sinceMs: number, timeoutMs: number): Problem {
+function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnected: boolean): Problem {
   const text = printable(reasonOf(error));
   // A server that refuses a connection replies before it is asked.
   const replyCode = error instanceof ReplyError ? error.code : text.split(' ')[0];
   if (DENIALS.has(replyCode)) return { kind: 'denied', text, sinceMs };
+  if (FULL.test(text))
+    return { kind: 'full', text: 'it takes no more clients, because it has maxclients of them', sinceMs };
+  if (replyCode === 'BUSY') return { kind: 'busy', text: 'it is busy with a script or function', sinceMs };
   if (error instanceof ReplyError) return { kind: 'unexpected', text, sinceMs };
   if (!(error instanceof ClientError)) {
     return {
@@ -136,7 +143,10 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number): Problem {
       sinceMs,
     };
   }
-  if (error.code === 'TIMEOUT') return { kind: 'silent', text: `no reply in ${timeoutMs} ms`, sinceMs };
+  if (error.code === 'TIMEOUT') {
+    const isReached = !wasConnected && !error.message.startsWith('No connection');
+    return { kind: 'silent', text: `no reply in ${timeoutMs} ms`, isReached, sinceMs };
+  }
   if (error.code === 'CLOSED') return { kind: 'refused', text: 'it closes the connection', sinceMs };
   return { kind: 'unexpected', text, sinceMs };
 }

@@ -2,6 +2,7 @@
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../failover/checks.js';
 import type { BackupReport } from '../model/backup.js';
+import type { StallReport } from '../model/stall.js';
 import type { Fields } from './member-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
@@ -10,8 +11,13 @@ export type Mode = 'sentinel' | 'cluster';
 export type MemberKind = 'sentinel' | 'server' | 'node';
 
 export interface Problem {
-  /** `refused`: no connection. `silent`: no reply in time. `denied`: wrong credentials. `unexpected`: another reply than asked for. */
-  readonly kind: 'refused' | 'silent' | 'denied' | 'unexpected';
+  /**
+   * `refused`: no connection. `silent`: no reply in time. `denied`: wrong credentials. `busy`: a command keeps it from answering.
+   * `full`: it takes no more clients. `unexpected`: another reply than asked for.
+   */
+  readonly kind: 'refused' | 'silent' | 'denied' | 'busy' | 'full' | 'unexpected';
+  /** It is silent although it has accepted a new connection. */
+  readonly isReached?: boolean;
   readonly text: string;
   /** When the first question without an answer was asked, on the monotonic clock. */
   readonly sinceMs: number;
@@ -115,6 +121,8 @@ export interface Readings {
   readonly served?: Served;
   /** The reports of those members about their backup. */
   readonly backups?: readonly BackupReport[];
+  /** The commands that have stalled their servers lately, by the addresses of the servers. */
+  readonly stalls?: ReadonlyMap<string, StallReport>;
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The addresses that the user has given. */

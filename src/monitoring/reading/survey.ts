@@ -4,7 +4,8 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { delay } from '../../platform/delay.js';
 import type { BackupReport } from '../model/backup.js';
-import { addressIn, listedReplicas } from './member-text.js';
+import { describeStall, type StallReport } from '../model/stall.js';
+import { addressIn, listedReplicas, printable } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type { Answer, MemberKind, Mode, Reading, Readings, Served } from './reading.js';
 
@@ -23,6 +24,7 @@ export interface Target {
   readonly served?: Served;
   /** The latest reports of those members about their backup. */
   readonly backups?: () => readonly BackupReport[];
+  readonly stalls?: () => ReadonlyMap<string, StallReport>;
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -53,11 +55,14 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   get readings(): Readings {
     const byAddress = new Map<string, Reading>();
-    for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
+    const stalls = this.target.stalls?.();
+    for (const [address, { reading }] of this.probes) {
+      if (reading !== null) byAddress.set(address, explained(reading, stalls?.get(address)));
+    }
     const { seeds, names } = this;
     const { mode, served } = this.target;
     const backups = this.target.backups?.();
-    return { mode, served, backups, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+    return { mode, served, backups, stalls, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
   }
 
   /**
@@ -144,4 +149,11 @@ export class Survey extends EventEmitter<SurveyEvents> {
     this.probes.set(address, probe);
     return probe;
   }
+}
+
+/** A server that is stuck cannot tell the cause, but its member can. */
+function explained(reading: Reading, stall: StallReport | undefined): Reading {
+  const { problem } = reading;
+  if (stall?.outcome !== 'running' || problem === null || problem.kind === 'denied') return reading;
+  return { ...reading, problem: { ...problem, kind: 'busy', text: printable(`it ${describeStall(stall)}`) } };
 }

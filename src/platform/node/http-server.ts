@@ -2,6 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { HttpHandler, HttpListener, HttpOptions } from '../http.js';
 import type { TlsServerSettings } from '../tls.js';
 
@@ -9,7 +10,8 @@ import type { TlsServerSettings } from '../tls.js';
 const MOST_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /** Rejects with the system's error if the address cannot be bound. */
-export function listenForHttp({ host, port, tls }: HttpOptions, handler: HttpHandler): Promise<HttpListener> {
+export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promise<HttpListener> {
+  const { host, port, tls, mostConnections = Infinity } = options;
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     respond(request, response, handler).catch((error: Error) => {
       if (response.headersSent) response.destroy();
@@ -17,6 +19,12 @@ export function listenForHttp({ host, port, tls }: HttpOptions, handler: HttpHan
     });
   };
   const server = tls === null ? createServer(onRequest) : renewingServer(tls).on('request', onRequest);
+  const sockets = new Set<Duplex>();
+  server.on('connection', (socket: Duplex) => {
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+    const [oldest] = sockets;
+    if (sockets.size > mostConnections) sockets.delete(oldest.destroy());
+  });
   return new Promise((resolve, reject) => {
     server.on('error', reject).listen(port, host, () => {
       const close = (): void => server.close().closeAllConnections();

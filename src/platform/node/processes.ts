@@ -8,11 +8,19 @@ import {
 import type { Socket } from 'node:net';
 import { machine, release, type } from 'node:os';
 import type { Writable } from 'node:stream';
-import type { ChildExit, ChildOptions, ChildProcess, Processes } from '../platform.js';
+import type {
+  ChildExit,
+  ChildOptions,
+  ChildProcess,
+  Processes,
+  Watchdog,
+  WatchdogOptions,
+} from '../platform.js';
 import { blockingSleep } from './blocking-sleep.js';
 import { soon } from './event-loop.js';
 import { startedProgram, type StartedProgram } from './script-program.js';
 import { isRunning, watchScriptRunner } from './script-runner.js';
+import { ThreadWatchdog } from './watchdog.js';
 
 type ExitCallback = (error: Error | null, exit: ChildExit) => void;
 
@@ -73,6 +81,10 @@ export class NodeProcesses implements Processes {
 
   blockingSleep(ms: number): void {
     blockingSleep(ms);
+  }
+
+  startWatchdog(options: WatchdogOptions): Watchdog {
+    return new ThreadWatchdog(options);
   }
 
   cpuSeconds(): { user: number; system: number } {

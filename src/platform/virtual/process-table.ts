@@ -1,9 +1,17 @@
 /** The Processes interface of a virtual process. The programs that it starts are played by the test. */
-import type { ChildExit, ChildOptions, ChildProcess, Processes } from '../platform.js';
+import type {
+  ChildExit,
+  ChildOptions,
+  ChildProcess,
+  Processes,
+  Watchdog,
+  WatchdogOptions,
+} from '../platform.js';
 import { resolvePath } from './disk/paths.js';
 import type { VirtualProcess } from './virtual-process.js';
 import { SpawnRequest } from './spawn-request.js';
 import { systemError } from './system-error.js';
+import { VirtualWatchdog } from './watchdog.js';
 
 /** Signals that are ignored without a listener. All others end the process. */
 const IGNORED_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGCHLD', 'SIGURG', 'SIGWINCH', 'SIGPIPE']);
@@ -71,6 +79,10 @@ export class ProcessTable implements Processes {
 
   blockingSleep(ms: number): void {
     this.owner.stall(ms);
+  }
+
+  startWatchdog(options: WatchdogOptions): Watchdog {
+    return new VirtualWatchdog(this.owner, options);
   }
 
   /** Always zero, because simulated code takes no CPU time. */

@@ -4,7 +4,8 @@
  * Every event ends with {@link ProxyClient.advance}, which sends what can be sent and applies back-pressure: the proxy does not read
  * from a server while the client does not take the replies, and not from a client while the server does not take the commands.
  */
-import { formatAddress } from '../../client/address.js';
+import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalJudge } from '../commands/refusals.js';
@@ -126,6 +127,15 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     this.output.trim();
     this.upstream.tick();
     this.advance();
+  }
+
+  noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
+    const { leg } = this.upstream;
+    if (leg === null || !sameAddress(leg.link.server.address, server)) return;
+    // The reply with the link's id may be stuck behind the command.
+    const id = leg.link.clientId;
+    const isOwn = id === null ? client.startsWith(`${this.conversation.name} `) : id === clientId;
+    if (isOwn) leg.noteStall(command.split('|')[0]);
   }
 
   /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */

@@ -19,7 +19,7 @@ export const enum ReplyType {
   Map = 37,
   Attribute = 124,
   /** No reply: a master tells a session its count of writes in such a line. */
-  WriteCount = 64,
+  Notice = 64,
 }
 
 export class ReplyScanner extends Scanner {
@@ -49,7 +49,7 @@ export class ReplyScanner extends Scanner {
       case ReplyType.Null:
       case ReplyType.Double:
       case ReplyType.Boolean:
-      case ReplyType.WriteCount:
+      case ReplyType.Notice:
       case ReplyType.BigNumber: {
         const next = endOfLine(bytes, at + 1, end);
         if (next === INCOMPLETE) return this.stopAt(at);

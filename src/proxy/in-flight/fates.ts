@@ -6,10 +6,12 @@ import { Effect, endsTransaction, isQueued, Kind } from '../commands/kinds.js';
 import { beginningOf, isErrorReply } from '../framing/reply-scanner.js';
 import {
   NO_REPLY,
+  NOT_REPEATED,
   OK,
   OUTCOME_UNKNOWN,
   QUEUED,
   REPLY_NOT_KEPT,
+  TRANSACTION_NOT_REPEATED,
   transactionFailedFor,
 } from '../own-replies.js';
 
@@ -31,6 +33,8 @@ export interface CommandInFlight {
   readonly kind: Kind;
   readonly effect: Effect;
   readonly fact: Fact;
+  /** It may be the reason why the server was lost (blame.ts). */
+  readonly isBlamed?: boolean;
 }
 
 /** The reply for the client; `again` if the command is sent again; `settled` if its earlier reply stays. */
@@ -76,8 +80,19 @@ export function decideFates(commands: readonly CommandInFlight[], openEffect: Ef
       isRepeating ||= fate === 'again' && index >= fixedEnd;
       fates.push(fate);
     }
+    if (end.isBlamed === true && fates[last] === 'again') giveUpUnit(commands, fates, first, last);
   }
   return fates;
+}
+
+function giveUpUnit(commands: readonly CommandInFlight[], fates: Fate[], first: number, last: number): void {
+  const { kind } = commands[last];
+  // A command in a transaction without its EXEC was only queued.
+  if (first < last && kind !== Kind.Exec) return;
+  for (let index = first; index < last; index++) {
+    if (fates[index] === 'again') fates[index] = isQueued(commands[index].kind) ? QUEUED : OK;
+  }
+  fates[last] = kind === Kind.Exec ? TRANSACTION_NOT_REPEATED : NOT_REPEATED;
 }
 
 function mayHaveRun({ kind, fact }: CommandInFlight): boolean {

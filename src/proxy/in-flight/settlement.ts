@@ -2,9 +2,10 @@
 import { Effect, effectOf, endsTransaction, Kind } from '../commands/kinds.js';
 import { asSimpleError, isScriptCall, refusalOf, type RefusalJudge } from '../commands/refusals.js';
 import { beginningOf } from '../framing/reply-scanner.js';
-import { NOT_KEPT, OK, OUTCOME_UNKNOWN } from '../own-replies.js';
+import { NOT_KEPT, NOT_REPEATED, OK, OUTCOME_UNKNOWN, TRANSACTION_NOT_REPEATED } from '../own-replies.js';
 import type { Term } from '../servers/watched-server.js';
 import type { Conversation } from '../state/conversation.js';
+import { commandNameOf, isBlamed, type Blame } from './blame.js';
 import { decideFates, failuresOf, type CommandInFlight, type Fact } from './fates.js';
 
 /** A link that has ended, until its commands in flight are settled. */
@@ -18,6 +19,7 @@ export interface LostLink {
   readonly discarded: ReadonlySet<number>;
   /** Whether its server marked the refusals of scripts. */
   readonly marksRefusals: boolean;
+  readonly blame: Blame | null;
 }
 
 /** A master's answer about the session that had the commands. */
@@ -51,6 +53,12 @@ export function settleInFlight(conversation: Conversation, evidence: Evidence): 
   for (const [index, fate] of decideFates(commands, transaction?.effect ?? null).entries()) {
     const { kind } = commands[index];
     if (fate === OUTCOME_UNKNOWN) context.counters.unknownOutcomes++;
+    if (fate === NOT_REPEATED || fate === TRANSACTION_NOT_REPEATED) {
+      const command = commandNameOf(queue.bytesOf(queue.head + index));
+      context.log.warning(
+        `A server was lost while it ran '${command}' for the client ${conversation.name}. The command is not sent again.`,
+      );
+    }
     if (fate === OUTCOME_UNKNOWN && kind === Kind.Exec && queuesState) isStateKnown = false;
     if (kind === Kind.Multi || endsTransaction(kind)) isQueuing = kind === Kind.Multi;
     queuesState = isQueuing && (queuesState || outlastsTransaction(kind));
@@ -95,7 +103,9 @@ function changesIdentity(kind: Kind): boolean {
 }
 
 function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Evidence): CommandInFlight[] {
-  const { link, session } = evidence;
+  const { link, session, nextTerm } = evidence;
+  // Without the server's word only the end of its term shows that it was lost.
+  const blame = link === null || (link.blame?.name === null && nextTerm === link.term) ? null : link.blame;
   const end = Math.max(link?.sentEnd ?? 0, session?.sentEnd ?? 0);
   const commands: CommandInFlight[] = [];
   /** The server has said that it is a replica, so it has not executed any later write of the link. */
@@ -116,9 +126,13 @@ function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Ev
     if (kind === Kind.Exec && hasFailedTransaction && fact.is === 'unknown') fact = { is: 'repeatable' };
     if (endsTransaction(kind)) hasFailedTransaction = false;
     isDemoted ||= session === null && fact.is === 'refused' && refusalOf(fact.reply) === 'demoted';
-    commands.push({ kind, effect, fact });
+    commands.push({ kind, effect, fact, isBlamed: isBlamed(blame, number, command, mayBeSlow(kind)) });
   }
   return commands;
+}
+
+function mayBeSlow(kind: Kind): boolean {
+  return kind === Kind.Read || kind === Kind.ReadOnlyEval || kind === Kind.Exec;
 }
 
 interface SentCommand {

@@ -1,5 +1,6 @@
 /** One link with the parts that live and end with it. Nothing here refers to another link of the client. */
 import { Kind } from '../commands/kinds.js';
+import { blameFor } from '../in-flight/blame.js';
 import type { LostLink } from '../in-flight/settlement.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
@@ -9,7 +10,7 @@ import { LinkWatch } from './link-watch.js';
 import { ReplyRouter, type RouterEvents } from './reply-router.js';
 import { Sender, type SenderEvents } from './sender.js';
 import { ServerLink, type LinkOwner } from './server-link.js';
-import type { Expectation } from './verdicts.js';
+import type { EndCause, Expectation } from './verdicts.js';
 
 export type LegOwner = LinkOwner & SenderEvents & Omit<RouterEvents, 'replyInPlaceOf'>;
 
@@ -100,16 +101,30 @@ export class Leg {
     if (expected === null && watch.quietTicks > 0 && isListening(this.conversation)) sender.ping();
   }
 
-  /** The facts that decide about the commands in flight; null if there are none. */
-  remains(): LostLink | null {
-    const { queue } = this.conversation;
+  /** The server is stuck in a command of this link, and cannot say so itself. */
+  noteStall(name: string): void {
+    this.link.reader.running = { name, sentEnd: this.conversation.queue.sent, slowSinceMs: null };
+  }
+
+  /**
+   * The facts that decide about the commands in flight; null if there are none.
+   * @param suspectEnd the commands before this number were in flight when another server was lost
+   */
+  remains(cause: EndCause, suspectEnd: number): LostLink | null {
+    const { link } = this;
+    const { queue, context } = this.conversation;
     if (queue.head === queue.sent && queue.isKept(queue.tail)) return null;
+    const isBlind = !link.hasNotices && !this.isRefused;
+    const blame =
+      blameFor(link.reader.running, cause !== 'given up', context.platform.clock.monotonicMs()) ??
+      (isBlind ? { end: suspectEnd, name: null } : null);
     return {
       term: this.link.term,
       sentEnd: queue.sent,
       replies: this.link.reader.refused?.replies ?? new Map(),
       discarded: this.sender.discarded,
       marksRefusals: this.session.marksRefusals,
+      blame,
     };
   }
 }

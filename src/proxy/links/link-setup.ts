@@ -19,6 +19,8 @@ const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
 
 export interface SetupOwner {
   readonly hasLostCommands: boolean;
+  /** The commands before this number were in flight when a server was lost. */
+  readonly suspectEnd: number;
   /** Decides about the commands that were in flight. */
   settle(session: SessionReport | null): void;
   onReady(): void;
@@ -134,7 +136,21 @@ export class LinkSetup {
       this.demand(['AUTH', ...(this.conversation.context.settings.renewLogin?.(login) ?? login)]);
   }
 
+  /** No step waits for the reply, so a new client loses no round trip. */
+  private askForNotices(): void {
+    const { link, owner } = this;
+    const { name, queue } = this.conversation;
+    if (!link.server.isVedette) return;
+    const suspects = Math.max(0, owner.suspectEnd - queue.head);
+    link.hasNotices = true;
+    link.request(['SESSION', 'WATCH', name, String(suspects)], 0, (reply) => {
+      link.hasNotices = !isErrorReply(reply);
+    });
+    link.output.flush();
+  }
+
   private restoreIdentity(): void {
+    this.askForNotices();
     if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
     const { conversation } = this;
     const { protocol, name, database, settings, transaction } = conversation.state;

@@ -4,6 +4,7 @@ import { asSimpleError, isRejection, isScriptCall, isUnconfirmed, refusalOf } fr
 import { exceedsLimits } from '../context.js';
 import type { Output } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
+import type { RunningCommand } from '../in-flight/blame.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import type { Conversation } from '../state/conversation.js';
 import { confirmationIn, isMessage } from '../state/subscriptions.js';
@@ -11,6 +12,8 @@ import type { ReplyReader, ServerLink } from './server-link.js';
 
 const MONITOR_LINE = /^\+[0-9]+\.[0-9]+ \[/;
 const UNBLOCKED_BY_PROXY = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
+/** The signs of the notices about commands come before the digits of a count. */
+const ZERO = 48;
 const PROTOCOL_ERROR = '-ERR Protocol error';
 
 export interface RouterEvents {
@@ -47,6 +50,8 @@ export class ReplyRouter implements ReplyReader {
   refused: Refused | null = null;
   /** Whether the proxy has asked the server to end the client's blocking command. */
   hasInterrupted = false;
+  /** The command that the server has named last. It may have its reply by now. */
+  running: RunningCommand | null = null;
   private readonly queue: CommandQueue;
   private readonly output: Output;
   private hasReplied = false;
@@ -71,7 +76,7 @@ export class ReplyRouter implements ReplyReader {
   onReply(bytes: Buffer, start: number, end: number): void {
     const { queue } = this;
     const type: ReplyType = bytes[start];
-    if (type === ReplyType.WriteCount) return this.session.noteWrites(bytes, start, end);
+    if (type === ReplyType.Notice) return this.onNotice(bytes, start, end);
     if (
       this.isPlain &&
       type !== ReplyType.Error &&
@@ -114,6 +119,13 @@ export class ReplyRouter implements ReplyReader {
     this.isPlain = false;
   }
 
+  private onNotice(bytes: Buffer, start: number, end: number): void {
+    if (bytes[start + 1] >= ZERO) return this.session.noteWrites(bytes, start, end);
+    const line = bytes.latin1Slice(start + 1, end - 2);
+    const slowSinceMs = line.startsWith('!') ? this.conversation.context.platform.clock.monotonicMs() : null;
+    this.running = line === '-' ? null : { name: line.slice(1), sentEnd: this.queue.sent, slowSinceMs };
+  }
+
   private expectsOwnReply(): boolean {
     const request = this.link.nextOwnRequest;
     return request !== null && request.before <= (this.refused?.next ?? this.queue.head);
@@ -122,12 +134,13 @@ export class ReplyRouter implements ReplyReader {
   private route(reply: Buffer): void {
     const { link, queue, events } = this;
     const { replies, state } = this.conversation;
-    const isFirst = !this.hasReplied;
+    // A full server may answer a request of the proxy before it has decided about the connection.
+    const mayBeRejection = !this.hasReplied || this.expectsOwnReply();
     this.hasReplied = true;
     if (queue.settled.size > 0 && queue.head < queue.sent) replies.deliverSettled();
     if (link.isClosed) return;
     const isError = isErrorReply(reply);
-    if (isFirst && isRejection(reply)) events.onRejected(reply);
+    if (mayBeRejection && isRejection(reply)) events.onRejected(reply);
     else if (isError && this.replacesAllReplies(reply)) link.giveUp(errorTextOf(reply));
     else if (this.isUnasked(reply)) replies.pass(reply);
     else if (this.expectsOwnReply()) link.answerOwnRequest(reply);

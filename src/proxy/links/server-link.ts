@@ -47,6 +47,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   isClosed = false;
   /** The server's id of this connection; null until the server has told it. */
   clientId: number | null = null;
+  /** Whether the server names the commands that may stall it. */
+  hasNotices = false;
   /** Whether the start of a reply has gone to the reader, and its end has not. */
   isStreaming = false;
   isPaused = false;

@@ -43,6 +43,8 @@ export interface UpstreamOwner {
 }
 
 export class Upstream implements LegOwner, SetupOwner {
+  /** The commands before this number were in flight when a server was lost. */
+  suspectEnd = 0;
   private state: LinkState = UNLINKED;
   /** The last link, until its commands in flight are settled. */
   private lost: LostLink | null = null;
@@ -211,7 +213,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (link.isStreaming || this.isShutdownInFlight()) return this.abandon(`${link.server.name}: ${reason}`);
     replies.output.flush();
     replies.restartCommand();
-    if (phase !== 'preparing') this.lost = leg.remains();
+    if (phase !== 'preparing') this.lost = leg.remains(cause, this.suspectEnd);
     state.hasWrittenElsewhere ||= leg.sender.hasWritten;
     this.problem = `${link.server.name}: ${reason.replace(/\.$/, '')}.`;
     this.patience.onLinkLost(queue.head);
@@ -264,6 +266,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (source === null) return;
     this.lost = null;
     const nextTerm = this.state.leg?.link.term ?? null;
+    if (lost !== null && lost.term !== nextTerm && lost.replies.size === 0) this.suspectEnd = lost.sentEnd;
     const keepsIdentity = settleInFlight(conversation, { link: lost, session, nextTerm });
     conversation.replies.settledCursorTag = source.term.cursorTag;
     conversation.replies.deliverSettled();

@@ -39,6 +39,7 @@ export class WatchedServer {
   /** Why there is no report. */
   problem = 'it has not answered yet';
 
+  isVedette = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
 
@@ -155,7 +156,9 @@ export class WatchedServer {
     this.sentLoads = this.context.scripts.loads;
     this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
-      const runId = infoFields(reply).get('run_id') ?? this.name;
+      const fields = infoFields(reply);
+      this.isVedette = fields.has('vedette_version');
+      const runId = fields.get('run_id') ?? this.name;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });

@@ -97,10 +97,11 @@ function becomeMaster(replication: Replication, client: Client): void {
     return;
   }
   // Sentinels promote in a transaction. They may have chosen this replica before it lost its data.
-  if (replication.datasetDefect === 'lost' && server.dispatcher.deniesBlocking) {
-    reply.error(
-      'NOTSAFE This replica has lost its dataset. Send REPLICAOF NO ONE outside a transaction to promote it.',
-    );
+  const { datasetDefect } = replication;
+  if ((datasetDefect === 'lost' || datasetDefect === 'unsynchronised') && server.dispatcher.deniesBlocking) {
+    const cause =
+      datasetDefect === 'lost' ? 'has lost its dataset' : 'has never had the dataset of its master';
+    reply.error(`NOTSAFE This replica ${cause}. Send REPLICAOF NO ONE outside a transaction to promote it.`);
     return;
   }
   const late = new LateReply(client);

@@ -21,6 +21,7 @@ export const SLOT_RECORD_PREFIX = 'slot-move ';
 export const SESSION_RECORD_PREFIX = 'session ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
+const NODE_ID = /^[0-9a-f]{40}$/;
 const BETWEEN_SERVERS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
 
 export function syncCommands(replication: Replication): CommandSpec[] {
@@ -98,6 +99,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       return;
     }
     if (option === 'node-id') {
+      if (NODE_ID.test(args[i + 1])) options.nodeId = args[i + 1];
       reply.simple(`NODE ${replication.clusterNode?.id() ?? 'none'}`);
       return;
     }

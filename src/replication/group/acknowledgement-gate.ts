@@ -68,6 +68,6 @@ function refuse({ disconnectsClients }: GatedGroup, client: Client, command: Com
   return text;
 }
 
-function isSentinel({ name }: Client): boolean {
+export function isSentinel({ name }: Client): boolean {
   return SENTINEL_NAME.test(name ?? '');
 }

@@ -3,7 +3,8 @@
  * acknowledged write is lost.
  *
  * The master exchanges roles with its best replica, as with FAILOVER, and tries the next one if that fails. Vedette's
- * sentinels see that at once and announce the successor. A stock sentinel is ordered to fail over instead.
+ * sentinels see that at once and announce the successor. A stock sentinel is ordered to fail over instead. If none takes the order,
+ * or if somebody else is replacing this master already, the master ends as it would without a hand-over.
  */
 import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
@@ -15,7 +16,7 @@ import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
 import type { Announcement } from './announcement.js';
 import type { HandOverWay } from './shutdown-hand-over.js';
-import { StockSentinel } from './stock-sentinel.js';
+import { Sentinels } from './sentinels.js';
 import { ANSWER_MS, PREFERENCE_MS, Successors, type Successor } from './successors.js';
 
 /** The hand-over ends a little before the wait of the shutdown, so that the final work finds a settled role. */
@@ -54,10 +55,9 @@ interface Attempt {
   readonly done: (problem: string | null) => void;
   readonly beganMs: number;
   readonly successors: Successors;
-  readonly sentinel: StockSentinel;
+  readonly sentinels: Sentinels;
   readonly timers: Timer[];
   stage: Stage;
-  hasOrdered: boolean;
   /** The replicas that lacked writes when the roles were exchanged, with the offset that they need. */
   lagging: ReadonlyMap<string, number>;
 }
@@ -88,16 +88,16 @@ export class GroupHandOver implements HandOverWay {
       done,
       beganMs,
       successors,
-      sentinel: new StockSentinel(server, announcement.sentinels, noteProgress),
+      sentinels: new Sentinels(server, announcement.sentinels, noteProgress),
       timers: [
         this.after(ANSWER_MS + 1, noteProgress),
         this.after(PREFERENCE_MS + 1, noteProgress),
+        server.platform.timers.every(ANSWER_MS, () => this.lookAtReplicas()),
         this.after((server.shutdown.remainingMs ?? 0) * SHARE_OF_TIMEOUT, () =>
           this.end(`no replica has taken over in time (${successors.obstacles})`),
         ),
       ],
       stage: { name: isDurable() ? 'asking' : 'choosing' },
-      hasOrdered: false,
       lagging: new Map(),
     };
     noteProgress();
@@ -108,6 +108,10 @@ export class GroupHandOver implements HandOverWay {
     const { attempt } = this;
     if (attempt === null) return;
     const { stage, successors } = attempt;
+    const isUndecided = stage.name === 'exchanging' ? stage.target === null : stage.name === 'choosing';
+    // A second new master would be one too many.
+    if (isUndecided && successors.promoted !== null && this.parts.isMaster())
+      return this.end(`${successors.promoted.name} has been promoted meanwhile`);
     switch (stage.name) {
       case 'asking':
         return this.awaitAnswers(attempt);
@@ -135,7 +139,7 @@ export class GroupHandOver implements HandOverWay {
     this.attempt = null;
     for (const timer of attempt?.timers ?? []) timer.cancel();
     attempt?.successors.close();
-    attempt?.sentinel.close();
+    attempt?.sentinels.close();
   }
 
   private after(ms: number, action: () => void): Timer {
@@ -146,11 +150,20 @@ export class GroupHandOver implements HandOverWay {
     });
   }
 
+  /** A replica that somebody promotes or redirects tells this server nothing. It only ends its link. */
+  private lookAtReplicas(): void {
+    const { attempt } = this;
+    const { server, replicas, isMaster } = this.parts;
+    if (attempt === null || !isMaster() || attempt.stage.name === 'ordered') return;
+    server.beginTurn();
+    attempt.successors.noteLinked(new Set(replicas.list.map(({ name }) => name)));
+  }
+
   private awaitAnswers(attempt: Attempt): void {
     const { server, isMaster, noteProgress } = this.parts;
     const nowMs = server.steadyClock.nowMs();
     const waitedMs = nowMs - attempt.beganMs;
-    const isAnswered = attempt.successors.haveAnswered(waitedMs) && attempt.sentinel.isSettled(waitedMs);
+    const isAnswered = attempt.successors.haveAnswered(waitedMs) && attempt.sentinels.isSettled(waitedMs);
     if (!isAnswered && isMaster() && server.shutdown.isInProgress) return;
     attempt.stage = { name: 'pausing', sinceMs: nowMs };
     attempt.timers.push(this.after(ARRIVAL_MS + 1, noteProgress), this.after(ANSWER_MS + 1, noteProgress));
@@ -166,7 +179,7 @@ export class GroupHandOver implements HandOverWay {
 
   private choose(attempt: Attempt): void {
     const { server, replicas, failover, isMaster } = this.parts;
-    const { successors, sentinel } = attempt;
+    const { successors, sentinels } = attempt;
     // An operator or a sentinel has begun a hand-over meanwhile.
     if (failover.isActive) return;
     if (!isMaster()) return this.end(null);
@@ -174,11 +187,13 @@ export class GroupHandOver implements HandOverWay {
     if (successors.remaining.length === 0)
       return this.end(`no replica can take over (${successors.obstacles})`);
     const waitedMs = server.steadyClock.nowMs() - attempt.beganMs;
-    if (!sentinel.isSettled(waitedMs)) return;
-    if (sentinel.isNeeded && !attempt.hasOrdered) {
+    if (!sentinels.isSettled(waitedMs)) return;
+    if (sentinels.needOrder) {
+      if (!sentinels.takeOrder)
+        return this.end('its sentinels would not notice a hand-over, and take no order');
       // The sentinel may choose any replica, by offsets that are seconds old.
-      if (this.laggingReplicas().size === 0) return this.order(attempt);
-      if (waitedMs < PREFERENCE_MS) return;
+      if (this.laggingReplicas().size === 0) this.order(attempt);
+      return;
     }
     // A failed exchange has disconnected the replicas, and they cannot return during the next one.
     const online = new Set(replicas.list.filter(({ isOnline }) => isOnline).map(({ name }) => name));
@@ -187,22 +202,14 @@ export class GroupHandOver implements HandOverWay {
   }
 
   private order(attempt: Attempt): void {
-    const { server, stepDown, noteProgress } = this.parts;
+    const { server, stepDown } = this.parts;
     server.log.notice('Ordering a sentinel to fail over.');
     attempt.stage = { name: 'ordered' };
-    attempt.hasOrdered = true;
     // This pause outlasts an aborted shutdown, because the order cannot be taken back.
     server.pause.begin('failover', Infinity, true);
-    attempt.sentinel.orderFailover((outcome) => {
+    attempt.sentinels.orderFailover((outcome) => {
       server.beginTurn();
-      if (typeof outcome === 'string') {
-        server.log.warning(`The sentinel does not fail over: ${outcome}.`);
-        attempt.sentinel.close();
-        attempt.stage = { name: 'choosing' };
-        server.pause.end('failover');
-        noteProgress();
-        return;
-      }
+      if (typeof outcome === 'string') return this.end(`the sentinel does not fail over: ${outcome}`);
       // The password goes only to a server that was this one's replica.
       const successor = attempt.successors.all.find(
         ({ address, link }) =>

@@ -17,6 +17,8 @@ import { openPeerLink } from '../peer-link.js';
 export const ANSWER_MS = 100;
 /** A replica with a better priority has this time to catch up. */
 export const PREFERENCE_MS = 1000;
+/** A replica that this server has disconnected is back within this time. */
+const RETURN_MS = 2000;
 /** The priority of a replica that may not tell it. It comes last. */
 const UNKNOWN_PRIORITY = Number.MAX_SAFE_INTEGER;
 
@@ -29,10 +31,14 @@ export interface Successor {
   priority: number | null;
   /** Why it does not take over; null without such a reason. */
   obstacle: string | null;
+  /** When it last had a link to this server. */
+  linkedMs: number;
 }
 
 export class Successors {
   readonly all: Successor[] = [];
+  /** A replica that has become a master without this server's doing. */
+  promoted: Successor | null = null;
   private readonly askedMs: number;
 
   constructor(
@@ -44,7 +50,14 @@ export class Successors {
 
   /** @param obstacle known before the question */
   ask({ name }: ReplicaSession, address: MemberAddress, obstacle: string | null): void {
-    const successor: Successor = { name, address, link: null, priority: null, obstacle };
+    const successor: Successor = {
+      name,
+      address,
+      link: null,
+      priority: null,
+      obstacle,
+      linkedMs: this.askedMs,
+    };
     this.all.push(successor);
     this.connect(successor);
   }
@@ -77,8 +90,30 @@ export class Successors {
     );
   }
 
+  /** Finds out what has become of the replicas that have no link to this server any more. */
+  noteLinked(names: ReadonlySet<string>): void {
+    const nowMs = this.server.steadyClock.nowMs();
+    for (const successor of this.remaining) {
+      if (names.has(successor.name)) successor.linkedMs = nowMs;
+      else if (nowMs - successor.linkedMs > RETURN_MS) {
+        successor.obstacle = 'has left this master';
+        this.onChange();
+      } else {
+        successor.link?.send(['INFO', 'replication'], (reply) => {
+          if (infoFields(reply).get('role') === 'master') this.notePromoted(successor);
+        });
+      }
+    }
+  }
+
   close(): void {
     for (const { link } of this.all) link?.close();
+  }
+
+  private notePromoted(successor: Successor): void {
+    this.server.beginTurn();
+    if (successor.obstacle === null) this.promoted = successor;
+    this.onChange();
   }
 
   private connect(successor: Successor): void {
@@ -106,7 +141,7 @@ export class Successors {
       hasAnswered = true;
       const fields = infoFields(reply);
       if (fields.get('role') === 'slave') takePriority(priorityIn(fields.get('slave_priority')));
-      else if (fields.has('role')) settle({ priority: UNKNOWN_PRIORITY });
+      else if (fields.has('role')) this.notePromoted(successor);
       // The user for replication is often allowed nothing but PING, REPLCONF and PSYNC.
       else link.send(['REPLCONF', 'replica-priority', '?'], (told) => takePriority(priorityIn(told)));
     });

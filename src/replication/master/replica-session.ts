@@ -26,6 +26,8 @@ export class ReplconfOptions implements Announcements {
   listeningPort = 0;
   /** `ip-address`: shown instead of the address of the connection. */
   announcedAddress: string | null = null;
+  /** The id of its node in a cluster; null if it has not told it. */
+  nodeId: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
   takesInterleaved = false;

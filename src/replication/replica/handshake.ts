@@ -25,6 +25,8 @@ export interface HandshakeOptions {
   readonly check: MasterCheck | null;
   /** In a cluster: judges the node id of the server that answers. */
   readonly judgeNode?: (id: string) => MasterIdentity;
+  /** This node's own id. Behind NAT its master cannot recognise it by its address. */
+  readonly nodeId?: () => string;
   /** FAILOVER: asks the new master to promote itself first. */
   readonly failover: boolean;
   /** The replica can take the stream beside a snapshot (interleaving.ts). */
@@ -189,7 +191,8 @@ export class Handshake {
       this.options.takesInterleaved === true ? [...CAPABILITIES, INTERLEAVING_CAPABILITY] : CAPABILITIES;
     // Redis takes the capabilities before it refuses the version.
     add('capa', ['REPLCONF', ...capabilities.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
-    if (this.options.judgeNode !== undefined) add('node', ['REPLCONF', 'node-id', '?']);
+    if (this.options.judgeNode !== undefined)
+      add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
     return { kind: 'send', commands };

@@ -22,6 +22,8 @@ export class MasterGuard {
   private isRefusingMaster = false;
   /** The dataset came from the configured master, in this process or before. */
   private isFromMaster = false;
+  /** The configured master has named another dataset than this server's own, and this server has not copied it yet. */
+  private isForeign = false;
   private introduced: DatasetOrigin | null = null;
   private synchronisedProcess: string | null = null;
   /**
@@ -45,6 +47,12 @@ export class MasterGuard {
     return this.isRefusingMaster;
   }
 
+  /** The replica has nothing of its master's dataset. As the master it would erase that dataset when its holder returns. */
+  get lacksDataset(): boolean {
+    if (!this.isOn || this.isRefusingMaster || this.record.facts.began === 'copied') return false;
+    return this.isForeign || this.server.keyspace.size === 0;
+  }
+
   get isOn(): boolean {
     return this.record.isGuardOn;
   }
@@ -61,6 +69,7 @@ export class MasterGuard {
   /** This server begins to follow a master. @param isFromMaster the present dataset came from that master */
   begin(isFromMaster: boolean): void {
     this.isFromMaster = isFromMaster;
+    this.isForeign &&= isFromMaster;
     this.introduced = null;
     if (!isFromMaster || !this.isOn) this.forgetRefusal();
   }
@@ -84,6 +93,7 @@ export class MasterGuard {
   /** The dataset is that of the master now. */
   noteSynchronised(): void {
     this.isFromMaster = true;
+    this.isForeign = false;
     this.isRefusingMaster = false;
     this.refusedDataset = null;
     this.synchronisedProcess = this.introduced?.process ?? null;
@@ -117,6 +127,7 @@ export class MasterGuard {
       dataset: id,
       hasRefused: refusedMaster === this.configuredMaster,
     };
+    this.isForeign = master !== null && master.dataset !== null && master.dataset !== id && !this.holdsData;
     if (master === null || !this.holdsData || !hasLostData(master, held)) {
       this.isRefusingMaster = false;
       return null;

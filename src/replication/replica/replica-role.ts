@@ -72,6 +72,7 @@ export interface ReplicaRoleContext {
   /** Asks whether the master has lost its data; null without a reason to ask. */
   readonly check: () => MasterCheck | null;
   readonly judgeNode: HandshakeOptions['judgeNode'];
+  readonly nodeId?: HandshakeOptions['nodeId'];
 }
 
 export class ReplicaRole implements LinkOwner {
@@ -176,6 +177,7 @@ export class ReplicaRole implements LinkOwner {
       group: this.context.group(localHost),
       check: isHandingOver() ? null : this.context.check(),
       judgeNode: this.context.judgeNode,
+      nodeId: this.context.nodeId,
       failover: isHandingOver(),
     };
   }

@@ -33,6 +33,8 @@ export interface InfoReport {
    * empty dataset.
    */
   readonly emptyMaster: 'refused' | 'none' | null;
+  /** It has never had the dataset of its master, and must not be promoted. */
+  readonly isUnsynchronised: boolean;
   /** `master_replid`: the replication id of the dataset. */
   readonly replicationId: string | null;
   /** `master_replid2`: the replication id before the last promotion; zeros if there was none. */
@@ -62,6 +64,7 @@ export function parseInfo(text: string): InfoReport {
     offset: parseOffset(fields.get(role === 'master' ? 'master_repl_offset' : 'slave_repl_offset')),
     announced: parseWord(fields.get('replica_announced'), '1'),
     emptyMaster: parseEmptyMaster(fields.get('empty_master')),
+    isUnsynchronised: fields.get('replica_dataset') === 'unsynchronised',
     replicationId: fields.get('master_replid') ?? null,
     formerReplicationId: fields.get('master_replid2') ?? null,
     zone: fields.get('availability_zone') ?? '',

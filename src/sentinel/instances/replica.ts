@@ -28,6 +28,7 @@ export class Replica extends ServerInstance {
   masterLinkUp = false;
   masterLinkDownMs = 0;
   private isSynchronising = false;
+  private isUnsynchronised = false;
   /** It was the master until a failover, and has not reported the role replica since. */
   isFormerMaster = false;
   private emptyMaster: InfoReport['emptyMaster'] = null;
@@ -90,6 +91,7 @@ export class Replica extends ServerInstance {
     this.masterLinkDownMs = report.masterLinkDownMs;
     this.replicationIds = replicationIdsOf(report);
     this.emptyMaster = report.emptyMaster;
+    this.isUnsynchronised = report.isUnsynchronised;
     this.zone = report.zone;
     if (report.priority !== null) this.priority = report.priority;
     if (report.announced !== null) this.announced = report.announced;
@@ -134,6 +136,7 @@ export class Replica extends ServerInstance {
       name: this.name,
       runId: toLowerAscii(this.runId),
       priority: this.priority,
+      isUnsynchronised: this.isUnsynchronised,
       isInPreferredZone: this.zone !== '' && this.zone === settings.preferredZone,
       offset: this.offset,
       suspected: this.suspected,

@@ -7,8 +7,10 @@ import type { MemberSettings, Source } from '../settings.js';
 import type { Users } from '../users.js';
 
 export const MASTER_NAME = 'mymaster';
-const MOST_BACKLOG_BYTES = 64 * 1024 * 1024;
 const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
+const MOST_WATCHDOG_PERIOD_MS = 2000;
+/** A failover has ended this long after the timeout. */
+const FAILOVER_MARGIN_MS = 5000;
 
 /** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
 export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
@@ -24,6 +26,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'durable-group-file': '--dir',
   'cluster-config-file': '--dir',
   requirepass: '--password-file',
+  'maxclients-exempt-users': 'maxclients',
   aclfile: '`user` lines',
   masterauth: '--password-file',
   masteruser: '--password-file',
@@ -61,9 +64,11 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
   const { config, maxMemoryBytes, zone } = settings;
   return [
     `maxmemory ${maxMemoryBytes}`,
-    `repl-backlog-size ${Math.min(MOST_BACKLOG_BYTES, Math.floor(maxMemoryBytes / 16))}`,
+    ...(config.hasBacklogSize === true ? [] : ['repl-backlog-follows-maxmemory yes']),
+    'maxmemory-clients 50%',
     'repl-diskless-sync-delay 0',
     'save ""',
+    ...stallLines(settings),
     ...commonLines(settings),
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
@@ -73,6 +78,14 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...(role.kind === 'follower'
       ? followerLines(role.source)
       : [...memberLines(facts), ...roleLines(settings, role)]),
+  ];
+}
+
+/** The proxies must know a stalled command before the failover. Other clients wait for that failover instead of getting BUSY. */
+function stallLines({ downAfterMs, list }: MemberSettings): string[] {
+  return [
+    `watchdog-period ${Math.min(MOST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
+    ...(list.names.length > 2 ? [`busy-reply-threshold ${downAfterMs + FAILOVER_MARGIN_MS}`] : []),
   ];
 }
 

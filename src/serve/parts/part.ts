@@ -10,11 +10,12 @@ import { systemErrorText } from '../../platform/system-errors.js';
 import { ServeError } from '../errors.js';
 import type { Folder } from '../folder.js';
 import type { Machine, PartKind, RunningProcess } from '../settings.js';
+import type { ServerWatch } from './server-watch.js';
 
 const TIMEOUT_MS = 3000;
 const QUICK_POLL_MS = 50;
 const POLL_MS = 500;
-/** A process that has not answered for so many timeouts in a row is killed. A load or a long script still answers. */
+/** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
 const MOST_TIMEOUTS = 20;
 /** So many ends within the period end the member. */
 const MOST_EXITS = 5;
@@ -29,6 +30,7 @@ export interface PartContext {
   readonly machine: Machine;
   readonly folder: Folder;
   readonly log: Logger;
+  readonly serverWatch: ServerWatch;
   onChange(): void;
   readonly onFailure: (error: ServeError) => void;
 }
@@ -102,8 +104,10 @@ export class Part<View> {
       if (stopCallbacks.length > 0) return this.onExit('');
       if (error !== null)
         return this.onExit(`cannot write ${folder.configPath(kind)}: ${systemErrorText(error)}`);
+      this.watch?.prepare();
       const process = machine.startProcess(kind, folder.configPath(kind), (how) => this.onExit(how));
       this.state = { kind: 'running', process };
+      this.watch?.onStarted(process);
       this.askLater();
     });
   }
@@ -192,9 +196,11 @@ export class Part<View> {
     const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
     const hasCrashed = stopCallbacks.length === 0;
     if (state.kind === 'ending') state.limit.cancel();
+    // A client that repeats a fatal command must not end the member.
+    const isClientsFault = this.watch?.onExit() === true;
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - EXITS_PERIOD_MS),
-      ...(hasCrashed ? [nowMs] : []),
+      ...(hasCrashed && !isClientsFault ? [nowMs] : []),
     ];
     const notBeforeMs = hasCrashed ? nowMs + RESTART_STEP_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
@@ -215,6 +221,10 @@ export class Part<View> {
     this.poll?.cancel();
     this.connection.close();
     this.applied.clear();
+  }
+
+  private get watch(): ServerWatch | null {
+    return this.definition.kind === 'server' ? this.context.serverWatch : null;
   }
 
   private get nowMs(): number {

@@ -2,6 +2,8 @@
 import { Proxy } from '../../proxy/proxy.js';
 import { ServeError } from '../errors.js';
 import { addressOf, type MemberName } from '../member-list.js';
+import { UNLIMITED_PROCESS } from '../process-limits.js';
+import type { Report } from '../report.js';
 import type { AccessSettings, Machine } from '../settings.js';
 import type { Users } from '../users.js';
 import { MASTER_NAME } from './configuration.js';
@@ -12,7 +14,7 @@ const SHUTDOWN_TIMEOUT_MS = 3000;
 /** @param self gives the port; its sentinel is asked first if it is a member */
 export function startGroupProxy(
   machine: Machine,
-  { list, bindHost, listenTls }: AccessSettings,
+  { list, bindHost, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
   self: MemberName,
   users: Users,
   onFailure: (error: ServeError) => void,
@@ -31,6 +33,9 @@ export function startGroupProxy(
       sentinelUsername: username,
       sentinelPassword: password,
       listenTls: listenTls ?? undefined,
+      maxClients: limits.proxyClients,
+      maxTotalBytes: limits.proxyBytes,
+      firstReservedDescriptor: limits.firstReservedDescriptor,
       shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
       renewLogin: (login) =>
         login.length === 1 || login[0] === 'default' ? ['default', users.renewalPassword] : login,
@@ -41,4 +46,11 @@ export function startGroupProxy(
     if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
   });
   return proxy;
+}
+
+/** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
+export function tellStalls(proxy: Proxy | null, reports: readonly Report[]): void {
+  for (const { name, stall } of reports) {
+    if (stall?.outcome === 'running') proxy?.noteStall(addressOf(name, 'server'), stall);
+  }
 }

@@ -9,7 +9,6 @@ import { COMMAND, isRequest, type PeerAnswer, type PeerRequest } from './protoco
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 /** Members ask each second, and an order may take half a minute. */
 const IDLE_MS = 60_000;
-const MOST_CONNECTIONS = 1000;
 
 export type RequestHandler = (request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void) => void;
 
@@ -19,6 +18,7 @@ export class PeerPort {
   constructor(
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
+    private readonly mostConnections: number,
   ) {}
 
   accept(connection: Connection): void {
@@ -26,8 +26,10 @@ export class PeerPort {
     const visitor = new Visitor(connection, this.timers, this.handler, () => visitors.delete(visitor));
     connection.handler = visitor;
     visitors.add(visitor);
-    // The oldest connection goes, because a member makes a new one at once.
-    if (visitors.size > MOST_CONNECTIONS) visitors.values().next().value?.onEnd();
+    if (visitors.size <= this.mostConnections) return;
+    // The oldest stranger goes, or else the oldest connection, because a member makes a new one at once.
+    const all = [...visitors];
+    (all.find((other) => other !== visitor && !other.hasLoggedIn) ?? all[0]).onEnd();
   }
 
   close(): void {
@@ -37,6 +39,7 @@ export class PeerPort {
 
 /** One connection. It has one request at a time. */
 class Visitor implements ConnectionHandler {
+  hasLoggedIn = false;
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
   private idle: Timer;
@@ -86,6 +89,7 @@ class Visitor implements ConnectionHandler {
     }
     const body = bytesFromText(JSON.stringify(answer));
     this.connection.write(Buffer.from(`$${body.length}\r\n${body}\r\n`, 'latin1'));
+    this.hasLoggedIn = true;
     this.unansweredBytes = 0;
     this.idle.cancel();
     this.idle = this.timers.after(IDLE_MS, () => this.onEnd());

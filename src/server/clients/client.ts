@@ -70,6 +70,12 @@ export class Client implements ConnectionHandler {
   watched: WatchedKey | null = null;
   /** Set while the client is a proxy's connection with a session. */
   session: ClientSession | null = null;
+  /** The address of a proxy's own client, if the proxy wants the notices of {@link StallWatch}. */
+  proxiedAddress: string | null = null;
+  /** So many of the next commands were in flight when another master was lost. */
+  suspectCommands = 0;
+  /** Names this client for the watchdog; made when it is first needed. */
+  label: string | null = null;
   subscriptions: Subscriptions | null = null;
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
@@ -150,6 +156,7 @@ export class Client implements ConnectionHandler {
   totalBytesIn = 0;
   totalBytesOut = 0;
   totalCommands = 0;
+  infoRequests = 0;
 
   /** Number of open {@link holdReplies} calls. */
   private holds = 0;
@@ -337,6 +344,7 @@ export class Client implements ConnectionHandler {
   /** Called when no further command is executed now, before the input buffer is used again. */
   endInput(): void {
     this.server.dispatcher.timing.endRun();
+    this.server.stalls.endInput();
     this.session?.endUnit();
     if (this.blocked === null) this.request = NO_REQUEST;
   }

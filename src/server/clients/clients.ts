@@ -2,6 +2,7 @@
 import type { OutputBufferLimit } from '../../config/special-types.js';
 import type { Connection } from '../../platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../resp/request-decoder.js';
+import { Admission } from './admission.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import type { Server } from '../server.js';
@@ -34,25 +35,19 @@ export class Clients {
   memoryBytes = 0;
   /** True if a limit depends on the clients' memory. Each change of it is measured then. */
   measuresMemory = false;
-  /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
-  firstSpareDescriptor = Infinity;
+  readonly admission: Admission;
   private nextId = 1;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
   private readonly slowReaders = new Set<Client>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Server) {
+    this.admission = new Admission(server);
+  }
 
   get count(): number {
     return this.byId.size;
-  }
-
-  /** @param descriptor that of the new connection */
-  private isFull(descriptor: number): boolean {
-    if (descriptor >= this.firstSpareDescriptor) return true;
-    const { clusterUsage, config } = this.server;
-    return this.byId.size + clusterUsage().connections >= config.values.maxclients;
   }
 
   all(): IterableIterator<Client> {
@@ -75,7 +70,7 @@ export class Clients {
    * could only follow the handshake, which takes more time than most requests.
    */
   readonly admitsHandshake = (descriptor = -1): boolean => {
-    if (!this.isFull(descriptor)) return true;
+    if (this.admission.judge(descriptor) !== 'refuse') return true;
     this.server.statistics.rejectedConnections++;
     return false;
   };
@@ -83,10 +78,10 @@ export class Clients {
   /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
-    if (this.isFull(connection.descriptor)) {
+    const verdict = this.admission.judge(connection.descriptor);
+    if (verdict === 'refuse') {
       server.statistics.rejectedConnections++;
-      const what = server.cluster === null ? 'clients' : 'clients + cluster connections';
-      this.refuse(connection, `-ERR max number of ${what} reached\r\n`);
+      this.refuse(connection, `-${this.admission.refusalText}\r\n`);
       return;
     }
     if (this.isProtected(connection)) {
@@ -99,6 +94,7 @@ export class Clients {
     connection.handler = client;
     if (!connection.isLocalSocket) connection.setKeepAlive(server.config.values['tcp-keepalive']);
     this.byId.set(client.id, client);
+    if (verdict === 'probation') this.admission.beginProbation(client);
   }
 
   /** Creates a client that is not a user's: for a master's stream, a script, or the loading of a file. */
@@ -123,6 +119,7 @@ export class Clients {
     this.memoryBytes -= client.memoryBytes;
     client.memoryBytes = 0;
     this.slowReaders.delete(client);
+    this.admission.forget(client);
     server.pubsub.release(client);
     server.tracking.disable(client);
     server.monitors.delete(client);
@@ -257,6 +254,7 @@ export class Clients {
   /** Periodic work: idle clients and soft output limits. */
   cron(): void {
     const nowMs = this.server.steadyNowMs;
+    this.admission.cron();
     for (const client of [...this.slowReaders]) this.checkOutputLimit(client);
     for (const client of this.byId.values()) {
       if (nowMs - client.lastInteractionMs > IDLE_INPUT_MS) client.decoder.releaseSpare();

@@ -33,6 +33,8 @@ const ALLOWED_IN_PUBSUB = new Set([
 
 /** The memory that a command may leave on the heap beyond its arguments, for example as a consumer of a stream. */
 const COMMAND_BYTES = 128;
+/** With more arguments even a command that is quick for each of them may take long. */
+const QUICK_REQUEST_BYTES = 1024 * 1024;
 
 export class Dispatcher {
   /** Nesting of executions: EXEC and scripts run commands inside a command. */
@@ -164,8 +166,14 @@ export class Dispatcher {
     }
     if (command.findLongArgument !== null && server.longArguments.postpones(client, command, request)) return;
     client.isReplying = true;
+    const mayStall =
+      !command.isTimedInRuns ||
+      client.suspectCommands > 0 ||
+      request.end - request.start > QUICK_REQUEST_BYTES;
+    const isWatched = mayStall && server.stalls.begin(client, command);
     if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, request);
     else this.execute(client, command, request);
+    if (isWatched) server.stalls.end();
     client.replyWritten();
     if (!server.propagation.isEmpty) this.endUnitOf(client, command.touchesArbitraryKeys);
     if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();

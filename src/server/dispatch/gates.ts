@@ -8,6 +8,8 @@ import type { Command } from './command.js';
 
 /** The precedence of refusals, as in Redis. EXEC has the ranks of the commands in its transaction. */
 export enum GateRank {
+  /** A connection beyond `maxclients`. */
+  Admission = 5,
   Cluster = 10,
   Redirect = 15,
   OutOfMemory = 20,

@@ -38,6 +38,7 @@ export class Suspension implements Gate {
   /** Suspends the running command of a client. Its unit stays open. */
   begin(client: Client): void {
     this.active = true;
+    this.server.stalls.noteSlow();
     // Inside EXEC the replies to the earlier commands are already written.
     if (this.server.dispatcher.deniesBlocking) client.mayHaveHalfReply = true;
     this.server.dispatcher.keepUnitOpen();
@@ -54,6 +55,7 @@ export class Suspension implements Gate {
     server.blocking.release(client);
     rest?.();
     // `rest` may have been suspended as well.
+    server.stalls.end();
     server.dispatcher.endSuspended(client);
     if (this.isActive) return;
     const { waiting } = this;

@@ -7,6 +7,7 @@ import { watchFiles } from '../../client/watched-files.js';
 import { loadConfig, type LoadedLines } from '../../config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable } from '../../config/errors.js';
 import { ServerConfig } from '../../config/server-config.js';
+import { openFilesLimit } from '../../launch/open-files.js';
 import type { Logger } from '../../log/logger.js';
 import { isLoopbackHost } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
@@ -22,6 +23,7 @@ import {
   type MemberName,
 } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
+import { processLimits } from '../../serve/process-limits.js';
 import type {
   AccessSettings,
   Machine,
@@ -89,6 +91,7 @@ export function accessSettings(
     bindHost,
     passwords,
     listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
+    limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
   };
 }
 
@@ -150,8 +153,9 @@ function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | n
 
 function operatorConfig(platform: Platform, path: string | null): OperatorConfig {
   const config = new ServerConfig(platform.processes, 'server');
+  let lines: LoadedLines;
   try {
-    checkLines(loadConfig(config, platform.disk, { path, standardInput: null, options: '' }), path);
+    lines = loadConfig(config, platform.disk, { path, standardInput: null, options: '' });
   } catch (error) {
     if (error instanceof ConfigFileUnreadable) refuse(error.message);
     if (!(error instanceof ConfigFileError)) throw error;
@@ -159,6 +163,7 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
       `${path}${error.line === null ? '' : `, line ${error.line.lineNumber}`}: ${textFromBytes(error.reason)}`,
     );
   }
+  checkLines(lines, path);
   const { values } = config;
   const logName = textFromBytes(values.appendfilename);
   return {
@@ -167,6 +172,7 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
     minReplicasToWrite: values['min-replicas-to-write'],
+    hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }
 

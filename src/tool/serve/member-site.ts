@@ -36,6 +36,7 @@ export async function openMemberSite(
     host,
     port: addressOf(self, 'http').port,
     tls,
+    mostConnections: access.limits?.portConnections,
     passwordHashes: () => service.acceptedPasswordHashes,
     // A browser keeps a password for one host name, so another site's name for this address gains nothing.
     hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),

@@ -1,4 +1,5 @@
 /** The topology of the members of `vedette serve`, for the observer. */
+import { formatAddress } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
@@ -19,5 +20,13 @@ export function targetOfMembers(
     timeoutMs: DEFAULT_TIMEOUT_MS,
     served: { reservedDirectives: RESERVED_DIRECTIVES },
     backups: () => reports().flatMap(({ backup }) => backup ?? []),
+    stalls: () =>
+      new Map(
+        reports().flatMap(({ name, stall }) =>
+          stall === undefined
+            ? []
+            : [[formatAddress(addressOf(name, isCluster ? 'clients' : 'server')), stall]],
+        ),
+      ),
   };
 }

@@ -12,13 +12,19 @@ const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1
 export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
   const model = await readStatus(access);
   const notes = [...new Set(access.reports?.flatMap((report) => report.notes))];
+  const { absence } = access;
   if (screen.isJson) {
-    screen.json(access.reports === undefined ? model : { ...model, notes });
+    if (absence !== undefined) screen.json({ ...model, notes: [absence] });
+    else screen.json(access.reports === undefined ? model : { ...model, notes });
+  } else if (absence !== undefined && model.members.length === 0) {
+    screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
+    screen.line('Start the members with `vedette serve`. If other members run, name one of them.');
   } else {
     // Members without a group have neither servers nor sentinels.
     if (access.reports?.every(({ group }) => group === null) === true)
       screen.line('DOWN  The group is not formed yet.');
     else printStatus(screen, model, showsAll);
+    if (absence !== undefined) screen.line(`\nBut ${absence}.`);
     if (notes.length > 0) screen.line('\nThe members say:');
     for (const note of notes) screen.line(`  ${note}`);
   }

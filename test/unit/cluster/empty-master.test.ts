@@ -72,3 +72,17 @@ describe('a master of a cluster that comes back empty', () => {
     expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(false);
   });
 });
+
+it('a replica that has never synchronised does not take over, even if data of any age are valid', () => {
+  const lines = ['replica-refuse-empty-master yes', 'cluster-replica-validity-factor 0'];
+  const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, ...lines]);
+  cluster.call('m1', 'SET', KEY, 'value');
+  cluster.call('m1', 'SAVE');
+  for (const name of ['r1-1', 'm1']) cluster.kill(name);
+  cluster.restart('r1-1');
+  cluster.advance(20_000);
+  expect(cluster.cluster('r1-1').view.myself.isMaster).toBe(false);
+  cluster.restart('m1');
+  cluster.untilReady();
+  expect(cluster.call('m1', 'GET', KEY)).toBe('value');
+});

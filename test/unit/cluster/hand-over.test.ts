@@ -53,6 +53,23 @@ describe('a plain master that shuts down with FAILOVER', () => {
     expect(cluster.claimants(SLOT)).toEqual(['r1-1']);
   });
 
+  it('finds a replica whose address in replication has nothing in common with that on the bus', () => {
+    const cluster = ClusterWorld.of(3, 1, LINES);
+    cluster.call(
+      'r1-1',
+      'CONFIG',
+      'SET',
+      'replica-announce-ip',
+      '192.0.2.1',
+      'replica-announce-port',
+      31_000,
+    );
+    cluster.call('m1', 'CLIENT', 'KILL', 'TYPE', 'replica');
+    cluster.until(() => /port=31000,state=online/.test(String(cluster.call('m1', 'INFO', 'replication'))));
+    expect(terminate(cluster, 'm1')).toBeLessThan(50);
+    expect(cluster.claimants(SLOT)).toEqual(['r1-1']);
+  });
+
   it('hands over when the other masters do so at the same moment', () => {
     const cluster = ClusterWorld.of(3, 1, LINES);
     expect(terminate(cluster, 'm1', 'm2', 'm3')).toBeLessThan(3000);

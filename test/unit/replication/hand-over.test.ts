@@ -305,3 +305,62 @@ it('a replica whose snapshot has failed passes messages on, and ends only at a w
   group.advance(50);
   expect(group.member('server-2').isRunning).toBe(false);
 });
+
+describe.each(Object.entries(MODES))(
+  'a %s master that is stopped during SENTINEL FAILOVER',
+  (_mode, lines) => {
+    it.each([0, 1, 2, 3, 5, 10, 50])('ends soon, and leaves one master (%i ms after the order)', (ms) => {
+      const group = startGroup(lines, { 'server-2': ['replica-priority 7'] });
+      group.call('server-3', 'CLIENT', 'PAUSE', 1000, 'WRITE');
+      group.call('server-1', 'INCR', 'counter');
+      expect(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+      group.advance(ms);
+      expect(terminate(group, 'server-1')).toBeLessThan(2500);
+      group.advance(15_000);
+      const masters = SERVERS.slice(1).filter((name) => group.role(name) === 'master');
+      expect(masters).toEqual([announcedBy(group, 'sentinel-2')]);
+      expect(group.call(masters[0], 'GET', 'counter')).toBe('1');
+    });
+  },
+);
+
+describe('a master whose sentinels tell it nothing', () => {
+  it.each([
+    ['have a password', ['ACL', 'SETUSER', 'default', '>word']],
+    ['refuse all its commands', ['ACL', 'SETUSER', 'default', '-sentinel|master', '-info']],
+  ])('hands over if they run Vedette and %s', (_, command) => {
+    const group = startGroup([], {}, ['sentinel-1']);
+    group.call('sentinel-1', ...command);
+    expect(terminate(group, 'server-1')).toBeLessThan(1500);
+    expect(
+      SERVERS.slice(1)
+        .map((name) => group.role(name))
+        .sort(),
+    ).toEqual(['master', 'slave']);
+  });
+
+  it('ends as a master if they would miss a hand-over', () => {
+    const group = startGroup([], {}, []);
+    const owner = { onConnect: () => undefined, onClose: () => undefined };
+    const { network, timers } = group.virtualWorld.createProcess('stock');
+    const master = { host: group.address('server-1'), port: SERVER_PORT };
+    const [commands, messages] = [0, 1].map(() => new CommandLink(network, master, {}, owner));
+    const hello = [
+      group.address('stock'),
+      26379,
+      'a'.repeat(40),
+      0,
+      MASTER_NAME,
+      master.host,
+      master.port,
+      0,
+    ];
+    messages.send(['SUBSCRIBE', '__sentinel__:hello'], null);
+    commands.send(['CLIENT', 'SETNAME', 'sentinel-aaaaaaaa-cmd'], null);
+    commands.send(['PUBLISH', '__sentinel__:hello', hello.join()], null);
+    group.advance(20);
+    timers.every(300, () => commands.send(['PING'], null));
+    expect(terminate(group, 'server-1')).toBeLessThan(1500);
+    expect(SERVERS.slice(1).map((name) => group.role(name))).toEqual(['slave', 'slave']);
+  });
+});

@@ -189,3 +189,45 @@ it('a replica that restarts with its log goes on following the master that has s
   group.until(() => group.service('server-2').replication.role?.link.isUp === true);
   expect(group.has('+empty-master')).toBe(false);
 });
+
+describe('a replica that has never synchronised', () => {
+  function withNewReplica(prepare: (group: SentinelWorld) => void): SentinelWorld {
+    const group = new SentinelWorld();
+    group.startServer('server-1', null, [...REFUSING, 'appendonly yes', 'repl-diskless-sync-delay 600']);
+    group.startServer('server-2', null, REFUSING);
+    group.advance(200);
+    group.call('server-1', 'SET', 'key', 'value');
+    prepare(group);
+    group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379);
+    group.startSentinel('sentinel-1', { downAfterMs: 1000, quorum: 1 });
+    group.advance(3000);
+    group.kill('server-1');
+    group.advance(10_000);
+    return group;
+  }
+
+  it.each([
+    ['is empty', () => undefined],
+    ['has other data', (group: SentinelWorld) => void group.call('server-2', 'SET', 'other', '1')],
+  ])('and %s is not promoted, so the master returns with its data', (_, prepare) => {
+    const group = withNewReplica(prepare);
+    expect(group.call('server-2', 'INFO', 'replication')).toMatch(
+      /replica_dataset:unsynchronised\s+slave_priority:0/,
+    );
+    expect(String(group.call('sentinel-1', 'SENTINEL', 'RANKING', 'mymaster'))).toContain(
+      'never synchronised',
+    );
+    group.restart('server-1');
+    group.advance(20_000);
+    expect([group.masterAt('sentinel-1'), group.call('server-1', 'GET', 'key')]).toEqual([
+      'server-1',
+      'value',
+    ]);
+  });
+
+  it('is promoted when the operator gives up the data', () => {
+    const group = withNewReplica(() => undefined);
+    group.call('server-2', 'CONFIG', 'SET', 'replica-refuse-empty-master', 'no');
+    expect(untilReplaced(group)).toBe('server-2');
+  });
+});

@@ -219,8 +219,39 @@ describe('connections', () => {
 
   test('no client gets one of the spare descriptors', () => {
     const { clients } = new TestServer().server;
-    clients.firstSpareDescriptor = 100;
+    clients.admission.firstSpareDescriptor = 100;
     expect([clients.admitsHandshake(99), clients.admitsHandshake(100)]).toEqual([true, false]);
+  });
+
+  test('a full server takes only the users that are exempt from maxclients', () => {
+    const server = new TestServer({ maxclients: '1', 'maxclients-exempt-users': '"one two"' });
+    const first = server.connect();
+    for (const user of ['two', 'other']) first.call('acl', 'setuser', user, 'on', '>word', '+@all');
+    const logins = [
+      ['auth', 'other', 'word'],
+      ['hello', '2', 'auth', 'other', 'word'],
+      ['get', 'key'],
+    ];
+    for (const words of logins) {
+      const refused = server.connect();
+      expect(refused.call(...words)).toMatchObject({ text: 'ERR max number of clients reached' });
+      expect(refused.isOpen).toBe(false);
+    }
+    const [exempt, guessing, silent] = [server.connect(), server.connect(), server.connect()];
+    expect(exempt.call('auth', 'two', 'word')).toBe('OK');
+    expect(guessing.call('auth', 'two', 'wrong')).toMatchObject({
+      text: expect.stringMatching(/^WRONGPASS/),
+    });
+    server.advance(4000);
+    expect([exempt.call('acl', 'whoami'), guessing.isOpen, silent.isOpen]).toEqual(['two', false, false]);
+  });
+
+  test('silent connections to a full server leave room for an exempt user', () => {
+    const server = new TestServer({ maxclients: '1', 'maxclients-exempt-users': 'one' });
+    server.connect().call('acl', 'setuser', 'one', 'on', '>word', '+@all');
+    const silent = Array.from({ length: 1000 }, () => server.connect());
+    expect(silent.filter(({ isOpen }) => isOpen)).toHaveLength(256);
+    expect(server.connect().call('auth', 'one', 'word')).toBe('OK');
   });
 
   test('connections beyond maxclients get an error and are closed', () => {

@@ -3,6 +3,7 @@ import { listed } from '../../format.js';
 import { canLogIn, linkCheck } from '../election.js';
 import type { Finding } from '../status.js';
 import type { Candidate, Group } from '../topology.js';
+import { relieve } from './client-rules.js';
 import { mendOrders } from './evidence-rules.js';
 import { allServers, type Rule, type Scene } from './rule.js';
 import type { Shell } from './shell.js';
@@ -16,13 +17,16 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
     const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
     const option = mode === 'sentinel' ? '--sentinel-password' : '--password';
     const advice = problems.some(({ kind }) => kind === 'denied') ? ` Give the password with ${option}.` : '';
+    const isStopped = shell.isServed && problems.every(({ kind }) => kind === 'refused');
     yield {
       code: 'no-answer',
       severity: 'down',
       title: mode === 'sentinel' ? 'No sentinel answers' : 'No node answers',
       members: seeds,
       reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,
-      commands: seeds.map((address) => shell.at({ address }, 'PING')),
+      commands: isStopped
+        ? [shell.start({ lastAnswer: null }, 'server')]
+        : seeds.map((address) => shell.at({ address }, 'PING')),
     };
     return;
   }
@@ -52,9 +56,7 @@ function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
       commands:
         stopped.length > 0
           ? stopped.map((server) => shell.start(server, 'server'))
-          : master.answer?.write?.code === 'OOM'
-            ? [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', 'MORE')]
-            : [shell.at(master, 'INFO')],
+          : (relieve(master, shell) ?? [shell.at(master, 'INFO')]),
     };
   }
 }
@@ -103,6 +105,9 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
   const { limits, master } = group;
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
+  // Such a replica needs its master. Without the master the operator can only give up the data.
+  if (facts.isUnsynchronised === true)
+    return [master.isAlive ? shell.at(replica, 'INFO', 'replication') : shell.start(master, 'server')];
   if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
   if (replica.answer?.cluster?.myself.flags.has('nofailover')) {
     return [shell.set(replica, 'cluster-replica-no-failover', 'no')];

@@ -1,6 +1,7 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
 import { FINDING_CODES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
+import { CLIENT_RULES } from './client-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
@@ -12,6 +13,7 @@ const RULES = [
   ...FAILOVER_RULES,
   ...EVIDENCE_RULES,
   ...VOTER_RULES,
+  ...CLIENT_RULES,
   ...MEMBER_RULES,
   ...SETTING_RULES,
   ...BACKUP_RULES,

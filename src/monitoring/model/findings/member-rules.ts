@@ -6,6 +6,7 @@ import { certificateEnds } from '../certificates.js';
 import { isPingRefused, viewOf } from '../sentinel-views.js';
 import type { Finding } from '../status.js';
 import type { Peer } from '../topology.js';
+import { isOverloaded } from './client-rules.js';
 import { allServers, type Rule, type Scene } from './rule.js';
 import { leftOverIn } from './voter-rules.js';
 
@@ -20,6 +21,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
   const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
   for (const member of [...allServers(topology), ...sentinels]) {
     const { problem, isAlive, isSuspected, answer } = member;
+    if (isOverloaded(member)) continue;
     const isSentinel = sentinels.has(member);
     const common = { severity: 'advice', members: [member.address] } as const;
     const announce = isSentinel
@@ -47,6 +49,14 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         reason: 'This sentinel refuses the others, as it does if its password is not their sentinel-pass.',
         commands: [shell.change(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')],
       };
+    } else if (isAlive && problem?.isReached === true) {
+      yield {
+        ...common,
+        code: 'stalled-command',
+        title: 'A member answers late',
+        reason: `It accepts connections, but gives ${problem.text}. Slow commands keep it busy, or its machine is overloaded.`,
+        commands: isSentinel ? [] : [shell.at(member, 'SLOWLOG', 'GET')],
+      };
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
       const from =
         problem === null ? 'Most voters do not reach it' : `This program does not reach it (${problem.text})`;
@@ -63,9 +73,11 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       };
     } else if (!isAlive && !told.has(member.id)) {
       const remedy =
-        problem?.kind === 'silent'
-          ? 'Its process hangs, or its host is down or cut off. If it does not run, start it on its host.'
-          : 'Start it on its host.';
+        problem?.kind !== 'silent'
+          ? 'Start it on its host.'
+          : problem.isReached === true
+            ? 'It accepts connections, so a slow command keeps it busy or its process hangs. Wait, or restart it.'
+            : 'Its process hangs, or its host is down or cut off. If it does not run, start it on its host.';
       yield {
         ...common,
         code: 'member-down',

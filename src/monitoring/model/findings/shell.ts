@@ -62,7 +62,7 @@ export class Shell {
   }
 
   /** Starts a member again, on its own machine. */
-  start({ lastAnswer }: Peer, program: 'server' | 'sentinel'): string {
+  start({ lastAnswer }: Pick<Peer, 'lastAnswer'>, program: 'server' | 'sentinel'): string {
     if (this.isServed) return START_MEMBER;
     return line([`vedette-${program}`, lastAnswer?.info.get('config_file') || 'ITS_FILE']);
   }

@@ -1,18 +1,18 @@
 /**
- * A stock sentinel as the one that replaces a master that shuts down.
+ * The sentinels of a master that shuts down: their kind, and the order to a stock one.
  *
- * Sentinels of Redis and Valkey do not notice a hand-over between the servers, and would tell clients nothing before
- * `down-after-milliseconds`. So the master orders SENTINEL FAILOVER instead, while its writes are paused and its replicas have
+ * Sentinels of Redis and Valkey do not notice a hand-over between the servers. They name the former master for 20 seconds
+ * longer than a dead one. So the master orders SENTINEL FAILOVER instead, while its writes are paused and its replicas have
  * all of them. It sends no password, because any client can publish the hello that names a sentinel.
  */
 import type { CommandLink } from '../../client/command-link.js';
-import { infoFields } from '../../client/info.js';
 import { fieldsOf, ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
 import type { Server } from '../../server/server.js';
 import { openLink } from '../peer-link.js';
 import type { HeardSentinel } from './announcement.js';
+import { SentinelProbe } from './sentinel-probe.js';
 import { ANSWER_MS, PREFERENCE_MS } from './successors.js';
 
 const ASK_AGAIN_MS = 20;
@@ -24,7 +24,11 @@ interface Found {
   readonly master: string;
 }
 
-export class StockSentinel {
+/** Only Vedette knows this subcommand, and the error about its arguments needs no login. */
+const KIND_QUESTION = ['SENTINEL', 'STANDING'];
+const OWN_ANSWER = /^ERR wrong number of arguments for 'sentinel\|standing'/;
+
+export class Sentinels {
   private readonly links: CommandLink[] = [];
   private readonly awaited = new Set<CommandLink>();
   private found: Found | null = null;
@@ -32,6 +36,8 @@ export class StockSentinel {
   private hasAnswer = false;
   private timer: Timer | null = null;
   private onLost: (() => void) | null = null;
+  private hasStockSentinel = false;
+  private readonly probe: SentinelProbe;
 
   /** Asks the sentinels for their kind. */
   constructor(
@@ -40,17 +46,25 @@ export class StockSentinel {
     private readonly onChange: () => void,
   ) {
     for (const sentinel of sentinels) this.ask(sentinel);
+    this.probe = new SentinelProbe(server, onChange);
   }
 
   /** Whether further answers are not worth waiting for. Without any answer the wait is longer, because a wrong guess costs more. */
   isSettled(waitedMs: number): boolean {
-    if (this.hasOwnSentinel || this.awaited.size === 0) return true;
-    return waitedMs >= (this.hasAnswer ? ANSWER_MS : PREFERENCE_MS);
+    if (this.hasOwnSentinel || waitedMs >= PREFERENCE_MS) return true;
+    if (this.hasAnswer) return this.awaited.size === 0 || waitedMs >= ANSWER_MS;
+    const { result } = this.probe;
+    return result === 'own' || (this.awaited.size === 0 && result !== 'open');
   }
 
-  /** A stock sentinel takes orders about this server, and no sentinel is known that notices a hand-over. */
-  get isNeeded(): boolean {
-    return this.found !== null && !this.hasOwnSentinel;
+  /** Stock sentinels watch this server, and no sentinel is known that notices a hand-over between the servers. */
+  get needOrder(): boolean {
+    return this.hasAnswer ? this.hasStockSentinel && !this.hasOwnSentinel : this.probe.result === 'stock';
+  }
+
+  /** A stock sentinel takes orders about this server. */
+  get takeOrder(): boolean {
+    return this.found !== null;
   }
 
   /** @param done gets the new master, or the reason why the sentinel names none */
@@ -73,6 +87,7 @@ export class StockSentinel {
 
   close(): void {
     this.timer?.cancel();
+    this.probe.close();
     for (const link of this.links) link.close();
   }
 
@@ -92,13 +107,22 @@ export class StockSentinel {
     this.links.push(link);
     this.awaited.add(link);
     let isOwn = false;
-    link.send(['INFO', 'server'], (reply) => (isOwn = infoFields(reply).has('vedette_version')));
+    link.send(
+      KIND_QUESTION,
+      (reply) => (isOwn = reply instanceof ReplyError && OWN_ANSWER.test(reply.message)),
+    );
     link.send(['SENTINEL', 'MASTER', masterName], (reply) => {
       this.hasAnswer = true;
       const fields = fieldsOf(reply);
-      if (fields?.get('runid') === this.server.runId) {
-        if (isOwn) this.hasOwnSentinel = true;
-        else this.found ??= { link, masterName, master: `${fields.get('ip')} ${fields.get('port')}` };
+      this.hasStockSentinel ||= !isOwn;
+      const isMine = fields?.get('runid') === this.server.runId;
+      // A sentinel with a password tells nothing, but its hello has arrived here.
+      if (isOwn) this.hasOwnSentinel ||= isMine || fields?.get('runid') === '' || reply instanceof ReplyError;
+      else if (isMine) {
+        const found = { link, masterName, master: `${fields.get('ip')} ${fields.get('port')}` };
+        // An order to a second sentinel would begin a second failover.
+        const isAtWork = fields.get('flags')?.includes('failover_in_progress') === true;
+        if (isAtWork || this.found === null) this.found = found;
       }
       answered();
     });

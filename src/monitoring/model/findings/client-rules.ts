@@ -1,0 +1,89 @@
+/** Findings about members that their clients keep busy or full. */
+import { formatDuration } from '../../format.js';
+import { numberIn, printable } from '../../reading/member-text.js';
+import { describeStall } from '../stall.js';
+import type { Finding } from '../status.js';
+import type { Peer, Server } from '../topology.js';
+import { memoryHogOf, takesClients } from '../writes.js';
+import { allServers, type Rule, type Scene } from './rule.js';
+import type { Shell } from './shell.js';
+
+export const CLIENT_RULES: readonly Rule[] = [stalledCommands, busyMembers, fullMembers];
+
+/** Whether clients are the reason why this program, or the voters, get no answer from a member. */
+export function isOverloaded({ problem, answer }: Peer): boolean {
+  if (answer !== null && problem === null) return !takesClients(answer);
+  return problem?.kind === 'busy' || problem?.kind === 'full';
+}
+
+/** The commands for a master that takes no writes because of its clients or its memory; null for any other cause. */
+export function relieve(master: Server, shell: Shell): string[] | null {
+  if (master.problem?.kind === 'busy') return endScript(master, shell);
+  if (isOverloaded(master)) return [shell.set(master, 'maxclients', 'MORE')];
+  if (master.answer?.write?.code !== 'OOM') return null;
+  switch (memoryHogOf(master)) {
+    case 'backlog':
+      return [
+        shell.set(master, 'repl-backlog-size', Math.floor((numberIn(master.info, 'maxmemory') ?? 0) / 16)),
+      ];
+    case 'clients':
+      return [shell.at(master, 'CLIENT', 'LIST'), shell.set(master, 'maxmemory-clients', '25%')];
+    case null:
+      return [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', 'MORE')];
+  }
+}
+
+function endScript(server: Peer, shell: Shell): string[] {
+  return shell.isServed ? [] : ['SCRIPT', 'FUNCTION'].map((kind) => shell.at(server, kind, 'KILL'));
+}
+
+function* stalledCommands({ readings }: Scene): Iterable<Finding> {
+  for (const [address, stall] of readings.stalls ?? []) {
+    const age = formatDuration(Math.max(0, readings.timeMs - stall.sinceMs));
+    const outlook = stall.outcome === 'running' ? ' Its member restarts it unless the command ends.' : '';
+    yield {
+      code: 'stalled-command',
+      severity: 'advice',
+      title: 'A command has stalled a server',
+      members: [address],
+      reason: printable(
+        `The server ${describeStall(stall)}. That began ${age} ago.${outlook} Correct that client, or give it less work in one command.`,
+      ),
+      commands: [],
+    };
+  }
+}
+
+function* busyMembers({ readings, topology, shell }: Scene): Iterable<Finding> {
+  for (const server of allServers(topology)) {
+    if (server.problem?.kind !== 'busy' || readings.stalls?.get(server.address)?.outcome === 'running')
+      continue;
+    yield {
+      code: 'stalled-command',
+      severity: 'advice',
+      title: 'A script keeps a server busy',
+      members: [server.address],
+      reason:
+        'Its log names the script and the client. A script that has written cannot be killed: wait, or restart the server.',
+      commands: endScript(server, shell),
+    };
+  }
+}
+
+function* fullMembers({ topology, shell }: Scene): Iterable<Finding> {
+  const servers = new Set<Peer>(allServers(topology));
+  for (const member of [...servers, ...topology.sentinels]) {
+    if (!isOverloaded(member) || member.problem?.kind === 'busy') continue;
+    const victims = shell.isServed
+      ? 'The members still reach it.'
+      : 'Replicas and sentinels cannot connect again either.';
+    yield {
+      code: 'too-many-clients',
+      severity: 'advice',
+      title: servers.has(member) ? 'A server takes no more clients' : 'A sentinel takes no more clients',
+      members: [member.address],
+      reason: `It has reached maxclients or ulimit -n. ${victims} Stop the application that leaks connections, or raise the limit.`,
+      commands: servers.has(member) ? [shell.set(member, 'maxclients', 'MORE')] : [],
+    };
+  }
+}

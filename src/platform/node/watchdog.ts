@@ -1,0 +1,88 @@
+/** A second thread that looks at the work of the main thread through shared memory. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import type { Watchdog, WatchdogOptions } from '../platform.js';
+
+const TEXT_BYTES = 160;
+const LOOKS_PER_PERIOD = 5;
+const IDLE = 0;
+/** The numbers of the pieces of work stay small integers for V8. */
+const MOST_NUMBERS = 2 ** 30 - 1;
+
+/** It counts its own looks instead of time, because a process that was frozen has not been working. */
+const THREAD = `
+Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { parentPort, workerData }]) => {
+  const { path, lookMs, state } = workerData;
+  const texts = Buffer.from(workerData.texts.buffer);
+  const text = (index) => texts.latin1Slice(index * ${TEXT_BYTES}, index * ${TEXT_BYTES} + state[index + 1]);
+  let seen = ${IDLE};
+  let looks = 0;
+  setInterval(() => {
+    const work = Atomics.load(state, 0);
+    const wasWritten = looks >= ${LOOKS_PER_PERIOD};
+    looks = work === seen && work !== ${IDLE} ? looks + 1 : 0;
+    seen = work;
+    try {
+      if (looks === ${LOOKS_PER_PERIOD}) fs.writeFileSync(path, text(0) + ' ' + text(1) + '\\n', 'latin1');
+      else if (wasWritten && looks === 0) fs.rmSync(path, { force: true });
+    } catch (error) {
+      parentPort.postMessage(error);
+    }
+  }, lookMs);
+});
+`;
+
+export class ThreadWatchdog implements Watchdog {
+  /** The number of the present work, and the lengths of its two texts. */
+  private readonly state = new Int32Array(new SharedArrayBuffer(3 * Int32Array.BYTES_PER_ELEMENT));
+  private readonly texts = Buffer.from(new SharedArrayBuffer(2 * TEXT_BYTES));
+  private readonly thread: Worker;
+  private what = '';
+  private forWhom = '';
+  private count = 0;
+
+  constructor(private readonly options: WatchdogOptions) {
+    const { path, periodMs, onError } = options;
+    this.thread = new Worker(THREAD, {
+      eval: true,
+      env: {},
+      execArgv: [],
+      workerData: { path, lookMs: periodMs / LOOKS_PER_PERIOD, state: this.state, texts: this.texts },
+      resourceLimits: { codeRangeSizeMb: 16, maxYoungGenerationSizeMb: 1 },
+    });
+    this.thread.on('error', onError).on('message', onError).unref();
+    process.on('exit', this.onExit);
+  }
+
+  enter(what: string, forWhom: string): void {
+    const { state, texts } = this;
+    if (what !== this.what) state[1] = texts.write((this.what = what), 0, TEXT_BYTES, 'latin1');
+    if (forWhom !== this.forWhom)
+      state[2] = texts.write((this.forWhom = forWhom), TEXT_BYTES, TEXT_BYTES, 'latin1');
+    state[0] = this.count = (this.count % MOST_NUMBERS) + 1;
+  }
+
+  leave(): void {
+    this.state[0] = IDLE;
+  }
+
+  close(): void {
+    process.off('exit', this.onExit);
+    this.leave();
+    void this.thread.terminate();
+    this.useFile((path) => rmSync(path, { force: true }));
+  }
+
+  private readonly onExit = (code: number): void => {
+    if (code !== 0 && this.state[0] !== IDLE)
+      this.useFile((path) => writeFileSync(path, `${this.what} ${this.forWhom}\n`, 'latin1'));
+  };
+
+  private useFile(use: (path: string) => void): void {
+    try {
+      use(this.options.path);
+    } catch (error) {
+      this.options.onError(error as Error);
+    }
+  }
+}

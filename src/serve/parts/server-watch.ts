@@ -1,0 +1,113 @@
+/** Reads the file in which the member's server names a command that it is stuck in, and kills a server that stays stuck. */
+import { join } from 'node:path';
+import { parseStall, STALL_FILE, type StalledCommand } from '../../failover/stalled-command.js';
+import type { Logger } from '../../log/logger.js';
+import { describeStall, type StallReport } from '../../monitoring/model/stall.js';
+import type { Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import type { Report, ServerView } from '../report.js';
+import type { RunningProcess } from '../settings.js';
+
+/** The work of a replaced master is of no use. It gets this time all the same, because a restart has to load all data. */
+const REPLACED_MS = 5000;
+/** Any other server may have no stand-in, and its client may still get the result. */
+const LONGEST_STALL_MS = 60_000;
+/** A stall stays in the report for this time. */
+const SHOWN_MS = 15 * 60_000;
+
+export class ServerWatch {
+  /** The last stall. */
+  stall: StallReport | undefined;
+  private readonly path: string;
+  private process: RunningProcess | null = null;
+  private wasMaster = false;
+  private noticedAtMs = 0;
+  private replacedAtMs = Infinity;
+  private lastProblem = '';
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'disk'>,
+    directory: string,
+    private readonly log: Logger,
+  ) {
+    this.path = join(directory, STALL_FILE);
+  }
+
+  /** Called before each start of the server. The file may be from before a start of the member. */
+  prepare(): void {
+    this.useFile(() => this.platform.disk.unlinkSync(this.path));
+    this.wasMaster = false;
+  }
+
+  onStarted(process: RunningProcess): void {
+    this.process = process;
+  }
+
+  /** Returns whether a command is the cause of the end. */
+  onExit(): boolean {
+    const wasKilled = this.process === null;
+    const command = this.read();
+    this.process = null;
+    if (command !== null && !wasKilled) this.begin(command, 'crashed');
+    else if (this.stall?.outcome === 'running') this.settle('ended');
+    this.prepare();
+    return command !== null;
+  }
+
+  /** @param mates the reports of the other members that have copies of the same data */
+  look(own: ServerView | null, mates: readonly Report[]): void {
+    const { stall } = this;
+    const nowMs = this.platform.clock.monotonicMs();
+    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > SHOWN_MS) this.stall = undefined;
+    if (this.process === null) return;
+    if (own !== null) this.wasMaster = own.master === null;
+    const command = this.read();
+    const isKnown =
+      stall?.outcome === 'running' &&
+      stall.clientId === command?.clientId &&
+      stall.command === command.command;
+    if (!isKnown && stall?.outcome === 'running') this.settle('ended');
+    if (command === null) return;
+    if (!isKnown) this.begin(command, 'running');
+    const isReplaced =
+      this.wasMaster && mates.some(({ server }) => server?.isLeading === true && server.counts);
+    this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
+    if (nowMs - this.replacedAtMs < REPLACED_MS && nowMs - this.noticedAtMs < LONGEST_STALL_MS) return;
+    const { process } = this;
+    this.process = null;
+    this.settle('killed');
+    process.kill('SIGKILL');
+  }
+
+  private begin(command: StalledCommand, outcome: StallReport['outcome']): void {
+    const { clock } = this.platform;
+    this.noticedAtMs = clock.monotonicMs();
+    this.replacedAtMs = Infinity;
+    this.stall = { ...command, sinceMs: Math.floor(clock.nowMs()), outcome };
+    this.settle(outcome);
+  }
+
+  private settle(outcome: StallReport['outcome']): void {
+    if (this.stall === undefined) return;
+    this.stall = { ...this.stall, outcome };
+    this.log.warning(`The server ${describeStall(this.stall)}.`);
+  }
+
+  private read(): StalledCommand | null {
+    return this.useFile(() => parseStall(this.platform.disk.readFileSync(this.path).latin1Slice()));
+  }
+
+  /** Null without the file. The server may remove it at any moment. */
+  private useFile<Result>(use: () => Result): Result | null {
+    try {
+      return this.platform.disk.versionSync(this.path) === null ? null : use();
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      const problem = `Cannot use ${this.path}: ${systemErrorText(error)}`;
+      const isGone = 'code' in error && error.code === 'ENOENT';
+      if (!isGone && problem !== this.lastProblem) this.log.warning(problem);
+      this.lastProblem = problem;
+      return null;
+    }
+  }
+}

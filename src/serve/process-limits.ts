@@ -1,0 +1,42 @@
+/** Divides the descriptors and the memory of a member's own process, so that no kind of visitor can take all. Pure. */
+
+export interface ProcessLimits {
+  /** Each client of the proxy takes two descriptors. */
+  readonly proxyClients: number;
+  /** The commands and replies that the proxy keeps. */
+  readonly proxyBytes: number;
+  /** For the port of the peers, and as many for HTTP. */
+  readonly portConnections: number;
+  /** A TLS handshake of a client gets no descriptor from this number on. */
+  readonly firstReservedDescriptor: number;
+}
+
+const MIB = 1024 * 1024;
+/** For Node itself, files, the pipes of the parts, and the links to parts and other members. */
+const OWN_DESCRIPTORS = 96;
+const PORT_SHARE = 1 / 16;
+const MOST_PORT_CONNECTIONS = 1000;
+const PROXY_SHARE = 0.1;
+const LEAST_PROXY_BYTES = 32 * MIB;
+const MOST_PROXY_BYTES = 512 * MIB;
+/** The default of `maxclients`. More clients need this much memory each. */
+const USUAL_CLIENTS = 10_000;
+const CLIENT_BYTES = 8 * 1024;
+
+/** @param descriptors `ulimit -n` @param memoryBytes the memory of the machine or container */
+export function processLimits(descriptors: number, memoryBytes: number): ProcessLimits {
+  const portConnections = Math.min(MOST_PORT_CONNECTIONS, Math.ceil(descriptors * PORT_SHARE));
+  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections);
+  const proxyBytes = Math.max(
+    LEAST_PROXY_BYTES,
+    Math.min(MOST_PROXY_BYTES, Math.floor(memoryBytes * PROXY_SHARE)),
+  );
+  return {
+    proxyClients: Math.floor(Math.min(forProxy / 2, Math.max(USUAL_CLIENTS, proxyBytes / CLIENT_BYTES))),
+    proxyBytes,
+    portConnections,
+    firstReservedDescriptor: forProxy + OWN_DESCRIPTORS / 2,
+  };
+}
+
+export const UNLIMITED_PROCESS = processLimits(Infinity, Infinity);

@@ -1,0 +1,120 @@
+/**
+ * Tells others which command is running, because a server that is stuck or has crashed cannot be asked.
+ *
+ * A proxy gets notices on its link, past all replies that are buffered or held: `@+name` before a command that was in flight
+ * when another master was lost, `@-` when such commands have ended quickly, and `@!name` when a command has turned out slow.
+ * With `watchdog-period` a file names the command, too.
+ */
+import { STALL_FILE } from '../../failover/stalled-command.js';
+import type { Watchdog } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import type { Client } from '../clients/client.js';
+import { addressOf } from '../clients/clients.js';
+import type { Server } from '../server.js';
+import type { Command } from './command.js';
+
+const SLOW_MS = 250;
+/** As in Redis. */
+const LEAST_PERIOD_MS = 200;
+
+/** A proxy sends these itself when it makes a link, so they do not count as the commands that it has sent again. */
+const SETUP_COMMANDS: ReadonlySet<string> = new Set(
+  'session auth hello select client multi monitor subscribe psubscribe ssubscribe'.split(' '),
+);
+
+export class StallWatch {
+  private watchdog: Watchdog | null = null;
+  /** The client whose command is running or suspended. */
+  private client: Client | null = null;
+  private name = '';
+  /** When the command becomes slow; Infinity if no proxy has to be told. */
+  private slowAtMs = Infinity;
+  /** The last notice for the input that is being executed. */
+  private announced: { readonly client: Client; readonly name: string; readonly isSlow: boolean } | null =
+    null;
+
+  constructor(private readonly server: Server) {}
+
+  start(): void {
+    const { config, platform, log } = this.server;
+    config.follow(['watchdog-period', 'dir'], ({ 'watchdog-period': periodMs }) => {
+      this.close();
+      if (periodMs === 0) return;
+      const path = platform.disk.absolutePath(STALL_FILE);
+      const onError = (error: Error): void =>
+        log.warning(`The watchdog has failed: ${systemErrorText(error)}`);
+      const options = { path, periodMs: Math.max(periodMs, LEAST_PERIOD_MS), onError };
+      this.watchdog = platform.processes.startWatchdog?.(options) ?? null;
+    });
+  }
+
+  close(): void {
+    this.watchdog?.close();
+    this.watchdog = null;
+  }
+
+  /** Returns true if {@link end} must follow. */
+  begin(client: Client, command: Command): boolean {
+    const { watchdog } = this;
+    const isProxied = client.proxiedAddress !== null;
+    if ((watchdog === null && !isProxied) || this.client !== null) return false;
+    if (client.connection === null || client.isTrusted) return false;
+    this.client = client;
+    this.name = (command.parent ?? command).name;
+    this.slowAtMs = isProxied ? this.server.platform.clock.monotonicMs() + SLOW_MS : Infinity;
+    watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
+    if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
+      client.suspectCommands--;
+      this.announce(client, false);
+    }
+    return true;
+  }
+
+  /** Called now and then by a command that takes long. */
+  check(): void {
+    if (this.slowAtMs !== Infinity && this.server.platform.clock.monotonicMs() >= this.slowAtMs)
+      this.noteSlow();
+  }
+
+  noteSlow(): void {
+    if (this.client !== null && this.slowAtMs !== Infinity) this.announce(this.client, true);
+    this.slowAtMs = Infinity;
+  }
+
+  /** The command has ended, unless it is suspended. */
+  end(): void {
+    if (this.server.suspension.isActive) return;
+    this.check();
+    this.watchdog?.leave();
+    this.client = null;
+    this.slowAtMs = Infinity;
+  }
+
+  /** No further command of this client is executed now. A slow command stays blamed until its reply, which may never be sent. */
+  endInput(): void {
+    const { announced } = this;
+    if (announced === null) return;
+    this.announced = null;
+    if (!announced.isSlow) send(announced.client, '-');
+  }
+
+  private announce(client: Client, isSlow: boolean): void {
+    const { announced, name } = this;
+    if (!isSlow && announced?.client === client && (announced.isSlow || announced.name === name)) return;
+    this.announced = { client, name, isSlow };
+    send(client, `${isSlow ? '!' : '+'}${name}`);
+  }
+}
+
+/** The address of a client for the log. A proxy's word about its own client is not checked, so both addresses are shown. */
+export function describeOrigin({ connection, proxiedAddress }: Client): string {
+  const address = addressOf(connection, 'remote');
+  return proxiedAddress === null ? address : `${proxiedAddress} (through the proxy at ${address})`;
+}
+
+function send(client: Client, notice: string): void {
+  // A notice must not end up inside a reply, or on a link that the proxy passes on without a look.
+  const isInsideReply = client.mayHaveHalfReply && client.reply.pendingBytes + client.heldBytes > 0;
+  if (client.closed || isInsideReply || client.kind !== 'normal') return;
+  client.connection?.write(Buffer.from(`@${notice}\r\n`, 'latin1'));
+}

@@ -1,0 +1,49 @@
+/** A real member of `vedette serve` whose clients stall or end its server. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { freeFirstPort } from '../support/ports.js';
+import { ServedMembers } from '../support/served-members.mjs';
+
+const PATIENTLY = { timeout: 120_000, interval: 100 };
+
+test(
+  'the log and the status name a command that stalls or ends a server, and its client',
+  { timeout: 600_000 },
+  async () => {
+    const members = new ServedMembers(await freeFirstPort(1, 20_000));
+    onTestFinished(() => members.close(), 60_000);
+    const config = join(members.directory, 'debug.conf');
+    writeFileSync(config, 'enable-debug-command yes\n');
+    const member = members.start(1, [1], '--config', config);
+    await members.untilReady(1);
+    const client = new Redis({
+      host: members.hostOf(1),
+      port: members.port,
+      password: 'secret',
+      retryStrategy: null,
+    });
+    onTestFinished(() => client.disconnect());
+    await client.set('key', 'kept');
+    const origin = `'debug' of the client ${client.stream.localAddress}:${client.stream.localPort} (through the proxy`;
+
+    const sleeping = client.call('DEBUG', 'SLEEP', '30');
+    await expect.poll(() => member.log, PATIENTLY).toContain(`The server is stuck in ${origin}`);
+    const stuck = await members.run('status', members.nameOf(1));
+    expect([stuck.status, stuck.output.replace(/\s+/g, ' ')]).toEqual([2, expect.stringContaining(origin)]);
+    expect(await sleeping).toBe('OK');
+    await expect.poll(() => member.log, PATIENTLY).toContain('which has ended');
+
+    await expect(client.call('DEBUG', 'SEGFAULT')).rejects.toThrow(/^UNCONFIRMED /);
+    await expect.poll(() => member.log, PATIENTLY).toContain(`The server has ended while it ran ${origin}`);
+    expect(await client.get('key')).toBe('kept');
+
+    client.disconnect();
+    await members.stop(1);
+    expect(await members.run('status', members.nameOf(1))).toEqual({
+      status: 2,
+      output: expect.stringContaining('DOWN  No member answers'),
+    });
+  },
+);
