@@ -16,6 +16,7 @@ import type { ClusterView } from '../cluster/view/cluster-view.js';
 import { replicationPortOf } from '../cluster/view/ports.js';
 import { Migration } from '../migration/migration.js';
 import { Persistence } from '../persistence/persistence.js';
+import { learnAddress } from '../platform/host-names.js';
 import { Replication } from '../replication/replication.js';
 import { toLowerAscii } from '../resp/ascii.js';
 import { Scripting } from '../scripting/scripting.js';
@@ -23,6 +24,7 @@ import { isAbsentCommand } from '../server/acl/absent-commands.js';
 import { Server } from '../server/server.js';
 import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
+import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
 export interface DataService extends Service {
@@ -79,10 +81,12 @@ export function composeDataServer(parts: ServiceParts): DataService {
       server.start();
       persistence.loadAtStart((problem, facts) => {
         if (problem === null) replication.start(facts);
+        else reportLoadFailure(config, platform.disk, problem);
         if (problem === null && cluster !== null) cluster.start(done);
         else done(problem);
       });
       warmUpConfigRewrite(server);
+      learnAddressesOfGroup(server, replication);
     },
   };
 }
@@ -100,6 +104,16 @@ function masterAddress(view: ClusterView): { host: string; port: number } | null
   return master === null || master.host === ''
     ? null
     : { host: master.host, port: replicationPortOf(master, view) };
+}
+
+/** The name server may fail together with the master. The election then needs the addresses of all members. */
+function learnAddressesOfGroup({ cronTasks, platform }: Server, { group }: Replication): void {
+  let learned: typeof group.record = null;
+  cronTasks.push(() => {
+    if (group.record === learned) return;
+    learned = group.record;
+    for (const { host } of learned?.members ?? []) learnAddress(platform.network, host);
+  });
 }
 
 /** Runs `ConfigWriter.warmUp` once, a few ticks after the start, when there is no more urgent work. */

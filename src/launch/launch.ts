@@ -25,6 +25,7 @@ import { logoLines, usage, versionLine } from './banner.js';
 import { reportFatalSignals, reportUnexpectedErrors } from './bug-report.js';
 import { parseCommandLine } from './command-line.js';
 import type { StartRequest } from './command-line.js';
+import { LOCK_FILE, memberDirectoryOf } from './member-files.js';
 import { OomScore } from './oom-score.js';
 import { firstSpareDescriptor, limitClients } from './open-files.js';
 import { PidFile } from './pid-file.js';
@@ -89,6 +90,7 @@ class Launch {
     this.config = new ServerConfig(platform.processes, request.mode);
     // This log goes to standard output, until the configuration is known.
     this.log = this.createLog();
+    if (!this.lockMembersFolder()) return;
   }
 
   start(): void {
@@ -146,6 +148,18 @@ class Launch {
       this.fail(`Sentinel config file ${filePath} is not writable: ${systemErrorText(error)}. Exiting...`);
       return false;
     }
+  }
+
+  /** A server that is started by hand in the folder of a member of `vedette serve` must not share it with that member. */
+  private lockMembersFolder(): boolean {
+    const { disk } = this.platform;
+    const path = disk.absolutePath(LOCK_FILE);
+    const isByHand = this.request.mode === 'server' && memberDirectoryOf(this.config, disk) === null;
+    if (!isByHand || disk.statusSync(path) === null || this.host.lockFolder?.(path) !== 'taken') return true;
+    this.fail(
+      `${disk.absolutePath('.')} is the folder of a running member of vedette serve. Stop it, or give another dir.`,
+    );
+    return false;
   }
 
   /** Starts this program again without a terminal. This process ends when the other one runs or has failed. */

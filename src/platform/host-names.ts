@@ -2,9 +2,11 @@
  * The addresses of host names, for all connections of one process.
  *
  * There is one look-up at a time for each name. A name that has resolved before keeps its last addresses while its look-ups
- * fail or take long, because the outage of a name server is no outage of the server behind the name.
+ * fail or take long, because the outage of a name server is no outage of the server behind the name. An address book
+ * supplies those of names that this process has never resolved.
  */
-import type { Clock, Resolution, ResolveCallback, Timer, Timers } from './platform.js';
+import { isLinkLocal, isNumericAddress } from './numeric-address.js';
+import type { AddressBook, Clock, Network, Resolution, ResolveCallback, Timer, Timers } from './platform.js';
 
 /** Asks the system. It calls back once and later, with an error or with at least one address. */
 export type LookUp = (
@@ -33,13 +35,14 @@ interface Caller {
 }
 
 interface KnownName {
-  readonly addresses: readonly string[];
+  addresses: readonly string[];
   readonly answeredAtMs: number;
   /** The last look-up failed or was late, so callers do not wait for the next one. */
   isUnreliable: boolean;
 }
 
 export class HostNames {
+  book: AddressBook | null = null;
   /** The least recently used name comes first. */
   private readonly known = new Map<string, KnownName>();
   /** The callers of each look-up that is under way. */
@@ -71,6 +74,7 @@ export class HostNames {
       caller.timer = this.timers.after(known.isUnreliable ? 0 : FRESH_ANSWER_MS, () => {
         caller.timer = null;
         known.isUnreliable = true;
+        known.addresses = this.book?.lastAddresses(name) ?? known.addresses;
         callback(null, known.addresses, true);
       });
     }
@@ -85,25 +89,33 @@ export class HostNames {
   /** As {@link resolve}, for a caller that needs one address. */
   resolveOne(name: string, callback: ResolveCallback): Resolution {
     return this.resolve(name, (error, addresses, isLastKnown) =>
-      callback(error, addresses[0] ?? '', isLastKnown),
+      callback(error, addresses[0] ?? '', isLastKnown, addresses),
     );
   }
 
   private lastAnswer(name: string): KnownName | undefined {
+    const addresses = this.known.has(name) ? null : (this.book?.lastAddresses(name) ?? null);
+    if (addresses !== null) this.remember(name, { addresses, answeredAtMs: -Infinity, isUnreliable: false });
     return this.known.get(name);
   }
 
   private begin(name: string): Set<Caller> {
     const callers = new Set<Caller>();
     this.lookUps.set(name, callers);
-    this.lookUp(name, (error, addresses) => {
+    this.lookUp(name, (error, found) => {
       this.lookUps.delete(name);
+      // Other machines cannot use a link-local address, and it comes without its interface.
+      const addresses = found.toSorted((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)));
       const last = this.lastAnswer(name);
       const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
       const known =
         error === null
           ? { addresses, answeredAtMs: this.clock.monotonicMs(), isUnreliable: false }
-          : last && { ...last, isUnreliable: true };
+          : last && {
+              ...last,
+              addresses: this.book?.lastAddresses(name) ?? last.addresses,
+              isUnreliable: true,
+            };
       if (known !== undefined) this.remember(name, known);
       for (const caller of callers) {
         if (caller.timer === null) {
@@ -126,6 +138,11 @@ export class HostNames {
       this.known.delete(oldest);
     }
   }
+}
+
+/** Looks a name up before it is needed, so that the process has a last address if look-ups fail by then. */
+export function learnAddress(network: Network, host: string): void {
+  if (host !== '' && !isNumericAddress(host)) network.resolve(host, () => undefined);
 }
 
 /** The error of a connection attempt that {@link HostNames} had given an outdated address. */

@@ -25,6 +25,8 @@ export interface HostProcess {
   readonly outputIsTerminal: boolean;
   /** Reads standard input up to its end. */
   readStandardInput(): Buffer;
+  /** Locks the folder of this file until the process ends. Only a real process can. */
+  lockFolder?(path: string): 'locked' | 'taken' | 'unsupported';
   /** Sets this process's name in `ps`. */
   setTitle(title: string): void;
   /** Calls back with an uncaught error. The process must end afterwards. */

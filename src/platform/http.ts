@@ -20,6 +20,8 @@ export interface HttpResponse {
 export interface HttpOptions {
   readonly host: string;
   readonly port: number;
+  /** The address `::` does not take connections over IPv4. */
+  readonly isIpv6Only?: boolean;
   /** Called for each connection, so that it gets a renewed certificate; null without TLS. */
   readonly tls: (() => TlsServerSettings) | null;
   /** Beyond this number the oldest connection is closed, so that a health check always finds room. Default: no limit. */

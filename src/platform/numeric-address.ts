@@ -50,3 +50,11 @@ function countGroups(text: string, mayEndInIpv4: boolean): number {
 export function isLoopbackHost(host: string): boolean {
   return /^(127(\.\d+){3}|::1|localhost)$/.test(host);
 }
+
+export function isLinkLocal(address: string): boolean {
+  return /^fe[89ab][0-9a-f]:/i.test(address);
+}
+
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}

@@ -160,8 +160,24 @@ export interface ConnectOptions {
   readonly tls?: TlsClientSettings;
 }
 
-/** `isLastKnown`: the look-up has failed or is late, and the address is that of an earlier one. */
-export type ResolveCallback = (error: Error | null, address: string, isLastKnown: boolean) => void;
+/**
+ * `isLastKnown`: the look-up has failed or is late, and the address is that of an earlier one. `addresses`: all addresses of
+ * the name, beginning with `address`.
+ */
+export type ResolveCallback = (
+  error: Error | null,
+  address: string,
+  isLastKnown: boolean,
+  addresses: readonly string[],
+) => void;
+
+/** The addresses that a process knows without a name server. */
+export interface AddressBook {
+  /** The addresses to use while the name does not resolve; null if there are none. */
+  lastAddresses(name: string): readonly string[] | null;
+  /** The address on this machine for an outer one, which the machine itself may not reach. Null for all others. */
+  localHostFor(host: string, port: number): string | null;
+}
 
 /** A wait for the address of a name. After `cancel` there is no callback, and the wait keeps no process running. */
 export interface Resolution {
@@ -188,6 +204,8 @@ export interface Network {
    * look-ups fail or take long (host-names.ts).
    */
   resolve(host: string, callback: ResolveCallback): Resolution;
+  /** Only the network of a whole process has this. */
+  useAddressBook?(book: AddressBook): void;
 }
 
 export interface FileStatus {

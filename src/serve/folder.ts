@@ -10,7 +10,7 @@ import { ServeError } from './errors.js';
 import { isMemberName, type MemberName } from './member-list.js';
 import { isGroup, type Group } from './report.js';
 import type { MemberSettings, PartKind } from './settings.js';
-import { isCount, isFlag, isHex, objectOf, orNull, parseJson } from './shape.js';
+import { isCount, isFlag, isHex, isText, listOf, objectOf, optional, orNull, parseJson } from './shape.js';
 
 const FORMAT = 1;
 const PRIVATE = 0o600;
@@ -34,6 +34,11 @@ export interface MemberState {
   readonly wasListed: boolean;
   /** In a cluster: the node has had slots, or has followed a master. */
   readonly wasPlaced: boolean;
+  /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
+  readonly names?: readonly MemberName[];
+  readonly machineAddresses?: readonly string[];
+  /** The name in the group from which this one has separated. */
+  readonly formerName?: MemberName;
 }
 
 const isState = objectOf<MemberState>({
@@ -46,6 +51,9 @@ const isState = objectOf<MemberState>({
   hasMovedIn: isFlag,
   wasListed: isFlag,
   wasPlaced: isFlag,
+  names: optional(listOf(isMemberName)),
+  machineAddresses: optional(listOf(isText)),
+  formerName: optional(isMemberName),
 });
 
 export class Folder {
@@ -53,8 +61,10 @@ export class Folder {
   state: MemberState;
   /** The state that is being written; null if there is none. */
   pending: MemberState | null = null;
+  /** Set if the file of the state is damaged. The state is then a new one, which is not on disk. */
+  stateProblem: string | null = null;
+  readonly statePath: string;
   private readonly disk: Disk;
-  private readonly statePath: string;
 
   /** Reads the state, or makes a new one. @throws ServeError */
   constructor(
@@ -85,6 +95,7 @@ export class Folder {
         if (error === null) {
           this.state = next;
           this.pending = null;
+          this.stateProblem = null;
           return then();
         }
         if (isFirst)
@@ -107,10 +118,29 @@ export class Folder {
     this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, callback);
   }
 
-  /** The words of each line that a part has left in its file; empty without a file. */
+  /** The words of each line that a part has left in its file; empty without a file. Damaged lines are left out. */
   savedConfig(kind: PartKind): string[][] {
     const lines = this.textOf(this.configPath(kind))?.split('\n') ?? [];
-    return lines.map((line) => splitWords(line) ?? []);
+    return lines.map((line) => (line.startsWith('#') ? [] : (splitWords(line) ?? []))).filter(isSoundLine);
+  }
+
+  /** Changes a file, if it exists. @throws the system's error */
+  rewrite(path: string, change: (text: string) => string): void {
+    const text = this.textOf(path);
+    if (text !== null) this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE);
+  }
+
+  get groupFilePath(): string {
+    return join(this.settings.directory, GROUP_FILE);
+  }
+
+  /** The files with the addresses of a durable group's voters. */
+  get voterPaths(): string[] {
+    return [this.groupFilePath, join(dirname(this.statePath), 'witness.json')];
+  }
+
+  get nodesPath(): string {
+    return join(this.settings.directory, 'nodes.conf');
   }
 
   get hasLog(): boolean {
@@ -143,8 +173,7 @@ export class Folder {
   }
 
   private textOf(path: string): string | null {
-    if (this.disk.statusSync(path) === null) return null;
-    return textOfReplacedFile(this.disk.readFileSync(path)).latin1Slice();
+    return textIn(this.disk, path);
   }
 
   private read(): MemberState | null {
@@ -152,11 +181,15 @@ export class Folder {
     if (text === null) return null;
     const state = parseJson(text, isState);
     if (state?.format === FORMAT) return state;
-    const why = state === null ? 'is damaged' : `has format ${state.format}, of a later release`;
-    throw new ServeError(
-      'BAD_FOLDER',
-      `${this.statePath} ${why}. With an empty folder the member joins anew.`,
-    );
+    const format =
+      parseJson(text, objectOf<Pick<MemberState, 'format'>>({ format: isCount }))?.format ?? FORMAT;
+    if (format > FORMAT)
+      throw new ServeError(
+        'BAD_FOLDER',
+        `${this.statePath} has format ${format}, of a later release. With an empty folder the member joins anew.`,
+      );
+    this.stateProblem = `${this.statePath} is not valid`;
+    return null;
   }
 
   private create(): MemberState {
@@ -172,6 +205,7 @@ export class Folder {
       wasListed: false,
       wasPlaced: false,
     };
+    if (this.stateProblem !== null) return state;
     this.disk.makeDirectorySync(dirname(this.statePath));
     this.disk.replaceFileSync(this.statePath, encode(state), PRIVATE);
     return state;
@@ -182,7 +216,34 @@ export class Folder {
 export function savedName(disk: Disk, directory: string): MemberName | null {
   const path = statePathIn(directory);
   if (!disk.isWritableSync(path)) return null;
-  return parseJson(textOfReplacedFile(disk.readFileSync(path)).latin1Slice(), isState)?.name ?? null;
+  return parseJson(textIn(disk, path) ?? '', isState)?.name ?? null;
+}
+
+/** Null without a file. A file on a bad sector is as good as an empty one. */
+function textIn(disk: Disk, path: string): string | null {
+  if (disk.statusSync(path) === null) return null;
+  try {
+    return textOfReplacedFile(disk.readFileSync(path)).latin1Slice();
+  } catch (error) {
+    if (isSystemError(error) && 'code' in error && error.code === 'EIO') return '';
+    throw error;
+  }
+}
+
+/** The lines that a part's next start takes over. With a damaged one it would not start. */
+const KEPT_LINES: Readonly<Record<string, RegExp>> = {
+  replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
+  'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,
+  'sentinel current-epoch': /^\S+ \S+ \d{1,15}$/,
+  'sentinel config-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
+  'sentinel leader-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
+  'sentinel monitor': /^\S+ \S+ mymaster [\w.:%-]+ \d{5} \d+$/,
+  'sentinel known-sentinel': /^\S+ \S+ mymaster [\w.:%-]+ \d{5}( [0-9a-f]{40})?$/,
+};
+
+function isSoundLine(words: readonly string[]): boolean {
+  const key = words[0] === 'sentinel' ? `sentinel ${words[1]}` : words[0];
+  return words.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(words.join(' ')));
 }
 
 function statePathIn(directory: string): string {

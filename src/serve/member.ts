@@ -10,6 +10,9 @@ import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
+import { KnownAddresses } from './addresses/known-addresses.js';
+import { listeningOnAll } from './addresses/listening.js';
+import { Admitter } from './copies/admitter.js';
 import { disagreements } from './decisions/disagreements.js';
 import { decideFormation, type Formation } from './decisions/formation.js';
 import { promiseOf, sizeOf } from './decisions/group-size.js';
@@ -31,7 +34,8 @@ import { PeerPort } from './peers/peer-port.js';
 import { Peers } from './peers/peers.js';
 import type { Order, PeerAnswer, PeerRequest } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
-import type { Group, Report } from './report.js';
+import { Repair } from './repair/repair.js';
+import { sentenceOf, type Group, type Report, type Trouble } from './report.js';
 import type { Machine, MemberSettings } from './settings.js';
 import { Users } from './users.js';
 
@@ -55,6 +59,9 @@ export class Member {
   private readonly peers: Peers;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
+  private readonly admitter: Admitter;
+  private readonly repair: Repair;
+  private readonly addresses: KnownAddresses;
   private readonly lasting: Lasting<'unready'>;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
@@ -63,6 +70,8 @@ export class Member {
   private roster: string | null = null;
   private keeper: Keeper | null = null;
   private moveIn: MoveIn | null = null;
+  /** The members of the list for which this member has left. */
+  private successors: readonly MemberName[] | null = null;
   private isLookScheduled = false;
   private revision = 0;
   private announced = '';
@@ -82,6 +91,7 @@ export class Member {
     const { platform, network } = machine;
     this.log = machine.logOf('member');
     this.folder = new Folder(platform, settings, this.log);
+    this.addresses = new KnownAddresses(platform, settings);
     this.runId = platform.random.hex(40);
     this.passwords = new Passwords(platform, settings);
     this.notes = new Notes(platform.clock, this.log);
@@ -95,7 +105,14 @@ export class Member {
     );
     const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
     this.peers = new Peers({ timers: platform.timers, network }, owner);
-    this.checkFolder();
+    const context = { machine, settings, folder: this.folder, log: this.log, onChange: owner.onChange };
+    const onSecretChange = (): void => {
+      this.peers.watch([]);
+      this.lookSoon();
+    };
+    this.admitter = new Admitter(context, { ...owner, onSecretChange });
+    this.repair = new Repair(context);
+    if (this.folder.stateProblem === null) this.checkFolder();
   }
 
   get report(): Report {
@@ -112,18 +129,24 @@ export class Member {
       id: state.id,
       runId: this.runId,
       list: settings.list,
+      formerName: state.name === settings.self ? state.formerName : state.name,
+      reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
+      trouble: this.trouble,
+      hasFailingDisk: this.repair.hasFailingDisk,
       zone: settings.zone,
       shardLabel: settings.shardLabel,
       group: state.group,
       roster: folder.pending === null ? this.roster : null,
       hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
       passwordHashes: this.passwords.ownHashes,
-      phase: this.phase,
+      phase:
+        this.phase === 'running' && state.group !== null && this.keeper === null ? 'retired' : this.phase,
       isReady: this.isReady,
       notes: this.notes.texts,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,
+      hasData: parts.hasData && !this.repair.isDamaged,
     };
   }
 
@@ -151,7 +174,7 @@ export class Member {
       this.log.verbose(`No TLS connection with a peer: ${error.message}`);
     const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
     this.log.notice(`This member is ${self}. ${promiseOf(list)}`);
-    platform.network.listen(
+    listeningOnAll(platform.network, this.settings).listen(
       address,
       options,
       (connection) => this.port.accept(connection),
@@ -181,6 +204,7 @@ export class Member {
     const finish = (): void => {
       this.listener?.close();
       this.port.close();
+      this.admitter.close();
       this.peers.watch([]);
       this.onEnd(error);
     };
@@ -227,6 +251,7 @@ export class Member {
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
+    this.addresses.follow(this.peers.contacts);
     this.announce();
   }
 
@@ -257,6 +282,12 @@ export class Member {
     if (this.folder.pending !== null || this.ending !== null) return;
     const { hash } = this.machine.platform;
     const formation = decideFormation(this.report, this.peers.contacts, (text) => hash.sha256Hex(text));
+    // A member with a damaged state has had a group, so it helps to found none.
+    if (this.repair.isDamaged) {
+      const outlook =
+        formation.kind === 'join' ? new Outlook(this.report, formation.group, this.peers.contacts) : null;
+      if (outlook === null || !this.repair.setAside(outlook)) return this.tell([]);
+    }
     this.roster = 'roster' in formation ? formation.roster : null;
     this.notes.replace(this.follow(formation));
   }
@@ -300,50 +331,58 @@ export class Member {
   }
 
   private keep(group: Group): void {
-    const { folder, settings } = this;
+    const { folder, settings, keeper, admitter, repair } = this;
     const outlook = new Outlook(this.report, group, this.peers.contacts);
-    this.peers.watch(namesToAsk(outlook));
+    const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
+    this.peers.watch([...namesToAsk(outlook), ...formerNames, ...(this.successors ?? [])]);
     if (this.phase === 'retired') return;
-    this.passwords.learn(outlook.others);
-    if (this.keeper === null) return this.begin(outlook);
     if (outlook.isStranger) return this.stop(this.strangerError());
-    const condition = this.keeper.look(outlook);
-    this.notes.replace([...condition.notes, ...disagreements(outlook)]);
-    this.judgeReadiness(condition, this.keeper.hasAllParts);
+    if (keeper === null) return this.begin(outlook);
+    if (!admitter.keeps(outlook)) return this.withdraw(keeper, () => undefined);
+    this.passwords.learn(outlook.others);
+    const condition = keeper.look(outlook);
+    repair.look(outlook, keeper.server, keeper.hasAllParts);
+    this.tell([...condition.notes, ...admitter.notes, ...disagreements(outlook)]);
+    this.judgeReadiness(condition, keeper.hasAllParts && !repair.hasFailingDisk);
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
       folder.save({ wasListed: true }, () => undefined);
-    if (condition.mayRetire && folder.state.wasListed && folder.pending === null) this.retire(this.keeper);
+    if (condition.mayRetire && folder.state.wasListed && folder.pending === null)
+      this.retire(keeper, outlook);
   }
 
-  /** Makes the keeper. A folder that had another name may be a copy or belong to other machines, so the group must confirm it. */
+  /** Makes the keeper, when the member is admitted. */
   private begin(outlook: Outlook): void {
-    const { folder, settings } = this;
-    const { name, id } = folder.state;
-    const twin = outlook.others.find((other) => other.id === id);
-    if (outlook.isStranger) return this.stop(this.strangerError());
-    if (twin !== undefined)
-      return this.stop(
-        new ServeError(
-          'BAD_FOLDER',
-          `the folder ${settings.directory} is a copy of that of ${twin.name}. Empty it.`,
-        ),
-      );
-    if (name === settings.self) {
-      this.moveIn = null;
-      if (settings.source !== null && !folder.state.hasMovedIn)
-        this.log.warning('--replicate-from is ignored, because the group is formed.');
-      this.keeper = settings.list.isCluster
-        ? new ClusterKeeper(this.keeperContext())
-        : new GroupKeeper(this.keeperContext());
-      return this.lookSoon();
-    }
-    const isConfirmed =
-      settings.list.names.length === 1 || (outlook.hasAskedAll && outlook.others.length > 0);
-    this.notes.replace([
-      `The folder was that of ${name}. Waiting for another member of its group.`,
-      ...disagreements(outlook),
-    ]);
-    if (isConfirmed) folder.save({ name: settings.self }, () => this.lookSoon());
+    const { folder, settings, admitter, successors } = this;
+    const listsThis = (name: MemberName): boolean =>
+      outlook.reportOf(name)?.list.names.includes(settings.self) === true;
+    if (successors !== null && !successors.some(listsThis)) return;
+    if (successors !== null) this.log.notice('The others list this member again, so it returns.');
+    this.successors = null;
+    if (!admitter.admits(outlook))
+      return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
+    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
+    const size = outlook.others.at(0)?.group?.size;
+    const hasShrunk =
+      size?.acknowledgements === 0 && outlook.group.size.acknowledgements > 0 && outlook.others.length === 1;
+    if (hasShrunk && !folder.state.wasListed)
+      return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
+    this.passwords.learn(outlook.others);
+    this.moveIn = null;
+    if (settings.source !== null && !folder.state.hasMovedIn)
+      this.log.warning('--replicate-from is ignored, because the group is formed.');
+    this.keeper = settings.list.isCluster
+      ? new ClusterKeeper(this.keeperContext())
+      : new GroupKeeper(this.keeperContext());
+    this.lookSoon();
+  }
+
+  private get trouble(): Trouble | undefined {
+    return this.admitter.objection ?? this.repair.trouble ?? undefined;
+  }
+
+  private tell(notes: readonly string[]): void {
+    const { trouble } = this;
+    this.notes.replace(trouble === undefined ? notes : [sentenceOf(trouble), ...notes]);
   }
 
   private strangerError(): ServeError {
@@ -353,7 +392,7 @@ export class Member {
 
   private judgeReadiness({ works, isAcknowledged }: Condition, hasAllParts: boolean): void {
     const isLate = this.lasting.hasHeld('unready', !works, this.settings.downAfterMs + READY_GRACE_MS);
-    this.setReady(this.isReady ? hasAllParts && !isLate : works && isAcknowledged);
+    this.setReady(this.isReady ? hasAllParts && !isLate : hasAllParts && works && isAcknowledged);
   }
 
   private setReady(isReady: boolean): void {
@@ -362,16 +401,27 @@ export class Member {
     this.isReady = isReady;
   }
 
-  private retire(keeper: Keeper): void {
-    this.phase = 'retired';
-    this.isReady = false;
-    this.notes.replace([]);
+  private retire(keeper: Keeper, { successors }: Outlook): void {
+    this.successors = successors?.map(({ name }) => name) ?? [];
     this.folder.save({ wasListed: false }, () => undefined);
-    keeper.stop(() =>
+    this.withdraw(keeper, () =>
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',
       ),
     );
+  }
+
+  /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
+  private withdraw(keeper: Keeper, then: () => void): void {
+    this.phase = 'retired';
+    this.isReady = false;
+    this.tell([]);
+    keeper.stop(() => {
+      then();
+      if (this.phase !== 'retired') return;
+      this.keeper = null;
+      this.phase = 'running';
+    });
   }
 
   private keeperContext(): KeeperContext {
@@ -384,6 +434,7 @@ export class Member {
       users,
       serverWatch: this.serverWatch,
       configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
+      mayStart: (kind) => this.keeper === null || this.repair.mayStart(kind),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),
     };
@@ -411,11 +462,12 @@ export class Member {
   }
 
   private request(): PeerRequest {
-    const hasGroup = this.folder.state.group !== null;
+    const { group } = this.folder.state;
     return {
-      groupToken: hasGroup ? this.users.peerToken : null,
+      groupToken: group === null ? null : this.users.peerToken,
+      groupId: group?.id,
       passwordTokens: this.passwords.ownTokens,
-      wantsSecret: !hasGroup,
+      wantsSecret: this.keeper === null,
       sender: { name: this.settings.self, stamp: this.stamp },
       order: null,
     };
@@ -424,17 +476,24 @@ export class Member {
   private answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
     const { group, secret } = this.folder.state;
     const { hash } = this.machine.platform;
-    if (group !== null && request.groupToken !== null) {
-      if (hash.sha256Hex(request.groupToken) !== hash.sha256Hex(this.users.peerToken))
+    const { groupToken } = request;
+    const hasSecret =
+      groupToken !== null && hash.sha256Hex(groupToken) === hash.sha256Hex(this.users.peerToken);
+    const hasPassword = this.passwords.accepts(request.passwordTokens);
+    if (group !== null && groupToken !== null) {
+      // Copies get their new secret one by one.
+      const isSeparating =
+        hasPassword && request.groupId === group.id && (request.wantsSecret || this.keeper === null);
+      if (!hasSecret && !isSeparating)
         return reply(new ReplyError('OTHERGROUP This member belongs to another group.'));
-    } else if (!this.passwords.accepts(request.passwordTokens)) {
+    } else if (!hasPassword) {
       return reply(new ReplyError('WRONGPASS The password is missing or wrong.'));
     }
     const answer = (outcome: string | null): void =>
       reply({
         report: this.report,
         stamp: this.stamp,
-        secret: request.wantsSecret && group !== null ? secret : null,
+        secret: request.wantsSecret && !hasSecret && this.keeper !== null ? secret : null,
         outcome,
       });
     if (request.sender !== null) this.peers.onVisit(request.sender);
@@ -450,7 +509,12 @@ export class Member {
     const { group } = folder.state;
     if (this.phase !== 'running' || folder.pending !== null)
       return done('this member is busy or has ended; try again');
+    if (order === 'separate') {
+      if (keeper !== null || group === null) return done('this member is no copy');
+      return done(this.admitter.separateByOrder(new Outlook(this.report, group, this.peers.contacts)));
+    }
     if (order === 'accept-loss') {
+      if (this.trouble !== undefined) return done(sentenceOf(this.trouble));
       if (keeper === null || group === null) return done('this member has no group yet');
       return keeper.acceptLoss(new Outlook(this.report, group, this.peers.contacts), done);
     }

@@ -2,7 +2,7 @@
 import type { BackupReport } from '../monitoring/model/backup.js';
 import { STALL_OUTCOMES, type StallReport } from '../monitoring/model/stall.js';
 import { isMemberName, type MemberList, type MemberName } from './member-list.js';
-import { isCount, isFlag, isHex, isText, listOf, objectOf, oneOf, orNull } from './shape.js';
+import { isCount, isFlag, isHex, isText, listOf, objectOf, oneOf, optional, orNull } from './shape.js';
 
 /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
 export interface GroupSize {
@@ -62,6 +62,18 @@ export interface SentinelView {
   readonly sentinels: readonly MemberName[];
 }
 
+/** The reason why a member does not do its share, with the next step. */
+export interface Trouble {
+  readonly title: string;
+  readonly text: string;
+  readonly command: string | null;
+}
+
+export interface Run {
+  readonly name: MemberName;
+  readonly runId: string;
+}
+
 export interface Report {
   readonly name: MemberName;
   /** Stays as long as the member's folder. */
@@ -69,6 +81,12 @@ export interface Report {
   /** New at each start. */
   readonly runId: string;
   readonly list: MemberList;
+  /** The name that the folder had, if it was copied or moved. */
+  readonly formerName?: MemberName;
+  /** The runs that answer this member under these names. Absent in 0.2.0. */
+  readonly reachedRuns?: readonly Run[];
+  readonly trouble?: Trouble;
+  readonly hasFailingDisk?: boolean;
   readonly zone: string;
   readonly shardLabel: string;
   readonly group: Group | null;
@@ -80,6 +98,7 @@ export interface Report {
   readonly hasSource: boolean;
   /** The SHA-256 of each password in this member's own settings. */
   readonly passwordHashes: readonly string[];
+  /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
   readonly phase: 'running' | 'retired' | 'stopping';
   readonly isReady: boolean;
   readonly server: ServerView | null;
@@ -128,6 +147,10 @@ export const isReport = objectOf<Report>({
   id: isHex,
   runId: isHex,
   list: objectOf<MemberList>({ names: isNames, witnesses: isNames, isCluster: isFlag }),
+  formerName: optional(isMemberName),
+  reachedRuns: optional(listOf(objectOf<Run>({ name: isMemberName, runId: isHex }))),
+  trouble: optional(objectOf<Trouble>({ title: isText, text: isText, command: orNull(isText) })),
+  hasFailingDisk: optional(isFlag),
   zone: isText,
   shardLabel: isText,
   group: orNull(isGroup),
@@ -155,3 +178,7 @@ export const isReport = objectOf<Report>({
   backup: (value) => value === undefined || isBackupReport(value),
   stall: (value) => value === undefined || isStallReport(value),
 });
+
+export function sentenceOf({ text, command }: Trouble): string {
+  return command === null ? text : `${text} ${command}`;
+}

@@ -14,6 +14,8 @@ export interface AccessSettings {
   readonly list: MemberList;
   /** The numeric address to listen on. */
   readonly bindHost: string;
+  /** Further ones, if the member's name has several. */
+  readonly otherBindHosts?: readonly string[];
   /** The passwords of clients at this moment, the preferred one first. Empty: clients need none. */
   passwords(): readonly string[];
   /** Gives the present certificate for each connection; null without TLS. */
@@ -24,6 +26,8 @@ export interface AccessSettings {
 
 export interface MemberSettings extends AccessSettings {
   readonly self: MemberName;
+  /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
+  readonly machineAddresses?: readonly string[];
   /** An absolute path. */
   readonly directory: string;
   readonly zone: string;

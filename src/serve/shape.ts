@@ -18,6 +18,10 @@ export function orNull<Value>(check: Check<Value>): Check<Value | null> {
   return (value) => value === null || check(value);
 }
 
+export function optional<Value>(check: Check<Value>): Check<Value | undefined> {
+  return (value) => value === undefined || check(value);
+}
+
 export function listOf<Value>(check: Check<Value>): Check<readonly Value[]> {
   return (value) => Array.isArray(value) && value.every(check);
 }

@@ -27,7 +27,7 @@ const SHARED_UNIT_COMMANDS = 256;
 /** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
 const WRITE_COUNT = 64;
 /** After these errors the proxy sends a command again. */
-const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING) /;
+const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF) /;
 
 /** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
 const FEW_REPLY_BYTES = 1024;

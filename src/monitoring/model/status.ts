@@ -102,6 +102,7 @@ export interface Verdict {
 }
 
 export const FINDING_CODES = [
+  'member-trouble',
   'no-answer',
   'master-down',
   'uncovered-slots',

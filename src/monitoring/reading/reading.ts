@@ -132,7 +132,17 @@ export interface Readings {
   readonly byAddress: ReadonlyMap<string, Reading>;
 }
 
+/** A member's own word on why it does not do its share. */
+export interface MemberTrouble {
+  /** Those of its server and its sentinel. */
+  readonly addresses: readonly string[];
+  readonly title: string;
+  readonly text: string;
+  readonly command: string | null;
+}
+
 export interface Served {
+  readonly troubles?: () => readonly MemberTrouble[];
   /** The directives that a member sets itself, each with the flag or other means that decides it. */
   readonly reservedDirectives: Readonly<Record<string, string>>;
 }

@@ -85,7 +85,8 @@ export function parseManifest(text: string): Manifest {
 
 function withLine(manifest: Manifest, line: string, fail: (reason: string) => never): Manifest {
   const words = splitWords(line);
-  if (words === null || words.length < 6 || words.length % 2 !== 0) {
+  // Zeros from a bad sector can join two lines, and a file would be left out without an error.
+  if (words === null || line.includes('\0') || words.length < 6 || words.length % 2 !== 0) {
     return fail('Invalid AOF manifest file format');
   }
   const fields = new Map<string, string>();

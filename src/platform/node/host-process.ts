@@ -1,4 +1,5 @@
 /** The HostProcess of a real process. */
+import { lockFolder, type LockOutcome } from './folder-lock.js';
 
 import { spawn } from 'node:child_process';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
@@ -26,6 +27,10 @@ class NodeHostProcess implements HostProcess {
 
   readStandardInput(): Buffer {
     return readFileSync(0);
+  }
+
+  lockFolder(path: string): LockOutcome {
+    return lockFolder(path);
   }
 
   setTitle(title: string): void {

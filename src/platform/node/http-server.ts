@@ -11,7 +11,7 @@ const MOST_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /** Rejects with the system's error if the address cannot be bound. */
 export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promise<HttpListener> {
-  const { host, port, tls, mostConnections = Infinity } = options;
+  const { host, port, tls, isIpv6Only, mostConnections = Infinity } = options;
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     respond(request, response, handler).catch((error: Error) => {
       if (response.headersSent) response.destroy();
@@ -26,7 +26,7 @@ export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promi
     if (sockets.size > mostConnections) sockets.delete(oldest.destroy());
   });
   return new Promise((resolve, reject) => {
-    server.on('error', reject).listen(port, host, () => {
+    server.on('error', reject).listen({ port, host, ipv6Only: isIpv6Only }, () => {
       const close = (): void => server.close().closeAllConnections();
       resolve({ port: (server.address() as AddressInfo).port, close });
     });

@@ -7,6 +7,7 @@ import { HostNames } from '../host-names.js';
 import { addressFamily, isNumericAddress } from '../numeric-address.js';
 import type {
   Address,
+  AddressBook,
   Connection,
   ConnectionHandler,
   ConnectOptions,
@@ -115,8 +116,11 @@ export class NodeNetwork implements Network {
     }
   }
 
-  connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
-    const lookUp = new SocketLookUp(this.names);
+  connect(wanted: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
+    const localHost =
+      'host' in wanted ? (this.names.book?.localHostFor(wanted.host, wanted.port) ?? null) : null;
+    const address = localHost === null ? wanted : { ...wanted, host: localHost };
+    const lookUp = new SocketLookUp(this.names, options.sourceAddress);
     if (options.tls !== undefined) {
       return openTlsConnection(address, options, options.tls, handler, this.readBuffer(), lookUp);
     }
@@ -127,7 +131,11 @@ export class NodeNetwork implements Network {
 
   resolve(host: string, callback: ResolveCallback): Resolution {
     if (!isNumericAddress(host)) return this.names.resolveOne(host, callback);
-    return this.timers.after(0, () => callback(null, host, false));
+    return this.timers.after(0, () => callback(null, host, false, [host]));
+  }
+
+  useAddressBook(book: AddressBook): void {
+    this.names.book = book;
   }
 
   private readBuffer(): ReadBuffer {

@@ -8,7 +8,10 @@ export class SocketLookUp {
   private socket: Socket | null = null;
   private resolution: Resolution | null = null;
 
-  constructor(private readonly names: HostNames) {}
+  constructor(
+    private readonly names: HostNames,
+    private readonly sourceAddress = '',
+  ) {}
 
   /** The `lookup` option of the socket. Node calls it only for a name. */
   readonly lookup: LookupFunction = (name, { all }, callback) => {
@@ -16,9 +19,11 @@ export class SocketLookUp {
       name,
       (error, addresses) => {
         const found = addresses.map((address) => ({ address, family: addressFamily(address) }));
+        // A socket with a source address tries only one address, which must have its family.
+        const first = found.find(({ family }) => family === addressFamily(this.sourceAddress)) ?? found[0];
         if (error !== null) callback(error, '');
         else if (all === true) callback(null, found);
-        else callback(null, found[0].address, found[0].family);
+        else callback(null, first.address, first.family);
       },
       () => {
         // Nothing may answer at the old address, and the attempt would then take minutes.

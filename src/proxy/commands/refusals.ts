@@ -2,6 +2,7 @@
 import { isWord } from '../../resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf, ReplyType } from '../framing/reply-scanner.js';
+import type { RoleReport } from '../servers/role-report.js';
 import { Kind } from './kinds.js';
 
 /**
@@ -15,7 +16,7 @@ const DISCARDED = /^(?:-(?:EXECABORT Transaction discarded because of: -?)?|![0-
 const DEMOTED =
   /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
 const NOT_YET =
-  /^(?:LOADING \w+ is loading the dataset in memory|NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to )/;
+  /^(?:LOADING \w+ is loading the dataset in memory|NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
 const READ_ONLY_SCRIPT = /^(?:evalsha|fcall)_ro$/i;
 
 /** The refusal that the text of a reply names. For a script the text is no proof; see {@link RefusalJudge}. */
@@ -26,6 +27,12 @@ export function refusalOf(reply: Buffer): Refusal | null {
   const reason = text.slice(prefix[0].length);
   if (DEMOTED.test(reason)) return 'demoted';
   return NOT_YET.test(reason) ? 'not yet' : null;
+}
+
+/** Whether the master's disk fails, and it has no replica that could take over. Then nothing is worth waiting for. */
+export function isLastingRefusal(reply: Buffer, report: RoleReport | null): boolean {
+  const isAlone = report?.role === 'master' && report.replicas.length === 0;
+  return isAlone && beginningOf(reply).replace(DISCARDED, '').startsWith('MISCONF ');
 }
 
 /** Whether the first reply on a connection says that the server does not accept the connection. */

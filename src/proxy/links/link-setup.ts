@@ -2,7 +2,7 @@
  * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
  * make the state of the connection again. A step that has nothing to do takes no time.
  */
-import { refusalOf } from '../commands/refusals.js';
+import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { PROTECTED } from '../own-replies.js';
 import type { SessionReport } from '../in-flight/settlement.js';
@@ -106,7 +106,8 @@ export class LinkSetup {
     this.pendingReplies++;
     this.link.request(command, 0, (reply) => {
       const isTemporary =
-        refusalOf(reply) !== null || (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
+        (refusalOf(reply) !== null && !isLastingRefusal(reply, this.link.server.report)) ||
+        (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
       if (isTemporary) this.link.giveUp(errorTextOf(reply));
       else onReply(reply);
       if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();

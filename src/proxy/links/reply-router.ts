@@ -1,6 +1,13 @@
 /** Decides what each reply on a link is: the reply to a client's command, to a request of the proxy, a refusal, or a message. */
 import { Kind } from '../commands/kinds.js';
-import { asSimpleError, isRejection, isScriptCall, isUnconfirmed, refusalOf } from '../commands/refusals.js';
+import {
+  asSimpleError,
+  isLastingRefusal,
+  isRejection,
+  isScriptCall,
+  isUnconfirmed,
+  refusalOf,
+} from '../commands/refusals.js';
 import { exceedsLimits } from '../context.js';
 import type { Output } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
@@ -201,6 +208,7 @@ export class ReplyRouter implements ReplyReader {
       return true;
     // On the replica port this is the right answer to a script that writes.
     if (route.isReadOnly && beginningOf(reply).includes('READONLY ')) return false;
+    if (isLastingRefusal(reply, this.link.server.report)) return false;
     // A script does not run while it is queued.
     if (state.transaction !== null) return refusalOf(reply) !== null;
     return refusals.refusalTo(kind, queue.bytesOf(queue.head), reply, this.session.marksRefusals) !== null;

@@ -13,6 +13,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
+import { learnAddress } from '../../platform/host-names.js';
 import type { Timer } from '../../platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { FailoverNotices } from './failover-notices.js';
@@ -186,7 +187,8 @@ export class MasterRoute implements Route, ServerWatcher {
   private noteMember(address: HostAndPort): void {
     const { members } = this;
     const name = formatAddress(address);
-    members.delete(name);
+    // The name server may fail together with the master, so the process learns the address of a successor now.
+    if (!members.delete(name)) learnAddress(this.context.platform.network, address.host);
     members.add(name);
     for (const oldest of members) if (members.size > MOST_MEMBERS) members.delete(oldest);
   }

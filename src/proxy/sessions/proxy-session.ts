@@ -7,7 +7,7 @@
  */
 import { encodeCommand } from '../../resp/command-writer.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
-import { refusalOf } from '../commands/refusals.js';
+import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 import type { ServerLink } from '../links/server-link.js';
@@ -89,7 +89,8 @@ export class ProxySession {
     link.request(ASK_FOR_MARKS, sent, () => undefined);
     link.request(OPEN, sent, (reply) => {
       const earlier = this.opened;
-      if (refusalOf(reply) !== null) return link.giveUp(errorTextOf(reply));
+      if (refusalOf(reply) !== null && !isLastingRefusal(reply, link.server.report))
+        return link.giveUp(errorTextOf(reply));
       this.onOpened(link, reply, 0);
       if (earlier !== null) link.request(['SESSION', 'FORGET', earlier.token], sent, () => undefined);
     });

@@ -1,5 +1,6 @@
 /** Reads and writes `durable-group-file`. */
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
+import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
 import type { Disk } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 
@@ -26,7 +27,7 @@ export class GroupFile {
   /** Null without a file. @throws {GroupFileError} */
   read(): PersistentState | null {
     if (this.disk.statusSync(this.path) === null) return null;
-    const state = parseState(this.disk.readFileSync(this.path).toString('latin1'));
+    const state = parseState(textOfReplacedFile(this.disk.readFileSync(this.path)).toString('latin1'));
     if (state === null) throw new GroupFileError(this.path);
     return state;
   }

@@ -53,6 +53,7 @@ export type FailoverContext = Pick<
   | 'ledger'
   | 'log'
   | 'masterSwitcher'
+  | 'resolver'
   | 'masters'
   | 'nowMs'
   | 'options'
@@ -367,7 +368,12 @@ export class Failovers {
     const refused = (text: string): void => {
       this.sentinel.log.warning(`${name} refuses to become a replica of ${promoted.name}: ${text}`);
     };
-    followMaster(replica, configuration, this.sentinel.options.announceHostnames, refused, master.isDurable);
+    const { options, resolver } = this.sentinel;
+    // The members of a durable group have looked each other up before.
+    const byName = master.isDurable
+      ? options.announceHostnames
+      : resolver.announcesName(configuration.address);
+    followMaster(replica, configuration, byName, refused, master.isDurable);
     if (master.isDurable) this.sentinel.reports.askSoon(replica);
     else this.sentinel.reports.ask(replica);
   }

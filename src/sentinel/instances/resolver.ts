@@ -7,11 +7,13 @@ import type { SentinelOptions } from '../configuration/configuration.js';
 
 /** Peers can send any number of names. Beyond this number the oldest one is forgotten. */
 const MAX_NAMES = 10_000;
+const MOST_CHECKED_NAMES = 30;
 
 interface LastLookUp {
   /** Empty if the name has never resolved. */
   readonly ip: string;
   readonly hasFailed: boolean;
+  readonly hasSeveralIps: boolean;
 }
 
 export class Resolver {
@@ -34,6 +36,10 @@ export class Resolver {
     return this.#last.get(host)?.hasFailed === true;
   }
 
+  hasSeveralIps(host: string): boolean {
+    return this.#last.get(host)?.hasSeveralIps === true;
+  }
+
   /** Calls back with the resolved address, at once for an IP address; with null if the name has never resolved. */
   resolve(address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void): void {
     const { host } = address;
@@ -45,14 +51,33 @@ export class Resolver {
       callback(null);
       return;
     }
-    this.network.resolve(host, (error, ip, isLastKnown) => {
-      this.#note(host, { ip, hasFailed: error !== null || isLastKnown });
+    this.network.resolve(host, (error, first, isLastKnown, ips) => {
+      // A name server may give the addresses in another order each time, which is no move.
+      const ip = ips.find((each) => each === this.#last.get(host)?.ip) ?? first;
+      this.#note(host, { ip, hasFailed: error !== null || isLastKnown, hasSeveralIps: ips.length > 1 });
       callback(error === null ? withIp(address, ip) : null);
     });
   }
 
+  /** Whether other processes are told the name. One that does not resolve is of no use to those that never knew it. */
+  announcesName({ host }: InstanceAddress): boolean {
+    return this.options.announceHostnames && !this.isFailing(host);
+  }
+
+  /** The links to healthy servers make no look-ups. But a failover must know whether their names resolve too. */
+  #checkOthers(failing: string): void {
+    const others = [...this.#last].filter(([host, { hasFailed }]) => host !== failing && !hasFailed);
+    for (const [host] of others.slice(-MOST_CHECKED_NAMES)) {
+      this.network.resolve(host, (_error, _ip, isLastKnown) => {
+        const last = this.#last.get(host);
+        if (last !== undefined && isLastKnown) this.#last.set(host, { ...last, hasFailed: true });
+      });
+    }
+  }
+
   #note(host: string, lookUp: LastLookUp): void {
     if (lookUp.hasFailed && !this.isFailing(host)) {
+      this.#checkOthers(host);
       const meanwhile = lookUp.ip === '' ? '' : `, using its last address ${lookUp.ip}`;
       this.log.warning(`Failed to resolve hostname '${host}'${meanwhile}`);
     }

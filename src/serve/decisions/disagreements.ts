@@ -1,11 +1,14 @@
 /** The notes of a formed group's member about the other members. Pure. */
 import { describeList } from '../member-list.js';
+import { sentenceOf } from '../report.js';
 import { differentLists } from './formation.js';
 import type { Outlook } from './outlook.js';
 
 export function disagreements({ own, contacts, others }: Outlook): string[] {
   const absent = own.list.names.flatMap((name) => {
     const contact = contacts.get(name);
+    if (contact?.kind === 'answered' && contact.report.trouble !== undefined)
+      return [sentenceOf(contact.report.trouble)];
     return contact !== undefined && 'reason' in contact ? [`${name} is missing: ${contact.reason}.`] : [];
   });
   const otherList = others.find(({ list }) => describeList(list) !== describeList(own.list));

@@ -28,6 +28,8 @@ export function lostCopiesNote(
   ].join(' ');
   const best = longestHistory(holders) ?? undefined;
   if (best === undefined && silent.length > 0) return `${facts} The group waits for a member with its data.`;
+  // Damaged files may be repaired, and their member tells how.
+  if (best === undefined && reports.some(({ trouble }) => trouble !== undefined)) return facts;
   const command = `vedette group accept-loss ${best?.name ?? copies.toSorted()[0]}`;
   if (best === undefined) return `${facts} To go on without data: ${command}`;
   const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';

@@ -45,8 +45,12 @@ export class Outlook {
 
   /** The reports of the members of a list without this one, if they all agree on it. */
   get successors(): Report[] | null {
-    const other = this.others.find(({ list }) => !list.names.includes(this.own.name));
-    return other === undefined ? null : this.agreementOn(other.list);
+    // One member's list of only itself may be a slip, which must not end a group that works without that member.
+    const isConfirmable = ({ names }: MemberList): boolean => names.length > 1 || this.list.names.length <= 2;
+    const lists = this.others
+      .map(({ list }) => list)
+      .filter((list) => !list.names.includes(this.own.name) && isConfirmable(list));
+    return lists.map((list) => this.agreementOn(list)).find((reports) => reports !== null) ?? null;
   }
 
   get hasMajority(): boolean {

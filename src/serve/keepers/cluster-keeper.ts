@@ -21,7 +21,7 @@ const SETTLED_MS = 10_000;
 
 export class ClusterKeeper implements Keeper {
   readonly proxy = null;
-  private readonly server: Part<OwnServer>;
+  readonly server: Part<OwnServer>;
   private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
@@ -142,7 +142,10 @@ export class ClusterKeeper implements Keeper {
     for (const { name, server } of outlook.others) {
       if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
       const { host, port } = addressOf(name, 'clients');
-      this.context.machine.network.resolve(host, (error, address) => {
+      const { network, platform } = this.context.machine;
+      network.resolve(host, (error, first, _isLastKnown, all) => {
+        // The node may listen on only one of its addresses, so the attempts differ.
+        const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
         if (error === null) this.server.order(['CLUSTER', 'MEET', address, String(port)]);
       });
     }

@@ -37,7 +37,7 @@ const TURN_MS = 2000;
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
-  private readonly server: Part<OwnServer> | null;
+  readonly server: Part<OwnServer> | null;
   readonly proxy: Proxy | null;
   private readonly sentinel: Part<OwnSentinel>;
   private readonly lasting: Lasting<

@@ -2,7 +2,8 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
-import type { PartContext } from '../parts/part.js';
+import type { Part, PartContext } from '../parts/part.js';
+import type { OwnServer } from '../parts/views.js';
 import type { Report } from '../report.js';
 import type { MemberSettings } from '../settings.js';
 import type { Users } from '../users.js';
@@ -25,6 +26,8 @@ export interface Condition {
 }
 
 export interface Keeper {
+  /** Null for a witness. */
+  readonly server: Part<OwnServer> | null;
   /** Null for a witness and in a cluster. */
   readonly proxy: Proxy | null;
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;

@@ -1,6 +1,7 @@
 /** The configuration files of a member's server and sentinel. Pure. */
-import { isNumericAddress } from '../../platform/numeric-address.js';
+import { isNumericAddress, isWildcard } from '../../platform/numeric-address.js';
 import { asWord, bytesFromText } from '../../resp/ascii.js';
+import { bindHostsOf } from '../addresses/listening.js';
 import { addressOf, dataMembers, nameAt, type MemberName, type PortKind } from '../member-list.js';
 import type { GroupSize } from '../report.js';
 import type { MemberSettings, Source } from '../settings.js';
@@ -214,13 +215,11 @@ function commonLines({ logLevel, tlsFiles }: MemberSettings): string[] {
   return [`loglevel ${logLevel}`, ...(tlsFiles === null ? [] : ['tls-auth-clients no'])];
 }
 
-function listeningLines(
-  { self, bindHost, directory, logFormat, tlsFiles }: MemberSettings,
-  kind: PortKind,
-): string[] {
+function listeningLines(settings: MemberSettings, kind: PortKind): string[] {
+  const { self, directory, logFormat, tlsFiles } = settings;
   const { port } = addressOf(self, kind);
   const lines = [
-    `bind ${bindHost}`,
+    `bind ${bindHostsOf(settings).join(' ')}`,
     `dir ${word(directory)}`,
     ...(logFormat === 'json' ? ['log-format json'] : []),
   ];
@@ -234,10 +233,6 @@ function listeningLines(
     `tls-ca-cert-file ${word(tlsFiles.authority)}`,
     'tls-replication yes',
   ];
-}
-
-export function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }
 
 function hostAndPort(name: MemberName, kind: PortKind): string {

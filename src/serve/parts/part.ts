@@ -31,6 +31,8 @@ export interface PartContext {
   readonly folder: Folder;
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
+  /** False while the part's files are damaged or its disk fails. */
+  mayStart(kind: PartKind): boolean;
   onChange(): void;
   readonly onFailure: (error: ServeError) => void;
 }
@@ -88,6 +90,7 @@ export class Part<View> {
   get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
     const { state, nowMs } = this;
     if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
+    if (!this.context.mayStart(this.definition.kind)) return null;
     return { waitedMs: nowMs - state.sinceMs, hasCrashed: state.hasCrashed };
   }
 

@@ -1,5 +1,6 @@
 /** The proxy of a member. It runs in the member's own process. */
 import { Proxy } from '../../proxy/proxy.js';
+import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../errors.js';
 import { addressOf, type MemberName } from '../member-list.js';
 import { UNLIMITED_PROCESS } from '../process-limits.js';
@@ -14,7 +15,7 @@ const SHUTDOWN_TIMEOUT_MS = 3000;
 /** @param self gives the port; its sentinel is asked first if it is a member */
 export function startGroupProxy(
   machine: Machine,
-  { list, bindHost, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
+  { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
   self: MemberName,
   users: Users,
   onFailure: (error: ServeError) => void,
@@ -22,7 +23,7 @@ export function startGroupProxy(
   const { username, password } = users.loginOf('proxy');
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
   const proxy = new Proxy(
-    { ...machine.platform, network: machine.network },
+    { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       name: MASTER_NAME,

@@ -3,11 +3,12 @@ import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { parseTerm } from '../../failover/durable/term.js';
+import { localHostOf } from '../addresses/listening.js';
 import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../member-list.js';
 import type { SentinelView, ServerView } from '../report.js';
 import type { MemberSettings } from '../settings.js';
 import type { Users } from '../users.js';
-import { isWildcard, MASTER_NAME } from './configuration.js';
+import { MASTER_NAME } from './configuration.js';
 import { Part, type PartContext } from './part.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
@@ -57,9 +58,8 @@ export function sentinelPart(
   });
 }
 
-function ownAddress({ self, bindHost }: MemberSettings, kind: PortKind): { host: string; port: number } {
-  const host = isWildcard(bindHost) ? (bindHost === '::' ? '::1' : '127.0.0.1') : bindHost;
-  return { host, port: addressOf(self, kind).port };
+function ownAddress(settings: MemberSettings, kind: PortKind): { host: string; port: number } {
+  return { host: localHostOf(settings), port: addressOf(settings.self, kind).port };
 }
 
 function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {

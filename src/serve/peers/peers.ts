@@ -18,7 +18,12 @@ const TIMEOUT_MS = 2000;
 export type Contact =
   | { readonly kind: 'untried' }
   | { readonly kind: 'answered'; readonly report: Report; readonly secret: string | null }
-  | { readonly kind: 'absent' | 'wrong-password' | 'other-group'; readonly reason: string };
+  | {
+      readonly kind: 'absent' | 'wrong-password' | 'other-group';
+      readonly reason: string;
+      /** The member with another name that answers there. */
+      readonly found?: Report;
+    };
 
 export type Contacts = ReadonlyMap<MemberName, Contact>;
 
@@ -114,7 +119,7 @@ class PeerLink {
       const { report, secret } = answer;
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
-        return { kind: 'absent', reason: `it leads to the member ${report.name}` };
+        return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
       return { kind: 'answered', report, secret };
     }
     const code = answer instanceof ReplyError ? answer.code : '';

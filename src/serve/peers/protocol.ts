@@ -11,15 +11,17 @@ import { ReplyError } from '../../client/reply.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { isMemberName, type MemberName } from '../member-list.js';
 import { isReport, type Report } from '../report.js';
-import { isFlag, isHex, isText, listOf, objectOf, oneOf, orNull, parseJson } from '../shape.js';
+import { isFlag, isHex, isText, listOf, objectOf, oneOf, optional, orNull, parseJson } from '../shape.js';
 
 export const COMMAND = 'MEMBER';
-const ORDERS = ['take-over', 'take-over-unfenced', 'accept-loss'] as const;
+const ORDERS = ['take-over', 'take-over-unfenced', 'accept-loss', 'separate'] as const;
 export type Order = (typeof ORDERS)[number];
 
 export interface PeerRequest {
   /** Null before the sender has joined a group. */
   readonly groupToken: string | null;
+  /** Copies that have become a separate group have another secret, but the same id. */
+  readonly groupId?: string;
   readonly passwordTokens: readonly string[];
   readonly wantsSecret: boolean;
   /** The sending member, and a text that changes with its report. The receiver asks back if the text is new. */
@@ -37,6 +39,7 @@ export interface PeerAnswer {
 
 export const isRequest = objectOf<PeerRequest>({
   groupToken: orNull(isHex),
+  groupId: optional(isHex),
   passwordTokens: listOf(isHex),
   wantsSecret: isFlag,
   sender: orNull(objectOf<NonNullable<PeerRequest['sender']>>({ name: isMemberName, stamp: isText })),

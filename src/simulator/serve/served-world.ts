@@ -222,6 +222,7 @@ export class ServedWorld {
     return {
       ...accessOf(options, () => machine.passwords),
       self: parseMemberName(options.self ?? host),
+      machineAddresses: [process.host.address],
       directory: DIRECTORY,
       zone: options.zone ?? '',
       shardLabel: '',

@@ -9,9 +9,11 @@ import { ConfigFileError, ConfigFileUnreadable } from '../../config/errors.js';
 import { ServerConfig } from '../../config/server-config.js';
 import { openFilesLimit } from '../../launch/open-files.js';
 import type { Logger } from '../../log/logger.js';
-import { isLoopbackHost } from '../../platform/numeric-address.js';
+import { interfaceAddresses } from '../../platform/node/machine.js';
+import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
+import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { ServeError } from '../../serve/errors.js';
 import {
   addressOf,
@@ -70,7 +72,7 @@ export function accessSettings(
   platform: Platform,
   flags: ServeFlags,
   list: MemberList,
-  bindHost: string,
+  bindHosts: readonly string[],
   log: Logger,
 ): AccessSettings {
   const { passwordFile, cert, certKey } = flags;
@@ -82,13 +84,15 @@ export function accessSettings(
     read,
     unusable: PasswordFileError,
   });
-  if (passwords().length === 0 && !isLoopbackHost(bindHost))
+  const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
+  if (passwords().length === 0 && outerHost !== undefined)
     refuse(
-      `a member that listens on ${bindHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
+      `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
     );
   return {
     list,
-    bindHost,
+    bindHost: bindHosts[0],
+    otherBindHosts: bindHosts.slice(1),
     passwords,
     listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
     limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
@@ -114,6 +118,7 @@ export function memberSettings(
   return {
     ...access,
     self,
+    machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),
     zone: flags.zone ?? flags.machine ?? '',
     shardLabel: flags.shard ?? '',
@@ -131,6 +136,15 @@ export function memberSettings(
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,
   };
+}
+
+function machineAddressesOf(access: AccessSettings): string[] {
+  const outer = interfaceAddresses().filter((address) => !isLoopbackHost(address) && !isLinkLocal(address));
+  const inFamilyOf = (host: string): string[] =>
+    outer.filter((each) => addressFamily(each) === addressFamily(host));
+  return bindHostsOf(access)
+    .flatMap((host) => (isWildcard(host) ? inFamilyOf(host) : [host]))
+    .sort();
 }
 
 function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | null {

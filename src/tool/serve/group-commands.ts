@@ -1,4 +1,4 @@
-/** `vedette group`: the three decisions that a group of `vedette serve` leaves to its operator. */
+/** `vedette group`: the decisions that a group of `vedette serve` leaves to its operator. */
 import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../../cli/logins.js';
 import type { Platform } from '../../platform/platform.js';
@@ -53,6 +53,11 @@ export function addGroupCommands(
       await acceptLoss(access, screen, member);
     },
   );
+
+  add('separate', 'make members with copied folders a group of their own', async (access, member) => {
+    const { separate } = await import('./orders.js');
+    await separate(access, screen, member);
+  });
 
   add(
     'rebalance',

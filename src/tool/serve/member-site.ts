@@ -3,6 +3,7 @@ import { credentialsFromText } from '../../client/credentials.js';
 import { openSite, respond, type Route } from '../../monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../platform/http.js';
 import type { Proxy } from '../../proxy/proxy.js';
+import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { addressOf, type MemberName } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
 import type { AccessSettings, Machine } from '../../serve/settings.js';
@@ -22,7 +23,7 @@ export async function openMemberSite(
   self: MemberName,
   service: Service,
 ): Promise<Pick<HttpListener, 'close'>> {
-  const { bindHost: host, listenTls: tls, list } = access;
+  const { listenTls: tls, list } = access;
   /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
   let watching: Promise<Watching> | null = null;
   const route: Route = async (url, method) => {
@@ -33,7 +34,7 @@ export async function openMemberSite(
     return (await watching).route(url, method);
   };
   const options = {
-    host,
+    isIpv6Only: true,
     port: addressOf(self, 'http').port,
     tls,
     mostConnections: access.limits?.portConnections,
@@ -41,10 +42,12 @@ export async function openMemberSite(
     // A browser keeps a password for one host name, so another site's name for this address gains nothing.
     hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),
   };
-  const site = await openSite(machine.platform.hash, options, route);
+  const sites = await Promise.all(
+    bindHostsOf(access).map((host) => openSite(machine.platform.hash, { ...options, host }, route)),
+  );
   return {
     close() {
-      site.close();
+      for (const site of sites) site.close();
       void watching?.then(({ stop }) => stop());
     },
   };

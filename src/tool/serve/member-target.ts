@@ -1,6 +1,7 @@
 /** The topology of the members of `vedette serve`, for the observer. */
 import { formatAddress } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
+import type { MemberTrouble } from '../../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
@@ -18,7 +19,7 @@ export function targetOfMembers(
     serverCredentials: credentials,
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
-    served: { reservedDirectives: RESERVED_DIRECTIVES },
+    served: { reservedDirectives: RESERVED_DIRECTIVES, troubles: () => reports().flatMap(troubleIn) },
     backups: () => reports().flatMap(({ backup }) => backup ?? []),
     stalls: () =>
       new Map(
@@ -29,4 +30,11 @@ export function targetOfMembers(
         ),
       ),
   };
+}
+
+function troubleIn({ name, list, trouble }: Report): MemberTrouble[] {
+  const kinds = list.isCluster ? (['clients'] as const) : (['server', 'sentinel'] as const);
+  return trouble === undefined
+    ? []
+    : [{ ...trouble, addresses: kinds.map((kind) => formatAddress(addressOf(name, kind))) }];
 }

@@ -41,6 +41,15 @@ export async function acceptLoss(access: MemberAccess, screen: Screen, member: M
 }
 
 /** @throws ServeError */
+export async function separate(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await access.ask(member, 'separate');
+  const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
+  screen.line(
+    `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` tells when it serves, or what it needs.`,
+  );
+}
+
+/** @throws ServeError */
 export async function untilReport(
   access: MemberAccess,
   member: MemberName,

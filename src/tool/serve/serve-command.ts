@@ -66,7 +66,7 @@ export function addServeCommand(
     ),
     new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
     new Option('--self <name>', 'this member in the list (default: by host name or address)'),
-    new Option('--bind <address>', 'the address to listen on (default: that of its name)'),
+    new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),
     new Option('--port <port>', 'the port for clients of members without one')
       .argParser(portNumber)
       .default(CLIENT_PORT),

@@ -1,13 +1,18 @@
 /** Runs `vedette serve` from its flags to its exit status. */
+import { join } from 'node:path';
 import { formatAddress } from '../../client/address.js';
+import { LOCK_FILE } from '../../launch/member-files.js';
 import type { Logger } from '../../log/logger.js';
 import { delay } from '../../platform/delay.js';
+import { lockFolder } from '../../platform/node/folder-lock.js';
 import { keepFilesPrivate } from '../../platform/node/machine.js';
 import type { Platform } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { ServeError } from '../../serve/errors.js';
+import { savedName } from '../../serve/folder.js';
 import { Front } from '../../serve/front.js';
-import { addressOf, parseMemberName, type MemberName, type PortKind } from '../../serve/member-list.js';
+import { addressOf, type MemberName, type PortKind } from '../../serve/member-list.js';
 import { Member } from '../../serve/member.js';
 import type { AccessSettings } from '../../serve/settings.js';
 import { onAskedToEnd } from '../signals.js';
@@ -15,12 +20,13 @@ import { accessSettings, listOf, memberSettings } from './flag-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberSite } from './member-site.js';
-import { findSelf, listeningError } from './own-place.js';
+import { findPlace, listeningError } from './own-place.js';
 import type { ServeFlags } from './serve-command.js';
 
-/** The processes of a member that was killed a moment ago may still have its ports. */
+/** The processes of a member that was killed a moment ago may still have its ports and its folder. */
 const PORT_WAIT_MS = 2000;
 const PORT_RETRY_MS = 50;
+const LOCK_RETRY_MS = 200;
 
 /** @throws ServeError, TlsFileError, PasswordFileError */
 export async function serve(platform: Platform, flags: ServeFlags): Promise<number> {
@@ -35,14 +41,12 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   };
   onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: going on.'));
 
-  const { self, bindHost } =
-    flags.proxyOnly === true
-      ? { self: parseMemberName('localhost', flags.port), bindHost: flags.bind ?? '127.0.0.1' }
-      : await findSelf(platform, flags, list, log);
-  const access = accessSettings(platform, flags, list, bindHost, log);
+  const { self, bindHosts } = await findPlace(platform, flags, list, log);
+  const access = accessSettings(platform, flags, list, bindHosts, log);
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
   const settings = flags.proxyOnly === true ? null : memberSettings(machine, flags, access, self);
+  if (settings !== null) await lockOwnFolder(platform, settings.directory, log);
   await checkPorts(platform, access, self, portsOf(access, self, flags));
   const service =
     settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
@@ -80,14 +84,46 @@ function portsOf({ list }: AccessSettings, self: MemberName, flags: ServeFlags):
 }
 
 /** @throws ServeError */
+async function lockOwnFolder(
+  { disk, clock, timers }: Platform,
+  directory: string,
+  log: Logger,
+): Promise<void> {
+  try {
+    disk.makeDirectorySync(directory);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    throw new ServeError('BAD_FOLDER', `the folder ${directory} cannot be used: ${systemErrorText(error)}`);
+  }
+  const endMs = clock.monotonicMs() + PORT_WAIT_MS;
+  for (;;) {
+    const outcome = lockFolder(join(directory, LOCK_FILE));
+    if (outcome === 'unsupported')
+      log.warning(
+        `${directory} cannot be locked, so a second process could damage its files. Linux needs the program flock for that.`,
+      );
+    if (outcome !== 'taken') return;
+    if (clock.monotonicMs() > endMs) {
+      const name = savedName(disk, directory);
+      const user = name === null ? 'another process' : `another process, probably the member ${name}`;
+      throw new ServeError(
+        'BAD_FOLDER',
+        `the folder ${directory} is in use by ${user}. Stop that one, or give another --dir.`,
+      );
+    }
+    await delay(timers, LOCK_RETRY_MS);
+  }
+}
+
+/** @throws ServeError */
 async function checkPorts(
   platform: Platform,
-  { bindHost: host }: AccessSettings,
+  access: AccessSettings,
   self: MemberName,
   kinds: readonly PortKind[],
 ): Promise<void> {
   const endMs = platform.clock.monotonicMs() + PORT_WAIT_MS;
-  for (const kind of kinds) {
+  for (const { kind, host } of bindHostsOf(access).flatMap((host) => kinds.map((kind) => ({ kind, host })))) {
     const address = { host, port: addressOf(self, kind).port };
     for (let error; (error = await listeningError(platform, address)) !== null;) {
       if (error.code !== 'EADDRINUSE' || platform.clock.monotonicMs() > endMs)
@@ -109,5 +145,5 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, flags: 
     server: 'members',
   };
   const ports = portsOf(access, self, flags).map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
-  log.notice(`Listening on ${access.bindHost}: ${ports.join(', ')}.`);
+  log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
 }

@@ -19,7 +19,7 @@ function fixture() {
     names.resolveOne('db', (error, address, isLastKnown) =>
       answers.push(error?.message ?? `${address}${isLastKnown ? ' (last)' : ''}`),
     );
-  return { world, lookUps, answers, ask };
+  return { world, lookUps, answers, ask, names };
 }
 
 test('callers share a look-up, and one that has cancelled gets no answer', () => {
@@ -86,4 +86,26 @@ test('a connection attempt to the last address ends when the name turns out to h
   const attempt = connect(client, { host: 'db', port: 1 });
   world.advance(1010);
   expect(attempt.closeError?.message).toBe('db has another address now');
+});
+
+test('the address book stands in for a name that has never resolved, and for an older answer', () => {
+  const { world, lookUps, answers, ask, names } = fixture();
+  let saved = ['10.0.0.1'];
+  names.book = { lastAddresses: () => saved, localHostFor: () => null };
+  ask();
+  lookUps.pop()?.(new Error('no such name'), []);
+  ask();
+  lookUps.pop()?.(null, ['10.0.0.2']);
+  saved = ['10.0.0.3'];
+  world.advance(REUSE_MS);
+  ask();
+  world.advance(FRESH_ANSWER_MS);
+  expect(answers).toEqual(['10.0.0.1 (last)', '10.0.0.2', '10.0.0.3 (last)']);
+});
+
+test('a link-local address is not the first one of a name', () => {
+  const { lookUps, answers, ask } = fixture();
+  ask();
+  lookUps[0](null, ['fe80::1', '10.0.0.1']);
+  expect(answers).toEqual(['10.0.0.1']);
 });

@@ -76,3 +76,13 @@ it.each(['server-1', 'server-2'])(
     expect([group.role('server-1'), group.role('server-2')]).toEqual(['master', 'slave']);
   },
 );
+
+it('a replica that has never looked up the new master follows it while no name exists', () => {
+  const group = namedGroup(3, 3);
+  const servers = ['server-1', 'server-2', 'server-3'];
+  for (const name of [...servers, ...group.sentinelNames()]) group.virtualWorld.network.names.set(name, null);
+  group.kill('server-1');
+  group.advance(4000);
+  const replica = servers.slice(1).find((name) => group.role(name) === 'slave')!;
+  expect(group.call(replica, 'INFO', 'replication')).toContain('master_link_status:up');
+});

@@ -5,6 +5,7 @@ import { CLIENT_RULES } from './client-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
+import { withMemberTroubles } from './member-troubles.js';
 import type { Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
@@ -22,7 +23,10 @@ const SEVERITIES: readonly Finding['severity'][] = ['down', 'at-risk', 'advice']
 
 export function findingsIn(scene: Scene): Finding[] {
   const alike = new Map<string, Finding[]>();
-  for (const finding of RULES.flatMap((rule) => [...rule(scene)])) {
+  for (const finding of withMemberTroubles(
+    RULES.flatMap((rule) => [...rule(scene)]),
+    scene.readings,
+  )) {
     const key = `${finding.severity} ${finding.title} ${finding.reason}`;
     if (!alike.get(key)?.push(finding)) alike.set(key, [finding]);
   }

@@ -61,8 +61,12 @@ export function certificateError(code: string, certificate: PeerCertificate): Tl
         : new TlsError('expired', `an authority of ${name} has expired`);
     case 'CERT_NOT_YET_VALID':
       return new TlsError('not yet valid', `${name} is not valid before ${certificate.valid_from}`);
-    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
     case 'UNABLE_TO_GET_ISSUER_CERT':
+      return new TlsError(
+        'unknown authority',
+        `${name} leads to an intermediate authority, whose root is missing among the trusted authorities. Add the root's certificate`,
+      );
+    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
     case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
     case 'DEPTH_ZERO_SELF_SIGNED_CERT':
     case 'SELF_SIGNED_CERT_IN_CHAIN':

@@ -50,6 +50,8 @@ function contextWith(settings: TlsSettings): SecureContext {
   const context = tlsLibrary().createSecureContext({
     ...contextOptions(settings),
     ciphers: cipherOption(settings),
+    // An intermediate authority in the file is trusted without its root. Node has this option from 20.18 and 22.9 on.
+    allowPartialTrustChain: settings.authorities !== undefined,
   });
   sameContexts.set(digest, new WeakRef(context));
   return context;

@@ -3,6 +3,7 @@ import { HostNames, movedError } from '../../host-names.js';
 import { isNumericAddress } from '../../numeric-address.js';
 import type {
   Address,
+  AddressBook,
   Connection,
   ConnectionHandler,
   ConnectOptions,
@@ -61,7 +62,11 @@ export class ProcessNetwork implements Network {
 
   resolve(host: string, callback: ResolveCallback): Resolution {
     if (!isNumericAddress(host)) return this.names.resolveOne(host, callback);
-    return this.owner.timers.after(0, () => callback(null, host, false));
+    return this.owner.timers.after(0, () => callback(null, host, false, [host]));
+  }
+
+  useAddressBook(book: AddressBook): void {
+    this.names.book = book;
   }
 
   private dialByName(

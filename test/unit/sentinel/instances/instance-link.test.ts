@@ -38,6 +38,7 @@ function partsOf(
     periods: defaultPeriods(),
     log: SILENT,
     resolve: (address, callback) => callback(address),
+    hasSeveralIps: () => false,
     sourceAddress: () => undefined,
     credentials: () => null,
     commandName: (name) => name,

@@ -1,0 +1,54 @@
+/**
+ * Locks a folder until this process ends. The kernel holds the lock, so it works between containers, no crash leaves it behind, and
+ * a copy of the folder does not have it.
+ *
+ * Node has no flock(2). On Linux the program `flock` locks a descriptor of this process, and the lock outlives that program. macOS and
+ * Windows lock a file when it is opened.
+ */
+import { spawnSync } from 'node:child_process';
+import { closeSync, constants, openSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { isSystemError } from '../system-errors.js';
+
+/** `unsupported`: neither the system nor the file system gives a lock. */
+export type LockOutcome = 'locked' | 'taken' | 'unsupported';
+
+const { O_RDONLY, O_RDWR, O_CREAT, O_NONBLOCK } = constants;
+const EXCLUSIVE_OPEN: Partial<Record<NodeJS.Platform, number>> = {
+  darwin: 0x20 | O_NONBLOCK,
+  win32: 0x1000_0000,
+};
+const PRIVATE = 0o600;
+
+/** @param path a file in the folder. Only a file's lock reaches other machines on NFS, and only the folder's works on a full disk. */
+export function lockFolder(path: string): LockOutcome {
+  const ofFolder = process.platform === 'win32' ? 'unsupported' : lock(dirname(path), O_RDONLY);
+  if (ofFolder === 'taken') return 'taken';
+  const ofFile = lock(path, O_RDWR | O_CREAT);
+  if (ofFile !== 'taken')
+    return typeof ofFile === 'number' || typeof ofFolder === 'number' ? 'locked' : 'unsupported';
+  if (typeof ofFolder === 'number') closeSync(ofFolder);
+  return 'taken';
+}
+
+/** Returns the descriptor that holds the lock. */
+function lock(path: string, flags: number): number | Exclude<LockOutcome, 'locked'> {
+  const exclusive = EXCLUSIVE_OPEN[process.platform];
+  let descriptor: number;
+  try {
+    descriptor = openSync(path, flags | (exclusive ?? 0), PRIVATE);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return 'code' in error && (error.code === 'EAGAIN' || error.code === 'EBUSY') ? 'taken' : 'unsupported';
+  }
+  if (exclusive !== undefined) return descriptor;
+  const env = { PATH: `${process.env.PATH ?? ''}:/usr/bin:/bin` };
+  const { status, stderr } = spawnSync('flock', ['-n', '3'], {
+    env,
+    stdio: ['ignore', 'ignore', 'pipe', descriptor],
+  });
+  if (status === 0) return descriptor;
+  closeSync(descriptor);
+  // BusyBox ends with 1 for other errors too, but then it names them.
+  return status === 1 && stderr.length === 0 ? 'taken' : 'unsupported';
+}

@@ -1,0 +1,101 @@
+/**
+ * The last addresses of all members' names. The member keeps them in its folder, for its parts and for its own next start. So
+ * neither a failover nor a restart needs a name server.
+ */
+import { join } from 'node:path';
+import { Addresses, ADDRESSES_FILE, MEMBER_DIRECTORY } from '../../launch/member-files.js';
+import { isNumericAddress } from '../../platform/numeric-address.js';
+import type { Platform } from '../../platform/platform.js';
+import { addressOf, type MemberName } from '../member-list.js';
+import type { Contacts } from '../peers/peers.js';
+import type { MemberSettings } from '../settings.js';
+import { localHostOf } from './listening.js';
+
+const RETRY_MS = 5000;
+const PRIVATE = 0o600;
+
+export class KnownAddresses {
+  private readonly directory: string;
+  private readonly addresses: Addresses;
+  private savedText: string;
+  private isSaving = false;
+  private runs = '';
+  private retryAtMs = Infinity;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly settings: MemberSettings,
+  ) {
+    this.directory = join(settings.directory, MEMBER_DIRECTORY);
+    this.addresses = Addresses.read(platform.disk, this.directory);
+    this.savedText = this.addresses.text;
+    this.pointAtThisMachine();
+    platform.network.useAddressBook?.(this.addresses);
+  }
+
+  /** Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive. */
+  follow(contacts: Contacts): void {
+    const { network, clock } = this.platform;
+    const runs = [...contacts]
+      .map(([name, contact]) => `${name} ${contact.kind === 'answered' ? contact.report.runId : ''}`)
+      .join();
+    if (runs === this.runs && clock.monotonicMs() < this.retryAtMs) return;
+    this.runs = runs;
+    this.retryAtMs = Infinity;
+    for (const host of new Set([this.settings.self, ...contacts.keys()].map(hostOf))) {
+      if (isNumericAddress(host)) continue;
+      network.resolve(host, (error, _first, isLastKnown, found) => {
+        if (error !== null || isLastKnown) return this.retryLater();
+        const last = this.addresses.lastAddresses(host) ?? [];
+        if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
+        this.pointAtThisMachine();
+        this.save();
+      });
+    }
+    this.save();
+  }
+
+  /** Lets the sentinel and the proxy reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
+  private pointAtThisMachine(): void {
+    const { addresses, settings } = this;
+    const { self, list, bindHost, otherBindHosts = [] } = settings;
+    addresses.clearLocalHosts();
+    if (list.isCluster) return;
+    const hostsOf = (name: MemberName): string[] => [
+      hostOf(name),
+      ...(addresses.lastAddresses(hostOf(name)) ?? []),
+    ];
+    const { port } = addressOf(self, 'clients');
+    // An outdated address of this member may be another member's by now.
+    const taken = list.names
+      .filter((name) => name !== self && addressOf(name, 'clients').port === port)
+      .flatMap(hostsOf);
+    for (const host of hostsOf(self)) {
+      if ([bindHost, ...otherBindHosts, ...taken].includes(host)) continue;
+      for (const kind of ['server', 'sentinel'] as const)
+        addresses.setLocalHost(host, addressOf(self, kind).port, localHostOf(settings));
+    }
+  }
+
+  private save(): void {
+    const { text } = this.addresses;
+    if (this.isSaving || text === this.savedText) return;
+    this.isSaving = true;
+    const path = join(this.directory, ADDRESSES_FILE);
+    this.platform.disk.replaceFile(path, Buffer.from(text, 'latin1'), PRIVATE, (error) => {
+      this.isSaving = false;
+      // The member reports a failing disk by itself.
+      if (error !== null) return this.retryLater();
+      this.savedText = text;
+      this.save();
+    });
+  }
+
+  private retryLater(): void {
+    this.retryAtMs = this.platform.clock.monotonicMs() + RETRY_MS;
+  }
+}
+
+function hostOf(name: MemberName): string {
+  return addressOf(name, 'clients').host;
+}

@@ -1,0 +1,233 @@
+/**
+ * Decides whether a member with a group may run its parts. Pure.
+ *
+ * A copy of a folder has the group's secret and addresses, so its parts would serve the original group. The parts therefore start
+ * only when the member has asked at the places where its original would be.
+ */
+import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
+import type { Contacts } from '../peers/peers.js';
+import type { Group, Report, Trouble } from '../report.js';
+
+export interface AdmissionFacts {
+  readonly own: Report;
+  readonly group: Group;
+  readonly secret: string;
+  /** The name in the folder. */
+  readonly savedName: MemberName;
+  /** The names of the last list with which the member has worked. */
+  readonly formerNames: readonly MemberName[];
+  /** The listed members, and those of the former list. */
+  readonly contacts: Contacts;
+  /** The member's own name, and the addresses that its machine had before. */
+  readonly ownPlaces: Contacts;
+  /** The member has another address than before, or was taken for a clone. Then others must reach it under its name. */
+  readonly mustBeReached: boolean;
+}
+
+export interface Objection extends Trouble {
+  /** A `copy` stays one when its original stops. A `clone` may be an outdated view of a member that has just restarted. */
+  readonly kind: 'copy' | 'twin' | 'clone' | 'list';
+}
+
+export type Admission =
+  | { readonly kind: 'admit' }
+  | { readonly kind: 'wait'; readonly note: string | null }
+  /** The member keeps its place in the group under a new name. */
+  | { readonly kind: 'rename' }
+  /** All members have new names. The old machines may return, so the group breaks with them. */
+  | { readonly kind: 'separate' };
+
+/** The reason why the parts must not run; null if none is known. */
+export function objectionTo(facts: AdmissionFacts): Objection | null {
+  return copiedFolder(facts) ?? takenName(facts) ?? loneList(facts) ?? foreignGroup(facts);
+}
+
+/** For a member against which there is no objection. */
+export function decideAdmission(facts: AdmissionFacts): Admission {
+  const { own, savedName, formerNames, contacts, ownPlaces } = facts;
+  const { names } = own.list;
+  const isTried = (name: MemberName): boolean =>
+    name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried';
+  const untriedPlaces = [...ownPlaces].flatMap(([name, { kind }]) => (kind === 'untried' ? [name] : []));
+  const hasAskedAll = names.every(isTried) && untriedPlaces.length === 0;
+  const listed = answersIn(contacts).filter(
+    ({ name, group }) => names.includes(name) && (group === null || group.id === facts.group.id),
+  );
+  const isReached = listed.some(
+    (other) => other.reachedRuns === undefined || reachedRun(other, own) === own.runId,
+  );
+  if (savedName === own.name && isReached && workingListed(facts).length > 0) return { kind: 'admit' };
+  if (
+    !formerNames.every((name) => names.includes(name) || isTried(name)) ||
+    untriedPlaces.some((name) => name !== own.name)
+  )
+    return { kind: 'wait', note: null };
+  if (savedName === own.name) {
+    if (isReached) return { kind: 'admit' };
+    if (!hasAskedAll) return { kind: 'wait', note: null };
+    // The others do not ask a new member before they get the new list.
+    const isUnlisted = listed.length > 0 && listed.every(({ list }) => !list.names.includes(own.name));
+    if (!facts.mustBeReached || names.length === 1 || isUnlisted) return { kind: 'admit' };
+    const note = `${own.name} has a new address, or is a clone. It waits until another member reaches it under its name.`;
+    return { kind: 'wait', note };
+  }
+  if (!isTried(savedName)) return { kind: 'wait', note: null };
+  if (workingListed(facts).length > 0) return { kind: 'rename' };
+  if (!hasAskedAll) return { kind: 'wait', note: null };
+  if (formerNames.some((name) => names.includes(name))) {
+    if (listed.length > 0) return { kind: 'rename' };
+  } else if (hasNewListAgreed(own, listed)) return { kind: 'separate' };
+  return { kind: 'wait', note: `The folder was that of ${savedName}. Waiting for the other members.` };
+}
+
+/** The member of the same list that has made these copies a group of their own; null if there is none. */
+export function separatedMember({
+  own,
+  group,
+  contacts,
+  secret: ownSecret,
+}: AdmissionFacts): { readonly group: Group; readonly secret: string } | null {
+  for (const contact of contacts.values()) {
+    if (contact.kind !== 'answered' || contact.secret === null || contact.secret === ownSecret) continue;
+    const { report, secret } = contact;
+    if (
+      report.group?.id === group.id &&
+      report.id !== own.id &&
+      describeList(report.list) === describeList(own.list)
+    )
+      return { group: report.group, secret };
+  }
+  return null;
+}
+
+/** The reason against `vedette group separate`; null if there is none. */
+export function refusalOfSeparation(facts: AdmissionFacts): string | null {
+  const { own, contacts } = facts;
+  const [working] = workingListed(facts);
+  if (working !== undefined) return `${working.name} is on its list, and works in the original group`;
+  const twin = fellowsIn(facts).find(({ id, name }) => id === own.id && own.list.names.includes(name));
+  if (twin !== undefined) return `${twin.name} has a copy of the same folder. Empty one of them.`;
+  if (takenName(facts) !== null) return `the name ${own.name} leads to another machine`;
+  const silent = own.list.names.filter(
+    (name) => name !== own.name && contacts.get(name)?.kind !== 'answered',
+  );
+  return own.list.isCluster && silent.length > 0
+    ? `a cluster needs all members; start ${silent.join(', ')}`
+    : null;
+}
+
+function copiedFolder(facts: AdmissionFacts): Objection | null {
+  const { own, savedName, ownPlaces } = facts;
+  const fellows = fellowsIn(facts);
+  const twins = fellows.filter(({ id, phase }) => id === own.id && phase !== 'stopping');
+  const listedTwin = twins.find(({ name }) => own.list.names.includes(name));
+  const countListing = ({ name }: Report): number =>
+    fellows.filter(({ id, phase, list }) => id !== own.id && phase === 'running' && list.names.includes(name))
+      .length;
+  const isPreferred = (twin: Report): boolean =>
+    twin.phase === 'running' &&
+    (countListing(twin) - countListing(own) || (twin.name < own.name ? 1 : -1)) > 0;
+  const original = savedName === own.name ? twins.find(isPreferred) : (listedTwin ?? twins.at(0));
+  if (original !== undefined && (original === listedTwin || workingListed(facts).length > 0)) {
+    const cause = `The folder of ${own.name} is a copy of that of ${original.name}.`;
+    return {
+      kind: 'twin',
+      title: COPY,
+      text: `${cause} Stop this member, empty its folder, and start it again.`,
+      command: null,
+    };
+  }
+  if (original !== undefined) return copyOf(own, `that of ${original.name}, which runs`);
+  const [place] = [...ownPlaces].flatMap(([name, contact]) =>
+    name !== own.name &&
+    'found' in contact &&
+    contact.found?.id === own.id &&
+    contact.found.runId !== own.runId
+      ? [name]
+      : [],
+  );
+  return place === undefined ? null : copyOf(own, `that of the member which still runs at ${place}`);
+}
+
+const COPY = 'A member has a copied folder';
+
+function copyOf(own: Report, original: string): Objection {
+  const text = `The folder of ${own.name} is a copy of ${original}. It serves no client, because their writes would reach the original group. To make the copies a separate group:`;
+  return { kind: 'copy', title: COPY, text, command: `vedette group separate ${own.name}` };
+}
+
+function takenName(facts: AdmissionFacts): Objection | null {
+  const { own, ownPlaces } = facts;
+  const atOwnName = ownPlaces.get(own.name);
+  const runs = fellowsIn(facts).flatMap((other) => reachedRun(other, own) ?? []);
+  const isElsewhere = atOwnName?.kind === 'answered' && atOwnName.report.runId !== own.runId;
+  if (runs.includes(own.runId) || (runs.length === 0 && !isElsewhere)) return null;
+  const text = `The name ${own.name} leads to another running member, so this one is a clone, and serves no client. To make clones a separate group, give them a list of their own names, and run \`vedette group separate\` at one.`;
+  return { kind: 'clone', title: 'A member is a clone', text, command: null };
+}
+
+/** No other member can confirm a list of one, so it may be a slip. */
+function loneList(facts: AdmissionFacts): Objection | null {
+  const { own, savedName, formerNames } = facts;
+  if (own.list.names.length > 1 || formerNames.length === 1) return null;
+  const others = fellowsIn(facts).find(({ list }) => list.names.length > 2 && list.names.includes(savedName));
+  if (savedName === own.name && (others === undefined || formerNames.length === 2)) return null;
+  const list = others === undefined ? `--members ${formerNames.join(',')}` : describeList(others.list);
+  const text = `${own.name} lists only itself, but its folder is that of ${savedName} in a larger group. Restart it with ${list}. A group shrinks to one member by way of two. To make this folder a separate group:`;
+  return {
+    kind: 'list',
+    title: 'A member has a wrong list',
+    text,
+    command: `vedette group separate ${own.name}`,
+  };
+}
+
+/** A member serves only a group whose list has a name in common with its own. */
+function foreignGroup(facts: AdmissionFacts): Objection | null {
+  const { own } = facts;
+  const strangers = fellowsIn(facts).filter(
+    ({ phase, list }) => phase === 'running' && !overlap(list, own.list),
+  );
+  const stranger =
+    own.phase === 'running' || workingListed(facts).length > 0
+      ? strangers.find(({ name, server }) => name === own.sentinel?.master && server?.isLeading === true)
+      : strangers.at(0);
+  return stranger === undefined
+    ? null
+    : copyOf(own, `one from the running group of ${describeList(stranger.list)}`);
+}
+
+function hasNewListAgreed({ list }: Report, listed: readonly Report[]): boolean {
+  const count = 1 + listed.filter((other) => describeList(other.list) === describeList(list)).length;
+  // Each member of a cluster must know the new names of all.
+  return count >= (list.isCluster ? list.names.length : majorityOf(list.names.length));
+}
+
+function workingListed(facts: AdmissionFacts): Report[] {
+  return fellowsIn(facts).filter(
+    ({ name, phase }) => phase === 'running' && facts.own.list.names.includes(name),
+  );
+}
+
+/** The members with the same group and secret. */
+function fellowsIn({ contacts, group, secret }: AdmissionFacts): Report[] {
+  return [...contacts.values()].flatMap((contact) =>
+    contact.kind === 'answered' &&
+    (contact.secret ?? secret) === secret &&
+    contact.report.group?.id === group.id
+      ? [contact.report]
+      : [],
+  );
+}
+
+function answersIn(contacts: Contacts): Report[] {
+  return [...contacts.values()].flatMap((contact) => (contact.kind === 'answered' ? [contact.report] : []));
+}
+
+function reachedRun(other: Report, own: Report): string | undefined {
+  return other.reachedRuns?.find(({ name }) => name === own.name)?.runId;
+}
+
+function overlap(a: MemberList, b: MemberList): boolean {
+  return a.names.some((name) => b.names.includes(name));
+}

@@ -1,0 +1,53 @@
+/** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
+import { dataMembers, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
+import { shardOf } from './layout.js';
+import type { Outlook } from './outlook.js';
+import { leaderOf, longestHistory } from './server-start.js';
+
+/**
+ * Whether other members have all that the damaged files may have.
+ * @param promisedTerm the last term that this member's server has promised; null if that is lost too
+ */
+export function isCopySpare(outlook: Outlook, promisedTerm: number | null): boolean {
+  const { list, group } = outlook;
+  const names = otherCopies(outlook);
+  const holders = names
+    .flatMap((name) => outlook.reportOf(name) ?? [])
+    .filter(({ hasData, server }) => hasData && server !== null);
+  const master = list.isCluster
+    ? longestHistory(holders.filter(({ server }) => server?.isLeading === true))
+    : leaderOf(outlook);
+  if (master?.hasData === true && master.server !== null) {
+    // A master that is cut off may have a successor, whose writes only this member has.
+    const isLatest = promisedTerm !== null && master.server.term >= promisedTerm;
+    if (master.server.counts || isLatest) return true;
+  }
+  // Each acknowledged write has two copies, so the others together have it.
+  const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;
+  return isDurable && names.length > 0 && holders.length === names.length;
+}
+
+/** The replica that is to take over from this master; null if its disk works, or no other one does. */
+export function successorOf(outlook: Outlook, master: Report): Report | null {
+  if (master.hasFailingDisk !== true || master.server?.isLeading !== true) return null;
+  const names = copiesWith(outlook, master.name);
+  const fit = outlook.all.filter(
+    ({ name, server, hasFailingDisk, phase }) =>
+      names.includes(name) &&
+      hasFailingDisk !== true &&
+      phase === 'running' &&
+      server?.counts === true &&
+      !server.isLeading,
+  );
+  // The hand-over waits for the last writes, so all members can choose alike without the offsets.
+  return fit.toSorted((a, b) => (a.name < b.name ? -1 : 1)).at(0) ?? null;
+}
+
+export function otherCopies(outlook: Outlook): MemberName[] {
+  return copiesWith(outlook, outlook.own.name).filter((name) => name !== outlook.own.name);
+}
+
+function copiesWith({ list, group }: Outlook, name: MemberName): readonly MemberName[] {
+  return list.isCluster ? (shardOf(group.layout, name)?.members ?? []) : dataMembers(list);
+}

@@ -1,0 +1,121 @@
+/** Finds damaged files in the folder of a member, and sets them aside. No file is deleted. */
+import { basename, dirname, join } from 'node:path';
+import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
+import { parseState } from '../../failover/durable/persistent-state.js';
+import { LOAD_FAILURE_FILE, MEMBER_DIRECTORY } from '../../launch/member-files.js';
+import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
+import type { Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { textFromBytes } from '../../resp/ascii.js';
+import type { Folder } from '../folder.js';
+import type { MemberSettings } from '../settings.js';
+
+/** A server that cannot write does not start either, but its files are sound. */
+const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
+
+export interface Damage {
+  /** The files to set aside together with the data. A sound vote stays, because a voter must not forget its promises. */
+  readonly paths: readonly string[];
+  readonly problem: string;
+}
+
+export class DamagedFiles {
+  constructor(
+    private readonly platform: Platform,
+    private readonly settings: MemberSettings,
+    private readonly folder: Folder,
+  ) {}
+
+  /** The last term that the server has promised; null if its file is damaged. */
+  get promisedTerm(): number | null {
+    const read = this.read(this.folder.groupFilePath);
+    if (read === null) return 0;
+    return 'text' in read ? (parseState(read.text)?.promised.number ?? null) : null;
+  }
+
+  /** Checks the small files, and takes the reason for which the last server could not load the data. */
+  find(): Damage | null {
+    const { groupFilePath, nodesPath } = this.folder;
+    const loadProblem = this.takeLoadProblem();
+    const nodesProblem = this.problemOf(nodesPath, (text) => this.isNodesFile(text));
+    const problem = nodesProblem ?? this.problemOf(groupFilePath, (text) => parseState(text) !== null);
+    if (problem !== null)
+      return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
+    const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
+    return isDamaged ? { paths: [], problem: loadProblem } : null;
+  }
+
+  /** Returns the new folder. The cause goes last, so that a member which dies in between finds it again. @throws the system's error */
+  setAside({ paths }: Damage): string {
+    const { disk, clock } = this.platform;
+    const { directory } = this.settings;
+    const target = join(directory, `damaged-${new Date(clock.nowMs()).toISOString().replace(/[-:]/g, '')}`);
+    disk.makeDirectorySync(target);
+    for (const path of [...this.dataPaths(), ...paths.filter((each) => disk.statusSync(each) !== null)])
+      disk.renameSync(path, join(target, basename(path)));
+    return target;
+  }
+
+  /** The manifest comes before the files that it names, because without it there is no log. */
+  private dataPaths(): string[] {
+    const { disk } = this.platform;
+    const { directory, config } = this.settings;
+    const manifest = join(directory, config.manifestFile);
+    const logDirectory = dirname(manifest);
+    const names =
+      disk.statusSync(logDirectory)?.isDirectory === true ? disk.listDirectorySync(logDirectory) : [];
+    const paths = [
+      ...[config.snapshotFile, `${config.snapshotFile}.origin`, config.oldLogFile].map((name) =>
+        join(directory, name),
+      ),
+      manifest,
+      ...names.filter((name) => name.startsWith(config.oldLogFile)).map((name) => join(logDirectory, name)),
+    ];
+    return [...new Set(paths)].filter((path) => disk.statusSync(path)?.isFile === true);
+  }
+
+  private takeLoadProblem(): string | null {
+    const path = join(this.settings.directory, MEMBER_DIRECTORY, LOAD_FAILURE_FILE);
+    const read = this.read(path);
+    if (read === null) return null;
+    try {
+      this.platform.disk.unlinkSync(path);
+    } catch (error) {
+      // On a failing disk the file may be an old one, and nothing could be set aside.
+      if (isSystemError(error)) return null;
+      throw error;
+    }
+    return 'text' in read && read.text !== '' ? textFromBytes(read.text).replaceAll('\n', '; ') : null;
+  }
+
+  private problemOf(path: string, isSound: (text: string) => boolean): string | null {
+    const read = this.read(path);
+    if (read === null || ('text' in read && isSound(read.text))) return null;
+    if ('text' in read) return `${path} is not valid`;
+    return FAILING_DISK.test(read.problem) ? null : `${path} cannot be read: ${read.problem}`;
+  }
+
+  private isNodesFile(text: string): boolean {
+    const isBusTls = this.settings.tlsFiles !== null;
+    try {
+      parseNodesFile(text, { nowMs: 0, isBusTls, newShardId: () => '0'.repeat(40) });
+      return true;
+    } catch (error) {
+      if (error instanceof CorruptNodesFile) return false;
+      throw error;
+    }
+  }
+
+  /** Null without a file. */
+  private read(path: string): { readonly text: string } | { readonly problem: string } | null {
+    const { disk } = this.platform;
+    try {
+      return disk.statusSync(path) === null
+        ? null
+        : { text: textOfReplacedFile(disk.readFileSync(path)).latin1Slice() };
+    } catch (error) {
+      if (isSystemError(error)) return { problem: systemErrorText(error) };
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,52 @@
+/** Tries a write now and then, because a server without clients does not notice that its disk is full or read-only. */
+import { join } from 'node:path';
+import { MEMBER_DIRECTORY } from '../../launch/member-files.js';
+import type { Platform } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+
+const INTERVAL_MS = 2000;
+const URGENT_INTERVAL_MS = 200;
+/** More than the files that the parts need for their start. */
+const BYTES = Buffer.alloc(16 * 1024, 'x');
+/** These tell of the process, and not of the disk. */
+const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
+
+export class DiskCheck {
+  /** The system's text for the last failure; null while the disk works. */
+  problem: string | null = null;
+  private readonly path: string;
+  private endedAtMs: number | null = -Infinity;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'disk' | 'clock'>,
+    directory: string,
+    private readonly onChange: () => void,
+  ) {
+    this.path = join(directory, MEMBER_DIRECTORY, 'check.tmp-0');
+  }
+
+  /** @param isUrgent a part has ended or reports an error */
+  look(isUrgent: boolean): void {
+    const { disk, clock } = this.platform;
+    const intervalMs = isUrgent ? URGENT_INTERVAL_MS : INTERVAL_MS;
+    if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;
+    this.endedAtMs = null;
+    disk.open(this.path, 'write', (openError, file) => {
+      if (file === null) return this.end(openError);
+      file.write(BYTES, (writeError) =>
+        // A file that stayed would keep its blocks on a full disk.
+        file.close((closeError) =>
+          disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error)),
+        ),
+      );
+    });
+  }
+
+  private end(error: NodeJS.ErrnoException | null): void {
+    this.endedAtMs = this.platform.clock.monotonicMs();
+    if (OTHER_CAUSES.includes(error?.code ?? '')) return;
+    const before = this.problem;
+    this.problem = error === null ? null : systemErrorText(error);
+    if (this.problem !== before) this.onChange();
+  }
+}

@@ -1,0 +1,165 @@
+/** Applies decisions/repair.ts. It holds the parts back while their files are damaged or their disk fails, so the member goes on. */
+import { join } from 'node:path';
+import type { Logger } from '../../log/logger.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
+import type { Folder } from '../folder.js';
+import { addressOf } from '../member-list.js';
+import type { Part } from '../parts/part.js';
+import type { OwnServer } from '../parts/views.js';
+import type { Trouble } from '../report.js';
+import type { Machine, MemberSettings, PartKind } from '../settings.js';
+import { DamagedFiles, type Damage } from './damaged-files.js';
+import { DiskCheck } from './disk-check.js';
+
+/** A read may fail only once, and an operator may repair a file. So the server tries again after these times. */
+const FIRST_RETRY_MS = 1000;
+const RETRY_MS = 30_000;
+/** Writes wait this long at most for a successor that lacks some. */
+const HAND_OVER_MS = 1000;
+const HAND_OVER_INTERVAL_MS = 3000;
+
+export interface RepairContext {
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly folder: Folder;
+  readonly log: Logger;
+  onChange(): void;
+}
+
+export class Repair {
+  private readonly files: DamagedFiles;
+  private readonly check: DiskCheck;
+  private damage: Damage | null = null;
+  private retryAtMs = 0;
+  private nextHandOverMs = -Infinity;
+  private isLogFailing = false;
+  private hasOtherCopies: boolean;
+
+  constructor(private readonly context: RepairContext) {
+    const { machine, settings, folder } = context;
+    this.hasOtherCopies = settings.list.names.length > 1;
+    this.files = new DamagedFiles(machine.platform, settings, folder);
+    this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
+    const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
+    if (problem !== null)
+      this.damage = {
+        problem,
+        paths: [
+          ...voterPaths,
+          nodesPath,
+          folder.configPath('server'),
+          folder.configPath('sentinel'),
+          statePath,
+        ],
+      };
+  }
+
+  get isDamaged(): boolean {
+    return this.damage !== null;
+  }
+
+  get hasFailingDisk(): boolean {
+    return this.check.problem !== null || this.isLogFailing;
+  }
+
+  get trouble(): Trouble | null {
+    const { self, directory } = this.context.settings;
+    if (this.hasFailingDisk) {
+      const cause = this.check.problem ?? 'its server cannot write the AOF';
+      const text = `The disk of ${self} takes no writes in ${directory}: ${cause}. Free or repair it. The member then goes on by itself.`;
+      return { title: 'A member has a full or failing disk', text, command: null };
+    }
+    if (this.damage === null) return null;
+    const cause = `${self} has damaged files: ${this.damage.problem.replace(/\.$/, '')}.`;
+    const waiting =
+      'It keeps them until the group works, because they may be the last copy of some writes. Start the missing members.';
+    const text = this.hasOtherCopies
+      ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
+      : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
+    return { title: 'A member has damaged files', text, command: null };
+  }
+
+  /** Asked before each start of a part. */
+  mayStart(kind: PartKind): boolean {
+    if (this.check.problem !== null) return false;
+    if (kind === 'sentinel') return true;
+    if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
+    const found = this.files.find();
+    if (found === null) return true;
+    this.retryAtMs = this.nowMs + (this.damage === null ? FIRST_RETRY_MS : RETRY_MS);
+    this.damage = found;
+    return false;
+  }
+
+  look(outlook: Outlook, server: Part<OwnServer> | null, hasAllParts: boolean): void {
+    const view = server?.view ?? null;
+    this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
+    this.check.look(!hasAllParts || this.isLogFailing);
+    if (server === null) return;
+    if (view !== null) {
+      this.damage = null;
+      this.handOver(outlook, server);
+    } else if (this.nowMs < this.retryAtMs) this.setAside(outlook);
+  }
+
+  /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
+  setAside(outlook: Outlook): boolean {
+    const { damage, files } = this;
+    const { log, settings } = this.context;
+    if (damage === null) return false;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    this.hasOtherCopies = otherCopies(outlook).length > 0;
+    const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
+    if (!isWitness && !isSpareNode && !isCopySpare(outlook, files.promisedTerm)) return false;
+    try {
+      const target = files.setAside(damage);
+      log.warning(
+        `This member has damaged files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and copies the data again.`,
+      );
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      this.check.problem = systemErrorText(error);
+      return false;
+    }
+    this.damage = null;
+    this.context.onChange();
+    return true;
+  }
+
+  private handOver(outlook: Outlook, server: Part<OwnServer>): void {
+    const { own, list } = outlook;
+    // In a cluster the successor gives the order.
+    const master = list.isCluster ? outlook.others.find((other) => successorOf(outlook, other) === own) : own;
+    const successor = master === undefined ? null : successorOf(outlook, master);
+    if (successor === null || this.nowMs < this.nextHandOverMs) return;
+    this.nextHandOverMs = this.nowMs + HAND_OVER_INTERVAL_MS;
+    this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);
+    const { host, port } = addressOf(successor.name, 'server');
+    server.order(
+      list.isCluster
+        ? ['CLUSTER', 'FAILOVER']
+        : ['FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(HAND_OVER_MS)],
+    );
+  }
+
+  private lastResort({ paths }: Damage): string {
+    const { settings, folder } = this.context;
+    if (paths.includes(folder.statePath) && !settings.list.isCluster)
+      return `remove ${folder.statePath} and empty the other members' folders. The group then forms from these data.`;
+    if (paths.length > 0) return `restore that file, or remove it.`;
+    const manifest = join(
+      settings.directory,
+      folder.hasLog ? settings.config.manifestFile : settings.config.snapshotFile,
+    );
+    const repair = folder.hasLog
+      ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${manifest}\``
+      : `replace ${manifest}`;
+    return `${repair}. Or empty the folder, and restore a backup.`;
+  }
+
+  private get nowMs(): number {
+    return this.context.machine.platform.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,81 @@
+/** Makes a mistake at members of `vedette serve`, asks for the status, writes, lets the master's machine fail, and compares. */
+import { credentialsFromText } from '../../../src/client/credentials.js';
+import { assess } from '../../../src/monitoring/model/assess.js';
+import type { Status } from '../../../src/monitoring/model/status.js';
+import { Survey } from '../../../src/monitoring/reading/survey.js';
+import type { Report } from '../../../src/serve/report.js';
+import { MISTAKES, type MistakeName } from '../../../src/simulator/serve/mistakes.js';
+import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
+import { call, connect, formed, THREE } from '../../support/served-calls.js';
+
+/** Longer than a repair takes, and than a clone is taken for a restarted member. */
+const SETTLING_MS = 7000;
+const GUESSES = ['no-answer', 'member-down', 'unreachable-address'];
+
+/** The ways in which the status and the outcome contradict each other. */
+export async function servedContradictions(name: MistakeName, at: 'master' | 'replica'): Promise<string[]> {
+  const world = formed();
+  call(world, 'a', 'INCR', 'n');
+  world.advance(1200);
+  const victim = at === 'master' ? 'a' : 'c';
+  const { trouble, outsiders } = MISTAKES[name](world, victim);
+  world.advance(SETTLING_MS);
+  const found: string[] = [];
+
+  for (const host of trouble?.hosts ?? []) {
+    const { findings, health } = await statusAt(world, outsiders.includes(host) ? host : 'b');
+    const own = findings.filter(({ members }) =>
+      members.some((member) => member.startsWith(`${world.machine(host).options.self ?? host}:`)),
+    );
+    if (own.at(0)?.title !== trouble?.title)
+      found.push(`the first finding about ${host} is "${own.at(0)?.title}"`);
+    if (own.some(({ code }) => GUESSES.includes(code)))
+      found.push(`a finding guesses at the cause for ${host}`);
+    if (outsiders.length === THREE.members.length && health !== 'down')
+      found.push(`the copies are ${health}`);
+  }
+  for (const host of outsiders) {
+    const ask = connect(world, host);
+    if ([ask('AUTH', PASSWORD), ask('FLUSHALL')].includes('OK')) found.push(`${host} serves a client`);
+  }
+
+  const { health, findings } = await statusAt(world, 'b');
+  const isHurt = trouble?.hosts.includes(victim) === true;
+  if (!isHurt && findings.some(({ code }) => code === 'member-trouble'))
+    found.push('a trouble without a hurt member');
+  const tookWrite = call(world, 'b', 'INCR', 'n') === 2;
+  if (!tookWrite) found.push('the mistake has hurt the other members');
+  if ((health === 'down') === tookWrite)
+    found.push(`${health}, but the write ${tookWrite ? 'worked' : 'failed'}`);
+  const [master] = world.masters;
+  world.losePower(master);
+  const survivor = THREE.members.find((host) => host !== master && !(isHurt && host === victim))!;
+  const ask = connect(world, survivor, 6379, 6000);
+  const hasFailedOver = ask('AUTH', PASSWORD) === 'OK' && ask('INCR', 'n') === 3;
+  if ((health === 'healthy') !== hasFailedOver)
+    found.push(`${health}, but the failover ${hasFailedOver ? 'worked' : 'failed'}`);
+  return found;
+}
+
+/** As `vedette status HOST`. */
+async function statusAt(world: ServedWorld, host: string): Promise<Status> {
+  const reportOf = (machine: string): Report[] =>
+    world.isRunning(machine) ? [world.machine(machine).member!.report] : [];
+  const { members, self = host } = world.machine(host).options;
+  const reports = [host, ...members.filter((each) => each !== self)].flatMap(reportOf);
+  const process = world.virtualWorld.createProcess(`status-${world.nowMs}`);
+  const survey = new Survey(
+    process,
+    targetOfMembers(reports[0].list, credentialsFromText(undefined, PASSWORD), () => reports),
+  );
+  const progress = { isDone: false };
+  const readings = survey.readAll().finally(() => (progress.isDone = true));
+  while (!progress.isDone) {
+    world.advance(2);
+    // The survey is written with promises, which go on between the events of the world.
+    await new Promise(setImmediate);
+  }
+  survey.close();
+  return assess(await readings, ['vedette-cli']);
+}

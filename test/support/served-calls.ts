@@ -1,0 +1,46 @@
+/** Forms groups of `vedette serve` in virtual time, and talks to them as a client. */
+import { expect } from 'vitest';
+import { ClientConnection } from '../../src/client/connection.js';
+import { ReplyError, type Reply } from '../../src/client/reply.js';
+import { PASSWORD, ServedWorld, type ServedOptions } from '../../src/simulator/serve/served-world.js';
+
+export const THREE = { members: ['a', 'b', 'c'] };
+export const LIMIT_MS = 30_000;
+
+export function untilReady(world: ServedWorld, hosts: readonly string[]): void {
+  const isReady = world.until(() => hosts.every((host) => world.isReady(host)), LIMIT_MS);
+  expect(isReady ? [] : hosts.map((host) => world.machine(host).member?.report)).toEqual([]);
+}
+
+export function formed(options: ServedOptions = THREE, world = new ServedWorld()): ServedWorld {
+  const hosts = [...options.members, ...(options.witnesses ?? [])];
+  for (const host of hosts) world.start(host, options);
+  untilReady(world, hosts);
+  return world;
+}
+
+let clientCount = 0;
+
+export function connect(
+  world: ServedWorld,
+  host: string,
+  port = 6379,
+  limitMs = LIMIT_MS,
+): (...args: string[]) => Reply {
+  const process = world.virtualWorld.createProcess(`client-${++clientCount}`);
+  const connection = new ClientConnection(process, {
+    address: { host: world.virtualWorld.host(host).address, port },
+  });
+  return (...args) => {
+    let outcome: Reply | undefined;
+    connection.ask(args, (error, reply) => (outcome = error?.message ?? reply));
+    world.until(() => outcome !== undefined, limitMs);
+    return outcome instanceof ReplyError ? outcome.code : (outcome ?? null);
+  };
+}
+
+export function call(world: ServedWorld, host: string, ...args: string[]): Reply {
+  const ask = connect(world, host);
+  ask('AUTH', PASSWORD);
+  return ask(...args);
+}

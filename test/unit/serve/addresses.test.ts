@@ -1,0 +1,77 @@
+/** The addresses on which a member listens, and its work while names do not resolve. */
+import { describe, expect, test } from 'vitest';
+import { Addresses } from '../../../src/launch/member-files.js';
+import { KnownAddresses } from '../../../src/serve/addresses/known-addresses.js';
+import { hostsForName } from '../../../src/serve/addresses/listening.js';
+import { checkedList, parseMemberName } from '../../../src/serve/member-list.js';
+import type { MemberSettings } from '../../../src/serve/settings.js';
+import { DIRECTORY, ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
+
+const [V4, V6] = ['192.0.2.1', '2001:db8::1'];
+const ALL = ['0.0.0.0', '::'];
+
+test.each([
+  ['both families', [V6, V4], [V4, V6], [V4, V6]],
+  ["Debian's alias", ['127.0.1.1'], ['127.0.1.1'], ALL],
+  ['the alias and a real address', ['127.0.1.1', V4], ['127.0.1.1', V4], ALL],
+  ['a link-local address', [V4, 'fe80::1'], [V4], ALL],
+  ['the address of a NAT', [V4], [], ['0.0.0.0']],
+  ['a NAT for IPv4 only', [V4, V6], [V6], ['0.0.0.0', V6]],
+  ['an inner and an outer address', [V4, '10.0.0.1'], ['10.0.0.1'], ['10.0.0.1']],
+])('a member whose name has %s listens where the others reach it', (_, addresses, local, expected) => {
+  expect(hostsForName({ addresses, local, hasRemoteMember: true })).toEqual(expected);
+});
+
+test('members that are all on loopback stay there', () => {
+  const facts = { addresses: ['::1', '127.0.0.1'], local: ['127.0.0.1'], hasRemoteMember: false };
+  expect(hostsForName(facts)).toEqual(['127.0.0.1']);
+});
+
+test('the parts of a member behind NAT reach their own ports on this machine, and no others', () => {
+  const world = new ServedWorld();
+  const process = world.virtualWorld.createProcess('a');
+  process.disk.makeDirectorySync(`${DIRECTORY}/member`);
+  const names = [7001, 7002].map((port) => parseMemberName(V4, port));
+  const settings = {
+    self: names[0],
+    list: checkedList(names, [], false),
+    directory: DIRECTORY,
+    bindHost: '10.0.0.1',
+  };
+  new KnownAddresses(process, settings as MemberSettings).follow(new Map([[names[1], { kind: 'untried' }]]));
+  world.advance(100);
+  const addresses = Addresses.read(process.disk, `${DIRECTORY}/member`);
+  expect([17_001, 27_001, 17_002].map((port) => addresses.localHostFor(V4, port))).toEqual([
+    '10.0.0.1',
+    '10.0.0.1',
+    null,
+  ]);
+});
+
+describe.each([
+  [
+    'no name exists',
+    (world: ServedWorld) => THREE.members.forEach((host) => world.virtualWorld.network.names.set(host, null)),
+  ],
+  [
+    'all look-ups hang',
+    (world: ServedWorld) =>
+      void world.virtualWorld.network.names.addFault({ names: null, delayMs: 30_000, fails: true }),
+  ],
+])('while %s', (_, breakNames) => {
+  test('a group fails over, and a member and a server restart', () => {
+    const world = formed();
+    expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+    world.advance(2500);
+    breakNames(world);
+    world.losePower('a');
+    expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+    world.start('a');
+    untilReady(world, THREE.members);
+    world.killPart(world.masters[0], 'server');
+    expect(call(world, 'a', 'INCR', 'n')).toBe(3);
+    world.advance(1000);
+    untilReady(world, THREE.members);
+  });
+});

@@ -1,0 +1,130 @@
+/** Members with damaged files or a failing disk. */
+import { describe, expect, test } from 'vitest';
+import { damageFiles, MISTAKES } from '../../../src/simulator/serve/mistakes.js';
+import { ServedClient } from '../../../src/simulator/serve/served-client.js';
+import { findLostWrite } from '../../../src/simulator/serve/served-rules.js';
+import {
+  DIRECTORY,
+  type ServedOptions,
+  type ServedWorld,
+} from '../../../src/simulator/serve/served-world.js';
+import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+
+const LOG = /\.incr\.aof$/;
+
+function withKey(options: ServedOptions = THREE): ServedWorld {
+  const world = formed(options);
+  for (let count = 0; count < 10; count++) call(world, 'a', 'INCR', 'n');
+  world.advance(2500);
+  return world;
+}
+
+function filesAside(world: ServedWorld, host: string): string[] {
+  const { disk } = world.virtualWorld.host(host);
+  return disk
+    .list(DIRECTORY)
+    .flatMap((name) => (name.startsWith('damaged-') ? disk.list(`${DIRECTORY}/${name}`) : []));
+}
+
+function restartDamaged(world: ServedWorld, host: string, pattern: RegExp): void {
+  world.kill(host);
+  damageFiles(world, host, pattern);
+  world.start(host);
+}
+
+describe('a member with damaged files', () => {
+  test.each([
+    ['a', LOG, false],
+    ['c', /\.base\.rdb$/, false],
+    ['c', /\.manifest$/, false],
+    ['c', /durable-group/, true],
+    ['a', /member\.json$/, true],
+  ])('%s sets %s aside and copies the data', (host, pattern, losesVote) => {
+    const world = withKey();
+    restartDamaged(world, host, pattern);
+    untilReady(world, THREE.members);
+    expect(filesAside(world, host)).toContainEqual(expect.stringMatching(pattern));
+    expect(filesAside(world, host).includes('durable-group.json')).toBe(losesVote);
+    world.advance(2500);
+    world.losePower(world.masters[0]);
+    expect(call(world, host, 'INCR', 'n')).toBe(11);
+  });
+
+  test.each([LOG, /durable-group/, /member\.json$/])(
+    'keeps %s while the others have lost their disks',
+    (pattern) => {
+      const world = withKey();
+      for (const host of ['a', 'b']) world.loseDisk(host);
+      restartDamaged(world, 'c', pattern);
+      for (const host of ['a', 'b']) world.start(host);
+      world.advance(8000);
+      expect([filesAside(world, 'c'), world.masters]).toEqual([[], []]);
+      expect(world.notesOf('c')).toContainEqual(
+        expect.stringMatching(/has damaged files.*may be the last copy/),
+      );
+      expect(world.notesOf('a').join()).not.toContain('To go on without data');
+    },
+  );
+
+  test('that is alone names the repair, and starts when the file is sound again', () => {
+    const world = withKey({ members: ['a'] });
+    const { disk } = world.virtualWorld.host('a');
+    const path = `${DIRECTORY}/appendonlydir/appendonly.aof.1.incr.aof`;
+    const text = disk.text(path)!;
+    restartDamaged(world, 'a', LOG);
+    world.advance(5000);
+    expect(world.notesOf('a')).toEqual([expect.stringMatching(/only copy.*vedette-check-aof --fix/)]);
+    disk.put(path, text);
+    untilReady(world, ['a']);
+    expect(call(world, 'a', 'GET', 'n')).toBe('10');
+  });
+
+  test('in a group of two copies the data from the other one', () => {
+    const world = withKey({ members: ['a', 'b'] });
+    restartDamaged(world, 'b', LOG);
+    untilReady(world, ['a', 'b']);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(11);
+  });
+
+  test('in a cluster takes its place again', () => {
+    const members = Array.from({ length: 9 }, (_, index) => `n${index}`);
+    const world = formed({ members, isCluster: true });
+    world.advance(2500);
+    for (const pattern of [/\.base\.rdb$/, /nodes\.conf$/]) {
+      const [master] = world.masters;
+      restartDamaged(world, master, pattern);
+      untilReady(world, members);
+      expect(filesAside(world, master)).toContainEqual(expect.stringMatching(pattern));
+      world.advance(2500);
+    }
+  });
+});
+
+describe.each([[[]], [['appendfsync always']]])('a master with a failing disk (%j)', (directives) => {
+  test.each(['full disk', 'read-only disk'] as const)(
+    'gives way before the timeout, and hides a %s from clients',
+    (name) => {
+      const world = formed({ ...THREE, directives, downAfterMs: 10_000 });
+      const clients = THREE.members.map((host) => new ServedClient(world, host, () => [host]));
+      world.advance(500);
+      const made = MISTAKES[name](world, 'a');
+      expect(world.until(() => world.masters.some((host) => host !== 'a'), 3000)).toBe(true);
+      world.advance(3000);
+      expect([world.isRunning('a'), world.isReady('a')]).toEqual([true, false]);
+      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/disk of a:6379 takes no writes/));
+      made.mend();
+      expect(world.until(() => world.isReady('a'), LIMIT_MS)).toBe(true);
+      for (const client of clients)
+        expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);
+    },
+  );
+});
+
+test('a single member with a full disk says so at once, because nobody can take over', () => {
+  const world = withKey({ members: ['a'] });
+  MISTAKES['full disk'](world, 'a');
+  call(world, 'a', 'INCR', 'n');
+  const startMs = world.nowMs;
+  expect(call(world, 'a', 'INCR', 'n')).toBe('MISCONF');
+  expect(world.nowMs - startMs).toBeLessThan(500);
+});
