@@ -5,6 +5,7 @@ import type { LogFormat, Logger, LogLevel } from '../log/logger.js';
 import type { Network, Platform } from '../platform/platform.js';
 import type { TlsServerSettings } from '../platform/tls.js';
 import type { MemberList, MemberName } from './member-list.js';
+import type { ProcessLimits } from './process-limits.js';
 
 export const DEFAULT_DOWN_AFTER_MS = 3000;
 
@@ -13,14 +14,20 @@ export interface AccessSettings {
   readonly list: MemberList;
   /** The numeric address to listen on. */
   readonly bindHost: string;
+  /** Further ones, if the member's name has several. */
+  readonly otherBindHosts?: readonly string[];
   /** The passwords of clients at this moment, the preferred one first. Empty: clients need none. */
   passwords(): readonly string[];
   /** Gives the present certificate for each connection; null without TLS. */
   readonly listenTls: (() => TlsServerSettings) | null;
+  /** Absent where the system sets none. */
+  readonly limits?: ProcessLimits;
 }
 
 export interface MemberSettings extends AccessSettings {
   readonly self: MemberName;
+  /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
+  readonly machineAddresses?: readonly string[];
   /** An absolute path. */
   readonly directory: string;
   readonly zone: string;
@@ -49,6 +56,7 @@ export interface OperatorConfig {
   readonly oldLogFile: string;
   readonly manifestFile: string;
   readonly minReplicasToWrite: number;
+  readonly hasBacklogSize?: boolean;
 }
 
 /** The server of `--replicate-from`. */

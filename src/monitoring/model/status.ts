@@ -102,6 +102,7 @@ export interface Verdict {
 }
 
 export const FINDING_CODES = [
+  'member-trouble',
   'no-answer',
   'master-down',
   'uncovered-slots',
@@ -110,6 +111,8 @@ export const FINDING_CODES = [
   'no-successor',
   'shared-host',
   'unchecked',
+  'stalled-command',
+  'too-many-clients',
   'member-down',
   'unreachable-address',
   'no-access',

@@ -36,7 +36,7 @@ const TURN_MS = 2000;
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
-  private readonly server: Part<OwnServer> | null;
+  readonly server: Part<OwnServer> | null;
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;

@@ -7,10 +7,13 @@ import { watchFiles } from '../../client/watched-files.js';
 import { loadConfig, type LoadedLines } from '../../config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable } from '../../config/errors.js';
 import { ServerConfig } from '../../config/server-config.js';
+import { openFilesLimit } from '../../launch/open-files.js';
 import type { Logger } from '../../log/logger.js';
-import { isLoopbackHost } from '../../platform/numeric-address.js';
+import { interfaceAddresses } from '../../platform/node/machine.js';
+import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
+import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { ServeError } from '../../serve/errors.js';
 import {
   addressOf,
@@ -22,6 +25,7 @@ import {
   type MemberName,
 } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
+import { processLimits } from '../../serve/process-limits.js';
 import type {
   AccessSettings,
   Machine,
@@ -68,7 +72,7 @@ export function accessSettings(
   platform: Platform,
   flags: ServeFlags,
   list: MemberList,
-  bindHost: string,
+  bindHosts: readonly string[],
   log: Logger,
 ): AccessSettings {
   const { passwordFile, cert, certKey } = flags;
@@ -80,15 +84,18 @@ export function accessSettings(
     read,
     unusable: PasswordFileError,
   });
-  if (passwords().length === 0 && !isLoopbackHost(bindHost))
+  const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
+  if (passwords().length === 0 && outerHost !== undefined)
     refuse(
-      `a member that listens on ${bindHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
+      `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
     );
   return {
     list,
-    bindHost,
+    bindHost: bindHosts[0],
+    otherBindHosts: bindHosts.slice(1),
     passwords,
     listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
+    limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
   };
 }
 
@@ -111,6 +118,7 @@ export function memberSettings(
   return {
     ...access,
     self,
+    machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),
     zone: flags.zone ?? flags.machine ?? '',
     shardLabel: flags.shard ?? '',
@@ -128,6 +136,15 @@ export function memberSettings(
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,
   };
+}
+
+function machineAddressesOf(access: AccessSettings): string[] {
+  const outer = interfaceAddresses().filter((address) => !isLoopbackHost(address) && !isLinkLocal(address));
+  const inFamilyOf = (host: string): string[] =>
+    outer.filter((each) => addressFamily(each) === addressFamily(host));
+  return bindHostsOf(access)
+    .flatMap((host) => (isWildcard(host) ? inFamilyOf(host) : [host]))
+    .sort();
 }
 
 function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | null {
@@ -150,8 +167,9 @@ function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | n
 
 function operatorConfig(platform: Platform, path: string | null): OperatorConfig {
   const config = new ServerConfig(platform.processes, 'server');
+  let lines: LoadedLines;
   try {
-    checkLines(loadConfig(config, platform.disk, { path, standardInput: null, options: '' }), path);
+    lines = loadConfig(config, platform.disk, { path, standardInput: null, options: '' });
   } catch (error) {
     if (error instanceof ConfigFileUnreadable) refuse(error.message);
     if (!(error instanceof ConfigFileError)) throw error;
@@ -159,6 +177,7 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
       `${path}${error.line === null ? '' : `, line ${error.line.lineNumber}`}: ${textFromBytes(error.reason)}`,
     );
   }
+  checkLines(lines, path);
   const { values } = config;
   const logName = textFromBytes(values.appendfilename);
   return {
@@ -167,6 +186,7 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
     minReplicasToWrite: values['min-replicas-to-write'],
+    hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }
 
