@@ -25,6 +25,7 @@ import { logoLines, usage, versionLine } from './banner.js';
 import { reportFatalSignals, reportUnexpectedErrors } from './bug-report.js';
 import { parseCommandLine } from './command-line.js';
 import type { StartRequest } from './command-line.js';
+import { LOCK_FILE, memberDirectoryOf } from './member-files.js';
 import { OomScore } from './oom-score.js';
 import { firstSpareDescriptor, limitClients } from './open-files.js';
 import { PidFile } from './pid-file.js';
@@ -89,6 +90,7 @@ class Launch {
     this.config = new ServerConfig(platform.processes, request.mode);
     // This log goes to standard output, until the configuration is known.
     this.log = this.createLog();
+    if (!this.lockMembersFolder()) return;
   }
 
   start(): void {
@@ -148,6 +150,18 @@ class Launch {
     }
   }
 
+  /** A server that is started by hand in the folder of a member of `vedette serve` must not share it with that member. */
+  private lockMembersFolder(): boolean {
+    const { disk } = this.platform;
+    const path = disk.absolutePath(LOCK_FILE);
+    const isByHand = this.request.mode === 'server' && memberDirectoryOf(this.config, disk) === null;
+    if (!isByHand || disk.statusSync(path) === null || this.host.lockFolder?.(path) !== 'taken') return true;
+    this.fail(
+      `${disk.absolutePath('.')} is the folder of a running member of vedette serve. Stop it, or give another dir.`,
+    );
+    return false;
+  }
+
   /** Starts this program again without a terminal. This process ends when the other one runs or has failed. */
   private goToBackground(): void {
     const { host, platform } = this;
@@ -198,7 +212,7 @@ class Launch {
     this.pidFile = pidFile;
     const listener: StartListener<Service> = {
       onComposed: ({ server, runningMode }) => {
-        server.clients.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
+        server.clients.admission.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
         pidFile.write(host.daemonStarter !== null);
         keepTitle(host, config, runningMode);
         this.showLogo(runningMode);

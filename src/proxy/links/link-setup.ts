@@ -2,7 +2,7 @@
  * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
  * make the state of the connection again. A step that has nothing to do takes no time.
  */
-import { refusalOf } from '../commands/refusals.js';
+import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { PROTECTED } from '../own-replies.js';
 import type { SessionReport } from '../in-flight/settlement.js';
@@ -19,6 +19,8 @@ const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
 
 export interface SetupOwner {
   readonly hasLostCommands: boolean;
+  /** The commands before this number were in flight when a server was lost. */
+  readonly suspectEnd: number;
   /** Decides about the commands that were in flight. */
   settle(session: SessionReport | null): void;
   onReady(): void;
@@ -104,7 +106,8 @@ export class LinkSetup {
     this.pendingReplies++;
     this.link.request(command, 0, (reply) => {
       const isTemporary =
-        refusalOf(reply) !== null || (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
+        (refusalOf(reply) !== null && !isLastingRefusal(reply, this.link.server.report)) ||
+        (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
       if (isTemporary) this.link.giveUp(errorTextOf(reply));
       else onReply(reply);
       if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();
@@ -134,7 +137,21 @@ export class LinkSetup {
       this.demand(['AUTH', ...(this.conversation.context.settings.renewLogin?.(login) ?? login)]);
   }
 
+  /** No step waits for the reply, so a new client loses no round trip. */
+  private askForNotices(): void {
+    const { link, owner } = this;
+    const { name, queue } = this.conversation;
+    if (!link.server.isVedette) return;
+    const suspects = Math.max(0, owner.suspectEnd - queue.head);
+    link.hasNotices = true;
+    link.request(['SESSION', 'WATCH', name, String(suspects)], 0, (reply) => {
+      link.hasNotices = !isErrorReply(reply);
+    });
+    link.output.flush();
+  }
+
   private restoreIdentity(): void {
+    this.askForNotices();
     if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
     const { conversation } = this;
     const { protocol, name, database, settings, transaction } = conversation.state;

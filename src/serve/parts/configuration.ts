@@ -1,6 +1,7 @@
 /** The configuration files of a member's server and sentinel. Pure. */
-import { isNumericAddress } from '../../platform/numeric-address.js';
+import { isNumericAddress, isWildcard } from '../../platform/numeric-address.js';
 import { asWord, bytesFromText } from '../../resp/ascii.js';
+import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
@@ -14,8 +15,10 @@ import type { MemberSettings, Source } from '../settings.js';
 import type { Users } from '../users.js';
 
 export const MASTER_NAME = 'mymaster';
-const MOST_BACKLOG_BYTES = 64 * 1024 * 1024;
 const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
+const MOST_WATCHDOG_PERIOD_MS = 2000;
+/** A failover has ended this long after the timeout. */
+const FAILOVER_MARGIN_MS = 5000;
 
 /** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
 export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
@@ -31,6 +34,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'durable-group-file': '--dir',
   'cluster-config-file': '--dir',
   requirepass: '--password-file',
+  'maxclients-exempt-users': 'maxclients',
   aclfile: '`user` lines',
   masterauth: '--password-file',
   masteruser: '--password-file',
@@ -71,9 +75,11 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
   const { config, maxMemoryBytes, zone } = settings;
   return [
     `maxmemory ${maxMemoryBytes}`,
-    `repl-backlog-size ${Math.min(MOST_BACKLOG_BYTES, Math.floor(maxMemoryBytes / 16))}`,
+    ...(config.hasBacklogSize === true ? [] : ['repl-backlog-follows-maxmemory yes']),
+    'maxmemory-clients 50%',
     'repl-diskless-sync-delay 0',
     'save ""',
+    ...stallLines(settings),
     ...commonLines(settings),
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
@@ -83,6 +89,14 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...(role.kind === 'follower'
       ? followerLines(role.source)
       : [...memberLines(facts), ...roleLines(settings, role)]),
+  ];
+}
+
+/** The proxies must know a stalled command before the failover. Other clients wait for that failover instead of getting BUSY. */
+function stallLines({ downAfterMs, list }: MemberSettings): string[] {
+  return [
+    `watchdog-period ${Math.min(MOST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
+    ...(list.names.length > 2 ? [`busy-reply-threshold ${downAfterMs + FAILOVER_MARGIN_MS}`] : []),
   ];
 }
 
@@ -221,13 +235,11 @@ function commonLines({ logLevel, tlsFiles }: MemberSettings): string[] {
   return [`loglevel ${logLevel}`, ...(tlsFiles === null ? [] : ['tls-auth-clients no'])];
 }
 
-function listeningLines(
-  { self, bindHost, directory, logFormat, tlsFiles }: MemberSettings,
-  kind: PortKind,
-): string[] {
+function listeningLines(settings: MemberSettings, kind: PortKind): string[] {
+  const { self, directory, logFormat, tlsFiles } = settings;
   const { port } = addressOf(self, kind);
   const lines = [
-    `bind ${bindHost}`,
+    `bind ${bindHostsOf(settings).join(' ')}`,
     `dir ${word(directory)}`,
     ...(logFormat === 'json' ? ['log-format json'] : []),
   ];
@@ -241,10 +253,6 @@ function listeningLines(
     `tls-ca-cert-file ${word(tlsFiles.authority)}`,
     'tls-replication yes',
   ];
-}
-
-export function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }
 
 function hostAndPort(name: MemberName, kind: PortKind): string {

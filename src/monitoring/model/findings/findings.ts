@@ -1,9 +1,11 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
 import { FINDING_CODES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
+import { CLIENT_RULES } from './client-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
+import { withMemberTroubles } from './member-troubles.js';
 import type { Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
@@ -12,6 +14,7 @@ const RULES = [
   ...FAILOVER_RULES,
   ...EVIDENCE_RULES,
   ...VOTER_RULES,
+  ...CLIENT_RULES,
   ...MEMBER_RULES,
   ...SETTING_RULES,
   ...BACKUP_RULES,
@@ -20,7 +23,10 @@ const SEVERITIES: readonly Finding['severity'][] = ['down', 'at-risk', 'advice']
 
 export function findingsIn(scene: Scene): Finding[] {
   const alike = new Map<string, Finding[]>();
-  for (const finding of RULES.flatMap((rule) => [...rule(scene)])) {
+  for (const finding of withMemberTroubles(
+    RULES.flatMap((rule) => [...rule(scene)]),
+    scene.readings,
+  )) {
     const key = `${finding.severity} ${finding.title} ${finding.reason}`;
     if (!alike.get(key)?.push(finding)) alike.set(key, [finding]);
   }
