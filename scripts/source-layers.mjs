@@ -10,7 +10,7 @@ export const LAYERS = [
   ['resp'],
   ['log'],
   ['config'],
-  ['client'],
+  ['client', 'sharing'],
   ['proxy'],
   ['kernels'],
   ['rdb'],

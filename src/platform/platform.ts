@@ -84,6 +84,8 @@ export interface Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
+  /** `host:port` of the client that a proxy names for a virtual connection. It is only shown, and no right may follow from it. */
+  readonly shownAddress?: string;
   /** True for Unix sockets. */
   readonly isLocalSocket: boolean;
   readonly isTls: boolean;
@@ -101,6 +103,8 @@ export interface Connection {
    * may be none. The caller gives the others to `write`.
    */
   tryWrite?(bytes: Buffer, length: number): number;
+  /** A virtual connection collects its output until the end of the turn. This sends it at once. */
+  sendNow?(): void;
   /** Stops reading from the peer. */
   pause(): void;
   resume(): void;

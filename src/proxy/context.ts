@@ -5,6 +5,7 @@ import type { Platform } from '../platform/platform.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { ScriptStore } from './script-store.js';
+import type { LinkPool } from './servers/link-pool.js';
 import type { Term } from './servers/watched-server.js';
 import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/tracking.js';
@@ -21,6 +22,7 @@ export interface ProxyContext {
   readonly counters: ProxyCounters;
   readonly memory: MemoryAccount;
   readonly scripts: ScriptStore;
+  readonly links: LinkPool;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
   readonly clientsById: Map<number, TrackingPeer>;
   /** Servers that do not know the command SESSION. */

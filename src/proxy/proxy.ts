@@ -10,6 +10,7 @@ import { newCounters, type ProxyCounters } from './counters.js';
 import { ProxyError } from './errors.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
 import { ScriptStore } from './script-store.js';
+import { LinkPool } from './servers/link-pool.js';
 import { MasterRoute } from './servers/master-route.js';
 import { ReplicaRoute } from './servers/replica-route.js';
 import type { Route } from './servers/route.js';
@@ -57,6 +58,7 @@ export class Proxy {
       counters: this.counters,
       memory: { usedBytes: 0 },
       scripts: new ScriptStore(),
+      links: new LinkPool(),
       clientsById: new Map(),
       termsWithoutSessions: new WeakSet(),
     };
@@ -82,9 +84,7 @@ export class Proxy {
     const { settings, platform, log } = this.context;
     const fail = (error: ProxyError): void => this.stop(() => callback(error));
     this.masterRoute.start();
-    this.timers.push(
-      platform.timers.every(TICK_INTERVAL_MS, () => this.clients.forEach((client) => client.tick())),
-    );
+    this.timers.push(platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
     this.listen(settings.port, this.masterRoute, fail, (address) => {
       this.address = address;
       log.notice(
@@ -192,6 +192,11 @@ export class Proxy {
     return protectedMode && !hasCertificate && !LOOPBACK.test(connection.remoteAddress);
   }
 
+  private tick(): void {
+    this.context.links.tick();
+    for (const client of this.clients) client.tick();
+  }
+
   private tellClients(): void {
     for (const client of this.clients) client.onRouteChange();
   }
@@ -202,6 +207,7 @@ export class Proxy {
     for (const timer of this.timers) timer.cancel();
     this.replicaRoute?.stop();
     this.masterRoute.stop();
+    this.context.links.close();
     for (const callback of this.stopCallbacks.splice(0)) callback();
   }
 }

@@ -23,6 +23,7 @@ import { HeldReplies } from './clients/held-replies.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
+import { SharedLinks } from './clients/shared-links.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { Gates } from './dispatch/gates.js';
 import { LongArguments } from './dispatch/long-arguments.js';
@@ -127,6 +128,7 @@ export class Server {
   readonly longArguments: LongArguments;
   readonly shutdown: Shutdown;
   readonly clients: Clients;
+  readonly sharedLinks = new SharedLinks(this);
   readonly dispatcher: Dispatcher;
   readonly tracking: Tracking;
   readonly watching: Watching;
@@ -312,6 +314,7 @@ export class Server {
     for (const listener of this.listeners) listener.close();
     this.listeners.length = 0;
     this.clients.closeAll();
+    this.sharedLinks.closeAll();
     for (const listener of this.closeListeners) listener();
   }
 
@@ -350,6 +353,7 @@ export class Server {
       this.clients.checkOutputLimit(client);
       return;
     }
+    this.propagation.endSharedUnit();
     this.beforeReplies.run();
     client.flush();
     client.flushScheduled = false;
@@ -408,6 +412,7 @@ export class Server {
 
   private readonly endTurn = (): void => {
     this.turnEndScheduled = false;
+    this.sharedLinks.beginTurnEnd();
     if (this.resumeList.length > 0) {
       const resuming = this.resumeList;
       this.resumeList = [];
@@ -427,6 +432,7 @@ export class Server {
       if (this.clients.measuresMemory) this.clients.remeasure(client);
     }
     if (this.clients.measuresMemory) this.clients.evictSurplus();
+    this.sharedLinks.endTurn();
     if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
     this.evictedBeforeTurn = this.statistics.evictedKeys;
     this.accountTurn();

@@ -4,16 +4,16 @@
  * A mark has the number of the unit's last write, and all replies up to it that are neither confirmed nor in an earlier mark.
  * That includes earlier reads: if they ran again after the write, they would see its effect.
  *
- * Short commands that arrive together share one unit and one mark. The unit ends before any other command, and before a reply
- * is written.
+ * Short commands that arrive together share one unit and one mark, on a shared link also those of several clients (open-unit.ts).
+ * The unit ends before any other command, and before a reply is written.
  */
 import { allocateBytes } from '../resp/byte-ranges.js';
 import { NO_REQUEST, type Request } from '../resp/request.js';
 import type { ClientSession } from '../server/clients/client-session.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
-import type { UnitOwner } from '../server/dispatch/propagation.js';
 import type { Server } from '../server/server.js';
+import type { OpenUnit } from './open-unit.js';
 import { parseRecord, propagateRecord, StateEncoder, withEntries, type Place } from './records.js';
 import { collectReads, LEAST_REFERENCED_BYTES, type References, type Source } from './references.js';
 import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
@@ -31,10 +31,13 @@ const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING)
 
 /** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
 const FEW_REPLY_BYTES = 1024;
+/** A replica that has dropped a session for lack of memory can only take it again from a mark with its whole id. */
+const WHOLE_MARK_INTERVAL_MS = 10_000;
 
 export interface RecorderOwner {
   readonly table: SessionTable;
   readonly references: References;
+  readonly unit: OpenUnit;
   /** The proxy has ended the session. */
   onEnded(session: Session): void;
   /** The replicas hold many bytes of replies. */
@@ -48,7 +51,10 @@ const enum State {
   Waiting,
 }
 
-export class Recorder implements ClientSession, UnitOwner {
+export class Recorder implements ClientSession {
+  /** Whether the client has left its writes in the open unit. */
+  isParked = false;
+  private readonly unit: OpenUnit;
   private readonly server: Server;
   private readonly table: SessionTable;
   private readonly encoder: StateEncoder;
@@ -74,6 +80,7 @@ export class Recorder implements ClientSession, UnitOwner {
   /** A unit has ended, or will end, and the client does not have its offset for WAIT yet. */
   private hasWritten = false;
   private reportedWrites = 0;
+  private wholeMarkAtMs: number;
 
   constructor(
     private readonly client: Client,
@@ -82,6 +89,8 @@ export class Recorder implements ClientSession, UnitOwner {
   ) {
     this.server = client.server;
     this.table = owner.table;
+    this.unit = owner.unit;
+    this.wholeMarkAtMs = this.server.steadyNowMs + WHOLE_MARK_INTERVAL_MS;
     this.encoder = new StateEncoder(session);
   }
 
@@ -98,7 +107,7 @@ export class Recorder implements ClientSession, UnitOwner {
       this.examine(request, command);
     }
     // While the script of another client is suspended, the unit is that client's.
-    if (!dispatcher.isExecuting) propagation.owner = this;
+    if (!dispatcher.isExecuting) this.unit.running = this;
     // The proxy's own commands have no numbers.
     this.state = isOwn ? State.Idle : State.Running;
     this.command = command;
@@ -125,13 +134,19 @@ export class Recorder implements ClientSession, UnitOwner {
     if (!isShared) this.endUnit();
   }
 
-  endUnit(): void {
-    const { dispatcher, propagation } = this.server;
-    if (dispatcher.isExecuting) return;
-    if (this.hasWritten) dispatcher.propagateUnit(this.client, false);
-    this.hasWritten = false;
-    this.unitLengthBefore = 0;
-    if (propagation.owner === this) propagation.owner = null;
+  endInput(): void {
+    const { dispatcher, sharedLinks } = this.server;
+    if (!sharedLinks.isReading || dispatcher.isExecuting) return this.endUnit();
+    if (this.hasWritten) this.unit.park(this);
+    this.leaveUnit();
+  }
+
+  /** The unit in which the client has left its writes has ended. */
+  onUnitEnded(): void {
+    const { client, server } = this;
+    this.isParked = false;
+    client.lastWriteOffset = server.replicationOffset;
+    client.lastLogPosition = server.logPosition;
   }
 
   beforeFlush(): void {
@@ -143,8 +158,8 @@ export class Recorder implements ClientSession, UnitOwner {
     client.reply.numberLine(WRITE_COUNT, session.writes);
   }
 
+  /** Called when the unit ends while this client's commands are executed. Returns true if it has added a mark. */
   completeUnit(): boolean {
-    const { marked, changed } = this;
     const { dispatcher, propagation } = this.server;
     // A command such as REPLICAOF ends the unit in the middle of a transaction.
     if (dispatcher.isExecuting && propagation.length > this.unitLengthBefore) {
@@ -152,9 +167,20 @@ export class Recorder implements ClientSession, UnitOwner {
       this.noteChange();
     }
     this.unitLengthBefore = 0;
+    return this.addMark();
+  }
+
+  /** Returns false if all changes have their mark. */
+  addMark(): boolean {
+    const { marked, changed } = this;
+    const { propagation, steadyNowMs } = this.server;
     if (changed.number === marked.number) return false;
-    if (this.sources.length === 0) this.encoder.propagate(propagation, marked, changed);
-    else propagateRecord(propagation, this.markWithReferences());
+    if (this.sources.length > 0) {
+      propagateRecord(propagation, this.markWithReferences());
+    } else if (steadyNowMs >= this.wholeMarkAtMs || !this.unit.share(this.session, marked, changed)) {
+      this.encoder.propagate(propagation, marked, changed);
+      this.wholeMarkAtMs = steadyNowMs + WHOLE_MARK_INTERVAL_MS;
+    }
     if (this.session.replies.sizeBytes > FEW_REPLY_BYTES) this.owner.onLargeMark(this);
     marked.number = changed.number;
     marked.position = changed.position;
@@ -163,8 +189,22 @@ export class Recorder implements ClientSession, UnitOwner {
 
   /** A snapshot in the middle of a command (FLUSHALL) has changes of it, so the command counts as executed there. */
   stateForSnapshot(): string {
-    const isRunning = this.state !== State.Idle && this.server.propagation.owner === this;
+    const isRunning = this.state !== State.Idle && this.unit.running === this;
     return this.encoder.whole(isRunning && this.hasChangedDataset);
+  }
+
+  private endUnit(): void {
+    const { dispatcher, propagation } = this.server;
+    if (dispatcher.isExecuting) return;
+    if (this.hasWritten) dispatcher.propagateUnit(this.client, false);
+    this.leaveUnit();
+    propagation.endSharedUnit();
+  }
+
+  private leaveUnit(): void {
+    this.hasWritten = false;
+    this.unitLengthBefore = 0;
+    if (this.unit.running === this) this.unit.running = null;
   }
 
   /** Notes what the record of a command must know from before its execution. */
@@ -295,7 +335,7 @@ export class Recorder implements ClientSession, UnitOwner {
     changed.number = replies.last;
     changed.position = replies.endPosition;
     this.hasWritten = true;
-    propagation.owner = this;
+    this.unit.running = this;
     // A suspended script goes on adding to the unit.
     if (this.state === State.Idle) this.unitLengthBefore = propagation.length;
   }

@@ -3,6 +3,7 @@
  *
  * - `session <id> <user> <writes> <first unconfirmed> <first> <last> <entries>`: the commands up to `last` have run, and those
  *   from `first` on had these replies (reply-log.ts). Such a record in the unit of a write is its mark.
+ * - `session  <bytes>`: the marks of several sessions in few bytes (shared-mark.ts).
  * - `session ended <id> <id> ...`: nobody will ask for these sessions.
  *
  * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
@@ -14,20 +15,23 @@ import { NO_DATABASE, type Propagation } from '../server/dispatch/propagation.js
 import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
 import type { Session } from './session.js';
 
-/** A state as ranges of the bytes that it was read from, because a replica gets one with each write. */
-export interface SessionState {
-  readonly kind: 'state';
+/** How far a session has got. The entries are a range of the bytes that were read, because a replica gets this with each write. */
+export interface Progress {
   readonly bytes: Buffer;
-  readonly idStart: number;
-  /** The name of the user follows after a space. */
-  readonly idEnd: number;
-  readonly userEnd: number;
   readonly writes: number;
   readonly firstUnconfirmed: number;
   readonly first: number;
   readonly last: number;
   readonly entriesStart: number;
   readonly end: number;
+}
+
+export interface SessionState extends Progress {
+  readonly kind: 'state';
+  readonly idStart: number;
+  /** The name of the user follows after a space. */
+  readonly idEnd: number;
+  readonly userEnd: number;
   /** An entry stands for a reply that it does not contain. */
   readonly hasPlaceholders: boolean;
 }
@@ -99,7 +103,7 @@ export function withEntries(state: SessionState, change: (entries: string) => st
   return head + change(bytes.latin1Slice(entriesStart, end));
 }
 
-function beginsWith(bytes: Buffer, start: number, end: number, text: string): boolean {
+export function beginsWith(bytes: Buffer, start: number, end: number, text: string): boolean {
   if (end - start < text.length) return false;
   for (let i = text.length - 1; i >= 0; i--) if (bytes[start + i] !== text.charCodeAt(i)) return false;
   return true;

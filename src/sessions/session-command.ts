@@ -10,6 +10,8 @@ const INVALID_TOKEN = 'ERR invalid session token';
 const NOAUTH = 'NOAUTH Authentication required.';
 /** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
 const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
+/** A client of a proxy must reach a server in any state, for example with SCRIPT KILL. */
+const LINK_FLAGS: readonly CommandFlag[] = [...FLAGS, 'loading', 'stale', 'allow_busy'];
 
 export function sessionCommand(sessions: Sessions): CommandSpec {
   return {
@@ -47,6 +49,16 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
           'stale',
         ]),
         handler: links,
+      },
+      {
+        ...declare('shares', 'Tells whether this connection could become a shared link.', 3, LINK_FLAGS),
+        handler: (client, request) => void answerShare(client, request),
+      },
+      {
+        ...declare('share', 'Makes this connection a link for many clients.', 3, LINK_FLAGS),
+        handler: (client, request) => {
+          if (answerShare(client, request)) client.server.sharedLinks.share(client);
+        },
       },
       subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
       subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
@@ -103,6 +115,16 @@ function links({ server, reply, needsAuthentication }: Client, request: Request)
   reply.arrayHeader(request.count - 2);
   for (let index = 2; index < request.count; index++)
     reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
+}
+
+/** Returns true if the answer is OK. */
+function answerShare(client: Client, request: Request): boolean {
+  const { reply } = client;
+  const refusal = client.needsAuthentication ? NOAUTH : client.server.sharedLinks.refusalFor(client);
+  const error = refusal ?? (request.safeInteger(2) === 1 ? null : 'ERR unknown version of frames');
+  if (error === null) reply.ok();
+  else reply.error(error);
+  return error === null;
 }
 
 function resume(sessions: Sessions, client: Client, request: Request): void {

@@ -6,9 +6,10 @@
  */
 import type { ConfigValues } from '../config/directives/index.js';
 import { viewOf } from '../resp/byte-ranges.js';
-import type { SessionState } from './records.js';
+import type { Progress, SessionState } from './records.js';
 import { ENTRY_HEADER_BYTES, type MemoryAccount } from './reply-log.js';
 import { Session } from './session.js';
+import { handleOf } from './token.js';
 
 /** The memory of a session without its replies. */
 const SESSION_BYTES = 400;
@@ -22,6 +23,8 @@ export class SessionTable implements MemoryAccount {
   /** Replies that were not kept because of a limit. */
   droppedReplies = 0;
   private readonly byId = new Map<string, Session>();
+  /** Of two sessions with one handle this has the later one. The earlier one has ended, or belongs to a former master. */
+  private readonly byHandle = new Map<number, Session>();
   /** Finds the session of a state without a string. Sessions that share a place replace each other. */
   private recent: (Session | null)[] | null = null;
   /** The sessions without a connection, the oldest first. */
@@ -49,6 +52,10 @@ export class SessionTable implements MemoryAccount {
     return this.byId.get(id);
   }
 
+  findByHandle(handle: number): Session | undefined {
+    return this.byHandle.get(handle);
+  }
+
   all(): IterableIterator<Session> {
     return this.byId.values();
   }
@@ -56,6 +63,7 @@ export class SessionTable implements MemoryAccount {
   add(id: string, userName: string): Session {
     const session = new Session(id, userName, this);
     this.byId.set(id, session);
+    this.byHandle.set(session.handle, session);
     this.usedBytes += SESSION_BYTES;
     return session;
   }
@@ -69,6 +77,7 @@ export class SessionTable implements MemoryAccount {
   remove(session: Session): void {
     if (!this.byId.delete(session.id)) return;
     this.detached.delete(session);
+    if (this.byHandle.get(session.handle) === session) this.byHandle.delete(session.handle);
     if (this.recent?.[session.recentPlace] === session) this.recent[session.recentPlace] = null;
     session.replies.free();
     this.usedBytes -= SESSION_BYTES;
@@ -92,7 +101,10 @@ export class SessionTable implements MemoryAccount {
   /** Takes a state from the master's stream or from a file. */
   apply(state: SessionState, nowMs: number): void {
     const session = this.sessionOf(state, nowMs);
-    if (session === null) return;
+    if (session !== null) this.advance(session, state);
+  }
+
+  advance(session: Session, state: Progress): void {
     const { replies } = session;
     // DEBUG LOADAOF repeats the records of sessions that this server knows better.
     if (session.client !== null || state.last < replies.last) return;
@@ -116,6 +128,8 @@ export class SessionTable implements MemoryAccount {
     const id = bytes.latin1Slice(idStart, idEnd);
     let session = this.byId.get(id);
     if (session === undefined) {
+      // The shared marks of this session must not go to an earlier one.
+      this.byHandle.delete(handleOf(id));
       if (this.isFull) return null;
       session = this.add(id, bytes.latin1Slice(idEnd + 1, userEnd));
       this.detach(session, nowMs);

@@ -12,6 +12,7 @@ import type { Client } from '../server/clients/client.js';
 import { NO_DATABASE } from '../server/dispatch/propagation.js';
 import { INFO_ORDER, type InfoSection } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { OpenUnit } from './open-unit.js';
 import { Recorder, type RecorderOwner } from './recorder.js';
 import {
   endedRecord,
@@ -29,7 +30,8 @@ import { References } from './references.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
-import { hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
+import { applySharedMark, isSharedMark } from './shared-mark.js';
+import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
 
 /** What has become of a session's commands. */
 export interface Outcome {
@@ -43,13 +45,14 @@ export interface Outcome {
 export class Sessions implements RecorderOwner {
   readonly table: SessionTable;
   readonly references: References;
+  readonly unit: OpenUnit;
   /** The connections whose next session has version 2. */
   private readonly secondVersionClients = new WeakSet<Client>();
   /** The sessions of which the replicas hold many bytes of replies. */
   private readonly largeRecorders = new Set<Recorder>();
   private readonly recorders = new Map<Client, Recorder>();
-  /** Sessions that this master has dropped, and that its replicas still have. */
-  private endedIds: string[] = [];
+  /** Sessions that this master has dropped, and that its replicas still have: their ids by their handles. */
+  private readonly ended = new Map<number, string>();
   /** A snapshot is being loaded, or its sessions have not been taken. */
   private awaitsSnapshot = true;
   private masterSinceMs = 0;
@@ -62,13 +65,15 @@ export class Sessions implements RecorderOwner {
   ) {
     this.table = new SessionTable(server.config.values);
     this.references = new References(server);
+    this.unit = new OpenUnit(server.propagation, replication.replicas);
+    server.propagation.owner = this.unit;
     server.commands.registerUnlisted(sessionCommand(this));
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));
     replication.onSessionRecord = (request, isLive) => {
       this.takeLoaded();
-      this.apply(this.expanded(readRecord(request.buffer, request.startOf(2), request.endOf(2))));
+      this.read(request.buffer, request.startOf(2), request.endOf(2));
       // The log of a replica needs the record, too.
       if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
@@ -99,7 +104,7 @@ export class Sessions implements RecorderOwner {
     this.evict();
     if (table.isFull) return null;
     const idLength = ID_LENGTHS[this.secondVersionClients.has(client) ? 2 : 1];
-    const session = table.add(server.platform.random.hex(idLength), client.user.name);
+    const session = table.add(this.newId(idLength), client.user.name);
     const recorder = new Recorder(client, session, this);
     session.client = client;
     client.session = recorder;
@@ -141,6 +146,14 @@ export class Sessions implements RecorderOwner {
     }
   }
 
+  /** The replicas still have the sessions that have just ended. */
+  private newId(length: number): string {
+    const id = this.server.platform.random.hex(length);
+    const handle = handleOf(id);
+    const isTaken = this.table.findByHandle(handle) !== undefined || this.ended.has(handle);
+    return isTaken ? this.newId(length) : id;
+  }
+
   private findOwn({ user }: Client, { id }: Token): Session | undefined {
     this.takeLoaded();
     const session = this.table.find(id);
@@ -163,7 +176,7 @@ export class Sessions implements RecorderOwner {
       session.client = null;
     }
     this.table.remove(session);
-    if (this.server.role === 'master') this.endedIds.push(session.id);
+    if (this.server.role === 'master') this.ended.set(session.handle, session.id);
   }
 
   private tick(): void {
@@ -175,8 +188,9 @@ export class Sessions implements RecorderOwner {
     if (server.role === 'master') this.expire();
     // During a pause a replica may be taking over, and must reach the end of the stream.
     if (server.role !== 'master' || server.pause.isActive) return;
-    const records = this.confirmedStates();
-    if (this.endedIds.length > 0) records.push(endedRecord(this.endedIds.splice(0)));
+    const records = this.unit.takeNeedForWholeStates() ? this.records() : this.confirmedStates();
+    if (this.ended.size > 0) records.push(endedRecord([...this.ended.values()]));
+    this.ended.clear();
     if (records.length === 0) return;
     for (const record of records) propagateRecord(server.propagation, record);
     server.dispatcher.endUnit(true);
@@ -220,6 +234,11 @@ export class Sessions implements RecorderOwner {
     });
   }
 
+  private read(bytes: Buffer, start: number, end: number): void {
+    if (!isSharedMark(bytes, start, end)) this.apply(this.expanded(readRecord(bytes, start, end)));
+    else if (!applySharedMark(this.table, bytes, start, end)) this.apply(null);
+  }
+
   /** Replaces the references of a record. The dataset must be that of the moment when the record was made. */
   private expanded(record: SessionRecord | null): SessionRecord | null {
     if (record?.kind !== 'state' || !record.hasPlaceholders) return record;
@@ -254,7 +273,7 @@ export class Sessions implements RecorderOwner {
   /** The dataset is about to be replaced. */
   private discard(): void {
     this.dropDetached();
-    this.endedIds = [];
+    this.ended.clear();
     this.server.keyspace.loadedFields.delete(SESSIONS_FIELD);
     this.awaitsSnapshot = true;
   }
@@ -277,6 +296,8 @@ export class Sessions implements RecorderOwner {
         info.field('sessions_memory', table.usedBytes);
         for (const [name, count] of Object.entries(counts)) info.field(`sessions_${name}`, count);
         info.field('sessions_dropped_replies', table.droppedReplies);
+        info.field('shared_links', this.server.sharedLinks.count);
+        info.field('shared_link_clients', this.server.sharedLinks.clientCount);
       },
     };
   }

@@ -18,6 +18,11 @@ export const ID_LENGTHS: Readonly<Record<Version, number>> = { 1: 32, 2: 34 };
 
 const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,15})$/;
 
+/** The first 30 bits of an id. A master gives no two of its sessions the same handle. */
+export function handleOf(id: string): number {
+  return Number.parseInt(id.slice(0, 8), 16) >>> 2;
+}
+
 export function formatToken({ id, replid, offset }: Token): string {
   return `${id}:${replid}:${offset}`;
 }

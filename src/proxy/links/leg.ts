@@ -34,6 +34,7 @@ export class Leg {
     this.link = new ServerLink(
       context,
       server,
+      conversation.name,
       owner,
       (link) => new ReplyRouter(conversation, link, session, events),
     );
@@ -45,6 +46,7 @@ export class Leg {
       // The server may not learn of the end, and would give the next element to this link.
       if (this.sender.blockedKind === Kind.BlockingWrite) this.interrupt();
       this.link.giveUp('the link is dead');
+      this.link.carrier?.suspect();
       owner.onProgress();
     });
   }

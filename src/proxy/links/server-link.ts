@@ -6,11 +6,9 @@ import { ByteQueue } from '../framing/byte-queue.js';
 import { Output } from '../framing/output.js';
 import { ReplyScanner } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
+import { KEEP_ALIVE_SECONDS, type ProxyLink } from '../servers/proxy-link.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { EndCause } from './verdicts.js';
-
-/** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
-const KEEP_ALIVE_SECONDS = 6;
 
 /** A command of the proxy itself. The client does not see its reply. */
 export interface OwnRequest {
@@ -57,6 +55,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   /** The oldest of the proxy's own requests that has no reply. */
   nextOwnRequest: OwnRequest | null = null;
   readonly reader: Reader;
+  /** The shared link that carries the connection; null for a socket. */
+  readonly carrier: ProxyLink | null;
 
   private readonly connection: Connection;
   /** The requests after {@link nextOwnRequest} are those from `ownIndex` on. */
@@ -72,6 +72,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   constructor(
     private readonly context: ProxyContext,
     readonly server: WatchedServer,
+    clientName: string,
     private readonly owner: LinkOwner,
     readerFor: (link: ServerLink) => Reader,
   ) {
@@ -79,7 +80,9 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     this.term = server.term;
     this.createdAtMs = platform.clock.monotonicMs();
     this.partial = new ByteQueue(memory);
-    this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
+    const { connection, carrier } = context.links.connect(context, server, clientName, this);
+    this.connection = connection;
+    this.carrier = carrier;
     this.output = new Output(this.connection, memory);
     this.reader = readerFor(this);
   }

@@ -39,6 +39,8 @@ export class WatchedServer {
   /** Why there is no report. */
   problem = 'it has not answered yet';
 
+  /** Whether the server has said that it takes a shared link from this proxy. */
+  sharesLinks = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
 
@@ -158,6 +160,11 @@ export class WatchedServer {
       const runId = infoFields(reply).get('run_id') ?? this.name;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
+    });
+    this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
+      this.sharesLinks = reply === 'OK';
+      if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
+        this.noteDenial('SESSION SHARE', reply, 'Each client gets a link of its own, which costs more.');
     });
     this.loadScripts(connection, this.context.scripts.sources);
   }

@@ -11,7 +11,7 @@ export interface ClientSession {
    */
   endCommand(): void;
   /** Called when no further command is executed now. */
-  endUnit(): void;
+  endInput(): void;
   /** Called before the client's output is written. */
   beforeFlush(): void;
 }

@@ -337,7 +337,7 @@ export class Client implements ConnectionHandler {
   /** Called when no further command is executed now, before the input buffer is used again. */
   endInput(): void {
     this.server.dispatcher.timing.endRun();
-    this.session?.endUnit();
+    this.session?.endInput();
     if (this.blocked === null) this.request = NO_REQUEST;
   }
 
@@ -462,6 +462,13 @@ export class Client implements ConnectionHandler {
     this.leaveServer();
     if (canReply) connection?.write(Buffer.from(`-${text}\r\n`, 'latin1'));
     connection?.end();
+  }
+
+  /** Ends this client and leaves its connection open for a shared link. Returns false if the client still has work or output. */
+  giveUpConnection(): boolean {
+    if (!this.mayProceed() || this.pendingOutputBytes + this.decoder.unreturnedBytes > 0) return false;
+    this.leaveServer();
+    return true;
   }
 
   private leaveServer(): void {

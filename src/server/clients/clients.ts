@@ -403,6 +403,7 @@ const REFUSED = {
 /** `host:port`, with IPv6 in brackets; the path form for Unix sockets. */
 export function addressOf(connection: Connection | null, side: 'remote' | 'local'): string {
   if (connection === null) return '';
+  if (side === 'remote' && connection.shownAddress !== undefined) return connection.shownAddress;
   if (connection.isLocalSocket)
     return side === 'remote' ? `${connection.remoteAddress}:0` : `${connection.localAddress}:0`;
   const host = side === 'remote' ? connection.remoteAddress : connection.localAddress;

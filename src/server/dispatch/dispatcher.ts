@@ -91,7 +91,11 @@ export class Dispatcher {
    */
   process(client: Client, request: Request, named = this.server.commands.findRequested(request)): void {
     const { session } = client;
-    if (session !== null && !session.beginCommand(request, named)) return;
+    if (session !== null) {
+      if (!session.beginCommand(request, named)) return;
+    } else if (this.server.propagation.isShared && !(named?.isTimedInRuns === true && named.isReadOnly)) {
+      this.server.propagation.endSharedUnit();
+    }
     client.scheduleFlush();
     const isMuted = client.replyMode !== 'on';
     if (isMuted) client.muteCommand();
@@ -395,8 +399,9 @@ export class Dispatcher {
 
   private endUnitOf(client: Client, separate: boolean): void {
     if (this.depth > 0) return;
+    const { propagation } = this.server;
     if (client.session !== null) client.session.endCommand();
-    else if (!this.server.propagation.isEmpty) this.propagateUnit(client, separate);
+    else if (!propagation.isEmpty && !propagation.isShared) this.propagateUnit(client, separate);
   }
 
   /** Propagates the unit and records in the client the positions of its last write. */

@@ -27,10 +27,12 @@ export interface PropagationSink {
   append(databaseIndex: number, bytes: Buffer, start: number, end: number): void;
 }
 
-/** A session whose commands are adding to the unit. */
+/** The sessions whose commands are adding to the unit. */
 export interface UnitOwner {
   /** Called when the unit is about to end. Returns true if it has added a command that must not be separated from the others. */
   completeUnit(): boolean;
+  /** Ends the unit that clients have left open. */
+  endSharedUnit(): void;
 }
 
 const MULTI = withView(encodeCommands([['MULTI']]));
@@ -42,6 +44,8 @@ export class Propagation {
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
   owner: UnitOwner | null = null;
+  /** Clients of a shared link have left the unit open for the short writes of the next ones. */
+  isShared = false;
   private sinks: PropagationSink[] = [];
   private readonly writer = new CommandWriter(LARGEST_KEPT_BYTES);
   /** The commands of the unit. */
@@ -106,6 +110,11 @@ export class Propagation {
     this.starts[count] = this.writer.length;
     for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
     this.discardUnit();
+  }
+
+  /** Must be called before anything but a short command runs, and before any reply is written. */
+  endSharedUnit(): void {
+    if (this.isShared) this.owner?.endSharedUnit();
   }
 
   /** Takes back the commands that were added since {@link length} had this value. */

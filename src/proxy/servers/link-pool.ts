@@ -1,0 +1,47 @@
+/**
+ * Makes the connections of clients to servers. At a server that shares links they are virtual connections on one real one
+ * (src/sharing/). At any other server each is a socket.
+ */
+import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+import { ProxyLink } from './proxy-link.js';
+import type { Term, WatchedServer } from './watched-server.js';
+
+export class LinkPool {
+  /** The link that takes the new connections to each process of a server. */
+  private readonly newest = new WeakMap<Term, ProxyLink>();
+  private readonly links = new Set<ProxyLink>();
+
+  /** @param clientName the address that the server shows for this connection */
+  connect(
+    context: ProxyContext,
+    server: WatchedServer,
+    clientName: string,
+    handler: ConnectionHandler,
+  ): { readonly connection: Connection; readonly carrier: ProxyLink | null } {
+    let link = this.newest.get(server.term);
+    if (!server.sharesLinks || link?.isRefused === true) {
+      const connection = context.platform.network.connect(server.address, { writesDirectly: true }, handler);
+      return { connection, carrier: null };
+    }
+    if (link?.takesConnections !== true) {
+      link = new ProxyLink(context, server);
+      this.newest.set(server.term, link);
+      this.links.add(link);
+    }
+    return { connection: link.open(clientName, handler), carrier: link };
+  }
+
+  /** Called each second. */
+  tick(): void {
+    for (const link of this.links) {
+      link.tick();
+      if (link.isClosed) this.links.delete(link);
+    }
+  }
+
+  close(): void {
+    for (const link of this.links) link.close('the proxy has stopped');
+    this.links.clear();
+  }
+}

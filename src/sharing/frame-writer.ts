@@ -1,0 +1,80 @@
+/** Collects the frames of a shared link, and writes them together. */
+import type { Connection } from '../platform/platform.js';
+import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from '../resp/byte-ranges.js';
+import { Frame, HEADER_BYTES, writeHeader } from './frames.js';
+
+/** More than this is written without waiting for the end of the turn. */
+const BATCH_BYTES = 128 * 1024;
+/** While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait. */
+const SHORT_FRAME_BYTES = 4096;
+const CONGESTED_BATCH_BYTES = 2 * BATCH_BYTES;
+const FIRST_CAPACITY_BYTES = 4096;
+
+export class FrameWriter {
+  /** The bytes that are collected. */
+  length = 0;
+  /** Nothing is written while this is set. */
+  isHeld = false;
+  private buffer = NO_BYTES;
+  private capacity = 0;
+  /** The connection has this buffer until its output has drained. */
+  private lent = NO_BYTES;
+
+  constructor(private readonly connection: Connection) {}
+
+  /** Whether a frame with this much data may be added. Otherwise the connection is congested, and will tell when it has drained. */
+  makeRoom(sizeBytes: number): boolean {
+    if (this.length + sizeBytes <= BATCH_BYTES) return true;
+    this.flush();
+    return this.length === 0 || (sizeBytes <= SHORT_FRAME_BYTES && this.length < CONGESTED_BATCH_BYTES);
+  }
+
+  data(number: number, bytes: Buffer, start: number, end: number): void {
+    const at = this.begin(number, Frame.Data, end - start, end - start);
+    if (start === 0 && end === bytes.length) this.buffer.set(bytes, at);
+    else copyBytes(bytes, start, this.buffer, at, end - start);
+  }
+
+  open(number: number, address: string): void {
+    const at = this.begin(number, Frame.Open, address.length, address.length);
+    writeLatin1(this.buffer, at, address);
+  }
+
+  credit(number: number, bytes: number): void {
+    this.begin(number, Frame.Credit, bytes, 0);
+  }
+
+  close(number: number): void {
+    this.begin(number, Frame.Close, 0, 0);
+  }
+
+  flush(): void {
+    const { connection, buffer, length } = this;
+    if (length === 0 || this.isHeld || connection.bufferedBytes > 0) return;
+    this.length = 0;
+    const written = connection.tryWrite?.(buffer, length) ?? 0;
+    if (written === length) return;
+    connection.write(buffer.subarray(written, length));
+    if (connection.bufferedBytes === 0) return;
+    this.buffer = this.lent;
+    this.capacity = this.lent.length;
+    this.lent = buffer;
+  }
+
+  /** Returns the place of the payload. */
+  private begin(number: number, kind: Frame, size: number, payloadBytes: number): number {
+    const at = this.length;
+    const end = at + HEADER_BYTES + payloadBytes;
+    if (end > this.capacity) this.grow(end);
+    writeHeader(this.buffer, at, number, kind, size);
+    this.length = end;
+    return at + HEADER_BYTES;
+  }
+
+  private grow(neededBytes: number): void {
+    this.capacity = Math.max(FIRST_CAPACITY_BYTES, 2 * neededBytes);
+    const buffer = allocateBytes(this.capacity);
+    this.buffer.copy(buffer, 0, 0, this.length);
+    this.buffer = buffer;
+  }
+}

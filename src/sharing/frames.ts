@@ -1,0 +1,121 @@
+/**
+ * The frames of a shared link. A frame begins with eight bytes: the number of its virtual connection (four), its kind (one) and a
+ * size (three), in network order. Only `Open` and `Data` have a payload, of that size.
+ */
+import { allocateBytes, copyBytes, viewOf } from '../resp/byte-ranges.js';
+
+export const enum Frame {
+  /** Only from the side that has made the link. The payload is the address of its client. */
+  Open = 1,
+  Data = 2,
+  /** The receiver may send `size` further bytes of data. */
+  Credit = 3,
+  /** The sender has closed both directions. */
+  Close = 4,
+}
+
+export const HEADER_BYTES = 8;
+/** A large value is cut into frames of this size, so that other connections get their turn. */
+export const LONGEST_DATA_BYTES = 64 * 1024;
+export const LONGEST_ADDRESS_BYTES = 128;
+/** A number is never used twice on a link. This one is still a small integer for V8. */
+export const LAST_NUMBER = 2 ** 30 - 1;
+/** The credit of each direction of a new connection, and the most that it can grow to. */
+export const FIRST_WINDOW_BYTES = 128 * 1024;
+export const LARGEST_WINDOW_BYTES = 4 * 1024 * 1024;
+
+export function writeHeader(target: Buffer, at: number, number: number, kind: Frame, size: number): void {
+  const view = viewOf(target);
+  view.setInt32(at, number);
+  view.setInt32(at + 4, (kind << 24) | size);
+}
+
+export interface FrameHandler {
+  onOpenFrame(number: number, address: string): void;
+  /** Gets the payload in the pieces in which it arrives. The bytes are only valid during the call. */
+  onDataFrame(number: number, bytes: Buffer, start: number, end: number): void;
+  onCreditFrame(number: number, bytes: number): void;
+  onCloseFrame(number: number): void;
+  onInvalidFrame(problem: string): void;
+}
+
+/** Cuts the input of a link into frames. It keeps no more than a header and an address. */
+export class FrameReader {
+  private readonly header = allocateBytes(HEADER_BYTES);
+  private headerBytes = 0;
+  /** The frame whose payload is arriving. */
+  private number = 0;
+  private missingBytes = 0;
+  /** Null unless that frame is `Open`. */
+  private address: string | null = null;
+  private isStopped = false;
+
+  constructor(private readonly handler: FrameHandler) {}
+
+  /** All further input is ignored, also the rest of the present chunk. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  read(chunk: Buffer): void {
+    const end = chunk.length;
+    for (let at = 0; at < end && !this.isStopped;) {
+      if (this.missingBytes > 0) {
+        const start = at;
+        at = Math.min(end, start + this.missingBytes);
+        this.missingBytes -= at - start;
+        if (this.address === null) this.handler.onDataFrame(this.number, chunk, start, at);
+        else this.takeAddress(this.address + chunk.latin1Slice(start, at));
+      } else if (this.headerBytes === 0 && at + HEADER_BYTES <= end) {
+        this.takeHeader(chunk, at);
+        at += HEADER_BYTES;
+      } else {
+        const length = Math.min(end - at, HEADER_BYTES - this.headerBytes);
+        copyBytes(chunk, at, this.header, this.headerBytes, length);
+        at += length;
+        this.headerBytes = (this.headerBytes + length) % HEADER_BYTES;
+        if (this.headerBytes === 0) this.takeHeader(this.header, 0);
+      }
+    }
+  }
+
+  private takeHeader(bytes: Buffer, at: number): void {
+    const view = viewOf(bytes);
+    const number = view.getInt32(at);
+    const word = view.getInt32(at + 4);
+    const kind: Frame = word >>> 24;
+    const size = word & 0xffffff;
+    if (number < 1 || number > LAST_NUMBER || !isValid(kind, size)) {
+      this.stop();
+      this.handler.onInvalidFrame(`a frame has the number ${number}, the kind ${kind} and the size ${size}`);
+    } else if (kind === Frame.Credit) {
+      this.handler.onCreditFrame(number, size);
+    } else if (kind === Frame.Close) {
+      this.handler.onCloseFrame(number);
+    } else {
+      this.number = number;
+      this.missingBytes = size;
+      if (kind === Frame.Open) this.address = '';
+    }
+  }
+
+  private takeAddress(address: string): void {
+    this.address = this.missingBytes > 0 ? address : null;
+    if (this.missingBytes === 0) this.handler.onOpenFrame(this.number, address);
+  }
+}
+
+function isValid(kind: Frame, size: number): boolean {
+  switch (kind) {
+    case Frame.Data:
+      return size > 0 && size <= LONGEST_DATA_BYTES;
+    case Frame.Open:
+      return size > 0 && size <= LONGEST_ADDRESS_BYTES;
+    case Frame.Credit:
+      return size > 0 && size <= LARGEST_WINDOW_BYTES;
+    case Frame.Close:
+      return size === 0;
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,232 @@
+/**
+ * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
+ * this class. docs/internals/proxy.md describes the protocol.
+ */
+import type { Connection, ConnectionHandler, Timers } from '../platform/platform.js';
+import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
+import { FrameWriter } from './frame-writer.js';
+import { FrameReader, LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
+import type { MemoryAccount } from './inbox.js';
+import { VirtualConnection } from './virtual-connection.js';
+
+/** The windows of a link together grow by this much at most. That limits the input which paused connections can collect. */
+const WINDOW_GROWTH_BYTES = 32 * 1024 * 1024;
+/** Frames without data are never refused. So many of them wait only for a peer that sends and does not read. */
+const MOST_UNSENT_BYTES = 16 * 1024 * 1024;
+/** Shorter input is copied to a buffer whose views are kept, because making a view takes longer. */
+const COPIED_INPUT_BYTES = 1024;
+const ADDRESS = /^(?:[0-9.]+|\[[\w:.%-]+\]):[0-9]{1,5}$/;
+
+type Ends = Pick<Connection, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
+
+export interface SharedLinkOwner {
+  /** The owner calls {@link SharedLink.flush} at the end of this turn. */
+  onOutput(): void;
+  /** The peer has opened a connection. Null if only this side may do so. */
+  readonly onOpened: ((connection: VirtualConnection) => void) | null;
+  /** @param problem what the peer has sent against the protocol; null for any other end */
+  onLinkClosed(problem: string | null): void;
+}
+
+export class SharedLink implements ConnectionHandler, FrameHandler {
+  readonly writer: FrameWriter;
+  isClosed = false;
+  private readonly reader = new FrameReader(this);
+  private readonly connections = new Map<number, VirtualConnection>();
+  private lastNumber = 0;
+  private isFlushScheduled = false;
+  /** The connections with credit whose output waits for the link, in the order of their turns. */
+  private readonly rotation = new Set<VirtualConnection>();
+  private readonly deferred: VirtualConnection[] = [];
+  private readonly unestablished: VirtualConnection[] = [];
+  private isSettlingScheduled = false;
+  private spareWindowBytes = WINDOW_GROWTH_BYTES;
+  private readonly input = allocateBytes(COPIED_INPUT_BYTES);
+  private readonly inputViews = new Array<Buffer | undefined>(COPIED_INPUT_BYTES);
+  /** A closed socket does not know its addresses, and a virtual connection may outlive it. */
+  private knownEnds: Ends | null = null;
+
+  /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
+  constructor(
+    readonly connection: Connection,
+    private readonly timers: Timers,
+    readonly memory: MemoryAccount,
+    private readonly owner: SharedLinkOwner,
+  ) {
+    this.writer = new FrameWriter(connection);
+    this.writer.isHeld = true;
+  }
+
+  /** The number of open connections. */
+  get size(): number {
+    return this.connections.size;
+  }
+
+  get isExhausted(): boolean {
+    return this.lastNumber === LAST_NUMBER;
+  }
+
+  get ends(): Ends {
+    return this.knownEnds ?? this.connection;
+  }
+
+  /** Called when both sides have agreed on frames. */
+  start(): void {
+    const { remoteAddress, remotePort, localAddress, localPort } = this.connection;
+    this.knownEnds = { remoteAddress, remotePort, localAddress, localPort };
+    this.writer.isHeld = false;
+    this.settle();
+    this.flush();
+  }
+
+  /** @param address that of the client for which the connection is made */
+  open(address: string, handler: ConnectionHandler): VirtualConnection {
+    const connection = this.add(++this.lastNumber);
+    connection.handler = handler;
+    this.writer.open(connection.number, address.slice(0, LONGEST_ADDRESS_BYTES));
+    this.scheduleFlush();
+    this.unestablished.push(connection);
+    this.scheduleSettling();
+    return connection;
+  }
+
+  flush(): void {
+    this.isFlushScheduled = false;
+    this.writer.flush();
+  }
+
+  /** Ends the link and all its connections. @param error their owners get it */
+  close(error: Error, problem: string | null = null): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.reader.stop();
+    this.connection.destroy();
+    this.owner.onLinkClosed(problem);
+    for (const connection of [...this.connections.values()]) connection.onPeerGone(error);
+  }
+
+  // The events of the real connection.
+
+  onConnect(): void {}
+
+  onData(chunk: Buffer): void {
+    this.reader.read(chunk);
+    if (this.rotation.size > 0) this.rotate();
+    if (this.writer.length > MOST_UNSENT_BYTES) this.onInvalidFrame('the peer does not read');
+  }
+
+  onDrain(): void {
+    this.rotate();
+    this.flush();
+  }
+
+  onEnd(): void {
+    this.onClose(null);
+  }
+
+  /** The peer has not closed any one of the connections on purpose, so they all get a reset. */
+  onClose(error: Error | null): void {
+    this.close(error ?? Object.assign(new Error('it has closed the connection'), { code: 'ECONNRESET' }));
+  }
+
+  // The frames of the peer. Those for a connection that this side has closed were on their way, and are dropped.
+
+  onOpenFrame(number: number, address: string): void {
+    const { onOpened } = this.owner;
+    if (onOpened === null || number <= this.lastNumber)
+      return this.onInvalidFrame(`connection ${number} cannot be opened`);
+    this.lastNumber = number;
+    onOpened(this.add(number, ADDRESS.test(address) ? address : undefined));
+  }
+
+  onDataFrame(number: number, bytes: Buffer, start: number, end: number): void {
+    if (this.find(number)?.onDataFrame(bytes, start, end) === false)
+      this.onInvalidFrame(`connection ${number} has sent more than its credit`);
+  }
+
+  onCreditFrame(number: number, bytes: number): void {
+    if (this.find(number)?.onCreditFrame(bytes) === false)
+      this.onInvalidFrame(`connection ${number} has got too much credit`);
+  }
+
+  onCloseFrame(number: number): void {
+    this.find(number)?.onPeerGone(null);
+  }
+
+  onInvalidFrame(problem: string): void {
+    this.close(new Error(`the shared link is broken: ${problem}`), problem);
+  }
+
+  // The following methods are for the virtual connections.
+
+  scheduleFlush(): void {
+    if (this.isFlushScheduled) return;
+    this.isFlushScheduled = true;
+    this.owner.onOutput();
+  }
+
+  awaitTurn(connection: VirtualConnection): void {
+    this.rotation.add(connection);
+  }
+
+  /** Calls {@link VirtualConnection.settle} at the end of the turn. */
+  defer(connection: VirtualConnection): void {
+    this.deferred.push(connection);
+    this.scheduleSettling();
+  }
+
+  /** Returns false if windows may not grow by so many bytes. */
+  reserveWindow(bytes: number): boolean {
+    if (bytes > this.spareWindowBytes) return false;
+    this.spareWindowBytes -= bytes;
+    return true;
+  }
+
+  remove(connection: VirtualConnection, reservedBytes: number): void {
+    this.connections.delete(connection.number);
+    this.rotation.delete(connection);
+    this.spareWindowBytes += reservedBytes;
+  }
+
+  /** A range of the input as a buffer that is valid until the next frame. */
+  viewOfInput(bytes: Buffer, start: number, end: number): Buffer {
+    const length = end - start;
+    if (length >= COPIED_INPUT_BYTES) return bytes.subarray(start, end);
+    copyBytes(bytes, start, this.input, 0, length);
+    return (this.inputViews[length] ??= withView(this.input.subarray(0, length)));
+  }
+
+  private add(number: number, shownAddress?: string): VirtualConnection {
+    const connection = new VirtualConnection(this, number, shownAddress);
+    this.connections.set(number, connection);
+    return connection;
+  }
+
+  private find(number: number): VirtualConnection | undefined {
+    if (number > this.lastNumber) this.onInvalidFrame(`connection ${number} was never opened`);
+    return this.connections.get(number);
+  }
+
+  /** Gives each waiting connection one frame after the other, until the link is congested. */
+  private rotate(): void {
+    const { rotation } = this;
+    for (const connection of rotation) {
+      rotation.delete(connection);
+      if (!connection.takeTurn()) return this.awaitTurn(connection);
+    }
+  }
+
+  private scheduleSettling(): void {
+    if (this.isSettlingScheduled) return;
+    this.isSettlingScheduled = true;
+    this.timers.endOfTurn(() => {
+      this.isSettlingScheduled = false;
+      this.settle();
+    });
+  }
+
+  private settle(): void {
+    if (!this.writer.isHeld) for (const each of this.unestablished.splice(0)) each.onEstablished();
+    for (const connection of this.deferred.splice(0)) connection.settle();
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * One of the connections on a shared link. Its owner uses it like a socket.
+ *
+ * Each direction has a window, as in TCP: the sender may send as many bytes as it has credit, and the receiver returns credit for
+ * the bytes that its owner has taken. So the link itself is always read, and a paused connection stops nobody else.
+ */
+import type { Connection, ConnectionHandler } from '../platform/platform.js';
+import { FIRST_WINDOW_BYTES, LARGEST_WINDOW_BYTES, LONGEST_DATA_BYTES } from './frames.js';
+import { Inbox } from './inbox.js';
+import type { SharedLink } from './shared-link.js';
+
+/** The handler until the owner has set its own. */
+const NO_OWNER: ConnectionHandler = {
+  onConnect() {},
+  onData() {},
+  onDrain() {},
+  onEnd() {},
+  onClose() {},
+};
+
+const enum Phase {
+  Open,
+  /** The owner has called `end`, and output waits. */
+  Ending,
+  /** The peer or the link is gone. The owner learns that after the input that it has not taken yet. */
+  Orphaned,
+  /** The owner gets `onClose` at the end of the turn. */
+  Closing,
+  Closed,
+}
+
+export class VirtualConnection implements Connection {
+  handler = NO_OWNER;
+  /** Output that waits for credit, or for its turn on a congested link. */
+  bufferedBytes = 0;
+  private phase = Phase.Open;
+  private error: Error | null = null;
+
+  private creditBytes = FIRST_WINDOW_BYTES;
+  /** The waiting output begins at `queue[queueIndex][queueOffset]`. */
+  private queue: Buffer[] = [];
+  private queueIndex = 0;
+  private queueOffset = 0;
+
+  private windowBytes = FIRST_WINDOW_BYTES;
+  /** The credit that the peer has, and the input that the owner has taken since the last credit. */
+  private allowedBytes = FIRST_WINDOW_BYTES;
+  private takenBytes = 0;
+  private isPaused = false;
+  private inbox: Inbox | null = null;
+
+  /** @param shownAddress see {@link Connection.shownAddress} */
+  constructor(
+    readonly link: SharedLink,
+    readonly number: number,
+    readonly shownAddress?: string,
+  ) {}
+
+  // Rights depend on these, so they are always those of the real connection.
+
+  get remoteAddress(): string {
+    return this.link.ends.remoteAddress;
+  }
+
+  get remotePort(): number {
+    return this.link.ends.remotePort;
+  }
+
+  get localAddress(): string {
+    return this.link.ends.localAddress;
+  }
+
+  get localPort(): number {
+    return this.link.ends.localPort;
+  }
+
+  get isLocalSocket(): boolean {
+    return this.link.connection.isLocalSocket;
+  }
+
+  get isTls(): boolean {
+    return this.link.connection.isTls;
+  }
+
+  get descriptor(): number {
+    return this.link.connection.descriptor;
+  }
+
+  write(bytes: Buffer): void {
+    const { length } = bytes;
+    const written = this.tryWrite(bytes, length);
+    if (written === length) return;
+    if (this.bufferedBytes === 0) this.queueOffset = written;
+    this.queue.push(bytes);
+    this.bufferedBytes += length - written;
+    if (this.creditBytes > 0) this.link.awaitTurn(this);
+  }
+
+  tryWrite(bytes: Buffer, length: number): number {
+    if (this.phase !== Phase.Open) return length;
+    if (this.bufferedBytes > 0) return 0;
+    let at = 0;
+    for (let sent; at < length && (sent = this.sendFrame(bytes, at, length)) > 0;) at += sent;
+    return at;
+  }
+
+  sendNow(): void {
+    this.link.flush();
+  }
+
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    if (this.inbox !== null || this.phase === Phase.Orphaned) this.link.defer(this);
+  }
+
+  setNoDelay(): void {}
+
+  setKeepAlive(): void {}
+
+  end(): void {
+    if (this.bufferedBytes === 0) return this.destroy();
+    this.phase = Phase.Ending;
+    this.dropInput();
+  }
+
+  destroy(): void {
+    if (this.phase >= Phase.Closing) return;
+    if (this.phase !== Phase.Orphaned) {
+      this.link.writer.close(this.number);
+      this.link.scheduleFlush();
+      this.leaveLink();
+    }
+    this.phase = Phase.Closing;
+    this.dropInput();
+    this.link.defer(this);
+  }
+
+  reset(): void {
+    this.destroy();
+  }
+
+  // The following methods are for the link.
+
+  /** The link is ready for an outgoing connection. */
+  onEstablished(): void {
+    if (this.phase === Phase.Open) this.handler.onConnect();
+  }
+
+  /** Returns false if the peer has sent more than its credit. */
+  onDataFrame(bytes: Buffer, start: number, end: number): boolean {
+    this.allowedBytes -= end - start;
+    if (this.allowedBytes < 0) return false;
+    if (this.phase !== Phase.Open) return true;
+    if (this.isPaused || this.inbox !== null)
+      (this.inbox ??= new Inbox(this.link.memory)).append(bytes, start, end);
+    else this.deliver(this.link.viewOfInput(bytes, start, end));
+    return true;
+  }
+
+  /** Returns false for more credit than any window has. */
+  onCreditFrame(bytes: number): boolean {
+    this.creditBytes += bytes;
+    if (this.bufferedBytes > 0) this.link.awaitTurn(this);
+    return this.creditBytes <= LARGEST_WINDOW_BYTES;
+  }
+
+  /** @param error null if the peer has closed this connection */
+  onPeerGone(error: Error | null): void {
+    if (this.phase >= Phase.Orphaned) return;
+    const isEnding = this.phase === Phase.Ending;
+    this.phase = isEnding ? Phase.Closing : Phase.Orphaned;
+    this.error = error;
+    this.leaveLink();
+    this.settle();
+  }
+
+  /** Sends one frame of the waiting output. Returns false if the link has no room for it. */
+  takeTurn(): boolean {
+    if (this.bufferedBytes === 0) return true;
+    const bytes = this.queue[this.queueIndex];
+    const sent = this.sendFrame(bytes, this.queueOffset, bytes.length);
+    if (sent === 0) return this.creditBytes === 0;
+    this.bufferedBytes -= sent;
+    this.queueOffset += sent;
+    if (this.queueOffset === bytes.length) this.shiftQueue();
+    if (this.bufferedBytes > 0) this.link.awaitTurn(this);
+    else if (this.phase === Phase.Ending) this.destroy();
+    else this.handler.onDrain();
+    return true;
+  }
+
+  /** Gives the owner the events that must not happen inside its own calls. */
+  settle(): void {
+    while (this.inbox !== null && !this.isPaused) {
+      const bytes = this.inbox.take();
+      if (this.inbox.isEmpty) this.inbox = null;
+      if (bytes !== null) this.deliver(bytes);
+    }
+    if (this.phase === Phase.Orphaned && this.inbox === null) {
+      this.phase = Phase.Closing;
+      if (this.error === null) this.handler.onEnd();
+    }
+    if (this.phase !== Phase.Closing) return;
+    this.phase = Phase.Closed;
+    this.handler.onClose(this.error);
+  }
+
+  private deliver(chunk: Buffer): void {
+    this.takenBytes += chunk.length;
+    this.handler.onData(chunk);
+    if (this.phase !== Phase.Open || 2 * this.takenBytes < this.windowBytes) return;
+    this.returnCredit();
+    this.link.scheduleFlush();
+  }
+
+  /** A window grows when half of it is used up between two credits, because the sender would have to wait soon. */
+  private returnCredit(): void {
+    const { windowBytes, takenBytes } = this;
+    const mayGrow = 2 * takenBytes >= windowBytes && windowBytes < LARGEST_WINDOW_BYTES && !this.isPaused;
+    const grownBytes = mayGrow && this.link.reserveWindow(windowBytes) ? windowBytes : 0;
+    this.windowBytes += grownBytes;
+    this.allowedBytes += takenBytes + grownBytes;
+    this.takenBytes = 0;
+    this.link.writer.credit(this.number, takenBytes + grownBytes);
+  }
+
+  /** Returns the bytes that were sent. */
+  private sendFrame(bytes: Buffer, start: number, end: number): number {
+    const { link } = this;
+    const length = Math.min(end - start, this.creditBytes, LONGEST_DATA_BYTES);
+    if (length === 0 || !link.writer.makeRoom(length)) return 0;
+    // Credit that goes with data costs no write of its own.
+    if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
+    this.creditBytes -= length;
+    link.writer.data(this.number, bytes, start, start + length);
+    link.scheduleFlush();
+    return length;
+  }
+
+  /** Drops the sent buffers in batches, because a large reply can have many thousands. */
+  private shiftQueue(): void {
+    this.queueOffset = 0;
+    if (2 * ++this.queueIndex < this.queue.length) return;
+    this.queue = this.queue.slice(this.queueIndex);
+    this.queueIndex = 0;
+  }
+
+  private leaveLink(): void {
+    this.queue = [];
+    this.bufferedBytes = this.queueIndex = 0;
+    this.link.remove(this, this.windowBytes - FIRST_WINDOW_BYTES);
+  }
+
+  private dropInput(): void {
+    this.inbox?.clear();
+    this.inbox = null;
+  }
+}
