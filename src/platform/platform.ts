@@ -105,6 +105,8 @@ export interface Connection {
   tryWrite?(bytes: Buffer, length: number): number;
   /** A virtual connection collects its output until the end of the turn. This sends it at once. */
   sendNow?(): void;
+  /** Chunks may be longer than 64 KiB from now on. A value that two chunks divide has to be copied, and this makes that rarer. */
+  readInLargeChunks?(): void;
   /** Stops reading from the peer. */
   pause(): void;
   resume(): void;

@@ -24,6 +24,8 @@ import type { Session } from './session.js';
 /** Below the amount of output that the server writes in the middle of a pipeline. */
 const SHARED_UNIT_REPLY_BYTES = 32 * 1024;
 const SHARED_UNIT_COMMANDS = 256;
+/** A replica has to copy a transaction that does not arrive in one read, so a larger unit takes no further client. */
+const OPEN_UNIT_BYTES = 12 * 1024;
 /** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
 const WRITE_COUNT = 64;
 /** After these errors the proxy sends a command again. */
@@ -135,8 +137,9 @@ export class Recorder implements ClientSession {
   }
 
   endInput(): void {
-    const { dispatcher, sharedLinks } = this.server;
-    if (!sharedLinks.isReading || dispatcher.isExecuting) return this.endUnit();
+    const { dispatcher, sharedLinks, propagation } = this.server;
+    const staysOpen = sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < OPEN_UNIT_BYTES;
+    if (!staysOpen) return this.endUnit();
     if (this.hasWritten) this.unit.park(this);
     this.leaveUnit();
   }

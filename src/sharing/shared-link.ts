@@ -34,6 +34,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private readonly reader = new FrameReader(this);
   private readonly connections = new Map<number, VirtualConnection>();
   private lastNumber = 0;
+  private lastWriter = 0;
   private isFlushScheduled = false;
   /** The connections with credit whose output waits for the link, in the order of their turns. */
   private readonly rotation = new Set<VirtualConnection>();
@@ -74,6 +75,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   start(): void {
     const { remoteAddress, remotePort, localAddress, localPort } = this.connection;
     this.knownEnds = { remoteAddress, remotePort, localAddress, localPort };
+    this.connection.readInLargeChunks?.();
     this.writer.isHeld = false;
     this.settle();
     this.flush();
@@ -163,6 +165,13 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;
     this.owner.onOutput();
+  }
+
+  /** A connection that writes twice in a row is probably the only busy one, and has no batch to wait for. */
+  onWritten({ number }: VirtualConnection): void {
+    if (number === this.lastWriter) this.writer.flush();
+    else this.scheduleFlush();
+    this.lastWriter = number;
   }
 
   awaitTurn(connection: VirtualConnection): void {

@@ -101,6 +101,7 @@ export class VirtualConnection implements Connection {
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
     for (let sent; at < length && (sent = this.sendFrame(bytes, at, length)) > 0;) at += sent;
+    if (at > 0) this.link.onWritten(this);
     return at;
   }
 
@@ -184,6 +185,7 @@ export class VirtualConnection implements Connection {
     const bytes = this.queue[this.queueIndex];
     const sent = this.sendFrame(bytes, this.queueOffset, bytes.length);
     if (sent === 0) return this.creditBytes === 0;
+    this.link.scheduleFlush();
     this.bufferedBytes -= sent;
     this.queueOffset += sent;
     if (this.queueOffset === bytes.length) this.shiftQueue();
@@ -237,7 +239,6 @@ export class VirtualConnection implements Connection {
     if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
     this.creditBytes -= length;
     link.writer.data(this.number, bytes, start, start + length);
-    link.scheduleFlush();
     return length;
   }
 

@@ -1,14 +1,15 @@
 /**
  * Compares the CPU time of a whole durable group (proxy, master, two replicas, each server with a log) with that of a stock master
- * with two replicas and logs behind HAProxy in TCP mode. Sentinels do not count. It needs Linux, haproxy and redis-benchmark.
+ * with two replicas and logs behind HAProxy in TCP mode, and behind twemproxy. Sentinels do not count. It needs Linux, haproxy,
+ * nutcracker (twemproxy) and redis-benchmark.
  *
  *   npm run bench:group -- [--stock valkey-server] [--rounds 3] [--percent 100]
  *
- * The two groups take turns with each load, from 50 clients on 2000 keys. `--percent` shortens the rounds.
+ * The three set-ups take turns with each load, from 50 clients on 2000 keys. `--percent` shortens the rounds.
  */
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
 import * as harness from './support/harness.mjs';
-import { startHaproxy, startProxy } from './support/proxies.mjs';
+import { startHaproxy, startProxy, startTwemproxy } from './support/proxies.mjs';
 
 const { alternate, engineOf, median, platform, printTable, redisBenchmark, sum, using, withPool } = harness;
 const options = harness.readOptions({ stock: 'valkey-server', rounds: 3, percent: 100 });
@@ -37,6 +38,7 @@ async function compare(pool, ours, stock) {
   const sides = [
     [await startProxy(pool, ours), ...ours.servers],
     [await startHaproxy(pool, stock), ...stock.servers],
+    [await startTwemproxy(pool, stock, await pool.freePort()), ...stock.servers],
   ];
   const rows = [];
   for (const { depth, size, requests } of SHAPES) {
@@ -55,8 +57,10 @@ async function compare(pool, ours, stock) {
         pipeline: depth,
         bytes: size,
         Vedette: median(rounds, ([own]) => own.cpuUs),
-        stock: median(rounds, ([, other]) => other.cpuUs),
+        HAProxy: median(rounds, ([, other]) => other.cpuUs),
         ratio: median(rounds, ([own, other]) => other.cpuUs / own.cpuUs),
+        twemproxy: median(rounds, ([, , other]) => other.cpuUs),
+        'its ratio': median(rounds, ([own, , other]) => other.cpuUs / own.cpuUs),
       });
     }
   }

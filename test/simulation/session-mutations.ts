@@ -40,6 +40,7 @@ interface RecorderInside {
   readonly server: Server;
   readonly session: Session;
   readonly command: Command | undefined;
+  wholeMarkAtMs: number;
 }
 
 export const sessionMutations: readonly Mutation[] = [
@@ -85,11 +86,14 @@ export const sessionMutations: readonly Mutation[] = [
     apply: () =>
       patch(
         Recorder,
-        'completeUnit',
+        'addMark',
         (original) =>
           function (this: Recorder): boolean {
-            const { server } = this as unknown as RecorderInside;
+            const inside = this as unknown as RecorderInside;
+            const { server } = inside;
             server.platform.timers.after(200, () => {
+              // A shared mark would wait for the next unit.
+              inside.wholeMarkAtMs = 0;
               if (server.role === 'master' && original.call(this)) server.dispatcher.endUnit();
               server.scheduleTurnEnd();
             });

@@ -22,6 +22,8 @@ const HAS_SYSTEM_DESCRIPTORS = process.versions.bun === undefined && process.ver
 /** The libuv handle below a socket; net.Socket takes one as an option and keeps it in `_handle`. */
 export interface StreamHandle {
   readonly fd?: number;
+  /** Sets the buffer of `onread`. */
+  useUserBuffer?(buffer: Buffer): void;
 }
 
 export interface SocketInternals {
@@ -117,14 +119,14 @@ export class NodeConnection implements Connection {
 
   constructor(
     public handler: ConnectionHandler,
-    readBuffer: ReadBuffer,
+    private readBuffer: ReadBuffer,
     private readonly localPath: string | null,
     createSocket: (onread: OnReadOpts) => Socket,
   ) {
     const onread: OnReadOpts = {
       buffer: readBuffer.bytes,
       callback: (length) => {
-        if (!this.finished) this.handler.onData(readBuffer.filled(length));
+        if (!this.finished) this.handler.onData(this.readBuffer.filled(length));
         return true;
       },
     };
@@ -204,6 +206,13 @@ export class NodeConnection implements Connection {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
       return 0;
     }
+  }
+
+  readInLargeChunks(): void {
+    const handle = (this.socket as unknown as SocketInternals)._handle;
+    if (this.directDescriptor < 0 || handle?.useUserBuffer === undefined) return;
+    this.readBuffer = this.readBuffer.large;
+    handle.useUserBuffer(this.readBuffer.bytes);
   }
 
   pause(): void {

@@ -2,12 +2,23 @@
 
 /** The most that libuv reads in one call. */
 const READ_BUFFER_BYTES = 64 * 1024;
+const LARGE_READ_BUFFER_BYTES = 512 * 1024;
 /** Views below this length are kept. Making one would be a noticeable part of the cost of a short request. */
 const KEPT_VIEW_BYTES = 2048;
 
 export class ReadBuffer {
-  readonly bytes = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+  readonly bytes: Buffer;
   private readonly views = new Array<Buffer | undefined>(KEPT_VIEW_BYTES);
+  private largeBuffer: ReadBuffer | null = null;
+
+  constructor(sizeBytes = READ_BUFFER_BYTES) {
+    this.bytes = Buffer.allocUnsafeSlow(sizeBytes);
+  }
+
+  /** The buffer of the connections that read in large chunks. */
+  get large(): ReadBuffer {
+    return (this.largeBuffer ??= new ReadBuffer(LARGE_READ_BUFFER_BYTES));
+  }
 
   /** The bytes of the last read. */
   filled(length: number): Buffer {

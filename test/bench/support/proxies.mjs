@@ -16,6 +16,16 @@ export function startProxy(pool, group) {
   return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...sentinels, '--port', port]);
 }
 
+/** It shares one link among all clients, and knows no transactions, blocking commands, subscriptions or failovers. */
+export function startTwemproxy(pool, group, statisticsPort) {
+  return startProgram(pool, (port) => {
+    const file = `${pool.directory}/twemproxy.yml`;
+    const servers = `  servers:\n    - 127.0.0.1:${group.servers[0].address.port}:1\n`;
+    writeFileSync(file, `redis:\n  listen: 127.0.0.1:${port}\n  redis: true\n${servers}`);
+    return ['nutcracker', '-c', file, '-a', '127.0.0.1', '-s', String(statisticsPort)];
+  });
+}
+
 export function startHaproxy(pool, group) {
   return startProgram(pool, (port) => {
     const file = `${pool.directory}/haproxy.cfg`;

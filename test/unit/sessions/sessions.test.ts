@@ -84,7 +84,9 @@ describe('the stream', () => {
     const stream = world.streamOf('a', () =>
       proxy.send(['SESSION', 'CONFIRM', 2], ['INCR', 'n'], ['INCR', 'n']),
     );
-    const mark = `session ${token.split(':')[0]} default 3 3 3 4 4::1\r\n4::2\r\n`;
+    const handle = Buffer.alloc(4);
+    handle.writeInt32BE(Number.parseInt(token.slice(0, 8), 16) >>> 2);
+    const mark = `session  ${handle.latin1Slice()}\x04\x01\x02\x02\x0c4::1\r\n4::2\r\n`;
     const words = stream.split(/(?:^|\r\n)(?:\*\d+\r\n)?\$\d+\r\n/).slice(1);
     expect(words).toEqual(['MULTI', 'INCR', 'n', 'INCR', 'n', 'REPLCONF', 'CAPA', mark, 'EXEC\r\n']);
   });

@@ -1,0 +1,193 @@
+/** Many clients of a proxy on one link, in virtual time: what the server shows of them, their rights, and their shared marks. */
+import { expect, it } from 'vitest';
+import { CommandLink } from '../../../src/client/command-link.js';
+import { ReplyError, type Reply } from '../../../src/client/reply.js';
+import { createLogger } from '../../../src/log/logger.js';
+import { SeededRandom } from '../../../src/platform/virtual/index.js';
+import { Proxy } from '../../../src/proxy/proxy.js';
+import { SessionTable } from '../../../src/sessions/session-table.js';
+import { applySharedMark } from '../../../src/sessions/shared-mark.js';
+import { parseRecord } from '../../../src/sessions/records.js';
+import {
+  MASTER_NAME,
+  SENTINEL_PORT,
+  SimulatedSentinels,
+} from '../../../src/simulator/world/simulated-sentinels.js';
+import { SEED } from '../../support/fixed-seeds.js';
+import { SessionWorld } from '../../support/session-world.js';
+
+const MASTER = 'server-1';
+const REPLICA = 'server-2';
+
+class TestClient {
+  readonly replies: Reply[] = [];
+  readonly link: CommandLink;
+
+  constructor(
+    private readonly world: SimulatedSentinels,
+    name: string,
+  ) {
+    const owner = { onConnect: () => undefined, onClose: () => this.replies.push('closed') };
+    const address = { host: world.address('proxy'), port: 6380 };
+    this.link = new CommandLink(world.virtualWorld.createProcess(name).network, address, {}, owner);
+  }
+
+  send(command: string): void {
+    this.link.send(command.split(' '), (reply) =>
+      this.replies.push(reply instanceof ReplyError ? reply.code : reply),
+    );
+  }
+
+  call(command: string): Reply | undefined {
+    this.send(command);
+    this.world.until(() => this.replies.length > 0);
+    return this.replies.shift();
+  }
+}
+
+function start(count: number, lines: string[] = [], login = {}) {
+  const world = new SimulatedSentinels({ latency: 0.5 });
+  world.startServer(MASTER, null, lines);
+  world.startServer(REPLICA, MASTER, lines);
+  world.startSentinel('sentinel-1', { quorum: 1, downAfterMs: 300 });
+  world.untilReady(1, 0);
+  const platform = world.virtualWorld.createProcess('proxy');
+  const log = createLogger({ platform, level: 'warning', file: '', role: 'P', format: 'redis' });
+  const sentinels = [{ host: world.address('sentinel-1'), port: SENTINEL_PORT }];
+  const settings = { sentinels, name: MASTER_NAME, host: '0.0.0.0', port: 6380, protectedMode: false };
+  const proxy = new Proxy(platform, { ...settings, ...login }, log);
+  proxy.start(() => undefined);
+  world.until(() => proxy.master !== null);
+  const clients = Array.from({ length: count }, (_, at) => new TestClient(world, `client-${at}`));
+  world.advance(50);
+  /** Each client sends the command at the same moment. */
+  const callAll = (command: string): Reply[] => {
+    for (const client of clients) client.send(command);
+    world.until(() => clients.every(({ replies }) => replies.length > 0));
+    return clients.flatMap(({ replies }) => replies.splice(0));
+  };
+  return { world, clients, callAll, links: world.service(MASTER).server.sharedLinks };
+}
+
+const PROXY_LOGIN = { masterUsername: 'proxy', masterPassword: 'secret' };
+
+it('each client has its own address and login on the one link, and is killed alone', () => {
+  const users = ['user proxy on >secret +@all ~*', 'user app on >word +get ~*'];
+  const { world, clients, links } = start(3, [...users, 'slowlog-log-slower-than 0'], PROXY_LOGIN);
+  const [first, second, third] = clients;
+  const host = world.address('client-1');
+  expect([links.count, links.clientCount]).toEqual([1, 3]);
+  const info = second.call('CLIENT INFO') as string;
+  expect(info).toMatch(new RegExp(` addr=${host}:\\d+ .* user=default `));
+  expect([second.call('AUTH app word'), second.call('SET k v')]).toEqual(['OK', 'NOPERM']);
+  expect(JSON.stringify(first.call('ACL LOG'))).toContain(`addr=${host}:`);
+  expect(JSON.stringify(first.call('SLOWLOG GET 128'))).toContain(`"${host}:`);
+  expect(first.call(`CLIENT KILL ${/ addr=(\S+)/.exec(info)![1]}`)).toBe('OK');
+  world.advance(200);
+  expect([second.replies, third.call('SET k v'), links.clientCount]).toEqual([['closed'], 'OK', 2]);
+});
+
+it('a forwarded address gives no local right', () => {
+  const { world, clients, links } = start(1, ['enable-debug-command local']);
+  expect(clients[0].call('PING')).toBe('PONG');
+  const { connection } = [...world.service(MASTER).server.clients.all()].find(
+    (client) => client.connection?.shownAddress !== undefined,
+  )!;
+  Object.assign(connection!, { shownAddress: '127.0.0.1:5000' });
+  expect(clients[0].call('CLIENT INFO')).toContain(' addr=127.0.0.1:5000 ');
+  expect([clients[0].call('DEBUG SLEEP 0'), links.count]).toEqual(['ERR', 1]);
+});
+
+it('without the right of its login the proxy gives each client a link, and the server shows the proxy', () => {
+  const { world, clients, links } = start(2, ['user proxy on >secret +ping +role +info'], PROXY_LOGIN);
+  expect(clients[0].call('CLIENT INFO')).toContain(` addr=${world.address('proxy')}:`);
+  expect(links.count).toBe(0);
+});
+
+it('clients go on when the right is taken from the login of their link', () => {
+  const { world, clients, links } = start(1, ['user proxy on >secret +@all'], PROXY_LOGIN);
+  expect([clients[0].call('INCR n'), clients[0].call('ACL SETUSER proxy -client|unblock')]).toEqual([1, 'OK']);
+  expect([new TestClient(world, 'late').call('INCR n'), clients[0].call('INCR n')]).toEqual([2, 3]);
+  expect(links.count).toBe(0);
+});
+
+it('a blocked client and a paused write stop no other client', () => {
+  const { world, clients } = start(3);
+  const [blocked, paused, other] = clients;
+  blocked.send('BLPOP list 0');
+  other.call('CLIENT PAUSE 10000 WRITE');
+  paused.send('RPUSH list a');
+  world.advance(200);
+  expect([other.call('GET k'), blocked.replies, paused.replies]).toEqual([null, [], []]);
+  other.call('CLIENT UNPAUSE');
+  world.advance(50);
+  expect([blocked.replies, paused.replies]).toEqual([[['list', 'a']], [1]]);
+});
+
+it('a dead link is replaced for all its clients, and nothing runs twice', () => {
+  const { world, callAll } = start(3);
+  callAll('INCR n');
+  const { connection } = [...world.service(MASTER).server.clients.all()].find(
+    (client) => client.connection?.shownAddress !== undefined,
+  )!;
+  const { link } = connection as unknown as { link: { connection: object } };
+  Object.assign(link.connection, { write: () => undefined, tryWrite: () => 0 });
+  expect(callAll('INCR n').toSorted()).toEqual([4, 5, 6]);
+  expect(callAll('GET n')).toEqual(['6', '6', '6']);
+});
+
+it('the writes of a turn share one mark, from which the next master answers each client', () => {
+  const { world, clients, callAll } = start(20);
+  const { history } = world.service(MASTER).replication;
+  callAll('SET k v');
+  const { offset } = history;
+  callAll('SET k v');
+  const bytesOfSet = '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n'.length;
+  expect((history.offset - offset) / clients.length).toBeLessThan(bytesOfSet + 20);
+  expect(callAll('WAIT 1 0')).toEqual(clients.map(() => 1));
+
+  world.virtualWorld.network.partitionOneWay([MASTER], ['proxy']);
+  for (const client of clients) client.send('INCR n');
+  world.advance(20);
+  world.losePower(MASTER);
+  world.until(() => clients.every(({ replies }) => replies.length > 0));
+  expect(new Set(clients.flatMap(({ replies }) => replies.splice(0)))).toEqual(
+    new Set(clients.map((_, at) => at + 1)),
+  );
+  expect(clients[0].call('GET n')).toBe('20');
+});
+
+it('a replica of an earlier release gets all sessions again, and then only marks that it reads', () => {
+  const world = new SessionWorld().start('a', null).start('b', 'a');
+  const proxy = world.connect('a');
+  const [id] = proxy.open().split(':');
+  const shared = world.streamOf('a', () => proxy.call('INCR', 'n'));
+  expect(shared).not.toContain(id);
+  expect(parseRecord(/session [^]*(?=\r\n\*1)/.exec(shared)![0])).toBeNull();
+
+  const earlier = world.connect('a');
+  earlier.call('REPLCONF', 'listening-port', 7000, 'capa', 'psync2', 'capa', 'all-dialects');
+  const again = world.streamOf('a', () => {
+    earlier.handler.onData(Buffer.from('PSYNC ? -1\r\n'));
+    world.advance(200);
+  });
+  expect(again).toContain(`session ${id} default 1 1 1 1 4::1\r\n`);
+  expect(world.streamOf('a', () => proxy.call('INCR', 'n'))).toContain(`session ${id} default 2 1 2 2 4::2`);
+});
+
+it('a shared mark with random damage leaves whole replies, or is refused', () => {
+  const random = new SeededRandom(SEED);
+  const mark = 'session  \0\0\0\x01\x02\0\x02\x02\x0c4::1\r\n4::2\r\n\0\0\0\x01\x03\0\x03\x01\0';
+  let refusedCount = 0;
+  for (let run = 0; run < 1000; run++) {
+    const table = new SessionTable({ 'session-max-memory': 1e6, 'session-max-reply-bytes': 1e4 });
+    const { replies } = table.add('00000004', 'default');
+    const bytes = Buffer.from(mark, 'latin1');
+    if (run > 0) bytes[9 + random.integer(bytes.length - 9)] = random.integer(run % 2 === 0 ? 256 : 5);
+    if (!applySharedMark(table, bytes, 0, bytes.length)) refusedCount++;
+    const kept = replies.repliesFrom(replies.first);
+    expect(kept).toHaveLength(replies.last + 1 - replies.first);
+    if (run === 0) expect(kept.map(String)).toEqual([':1\r\n', ':2\r\n', '+OK\r\n']);
+  }
+  expect(refusedCount).toBeGreaterThan(200);
+});

@@ -1,0 +1,247 @@
+/** The frames of a shared link and its virtual connections, over pipes that take and deliver bytes as a test decides. */
+import { describe, expect, it } from 'vitest';
+import type { Connection, ConnectionHandler, Timers } from '../../../src/platform/platform.js';
+import { SeededRandom } from '../../../src/platform/virtual/index.js';
+import { FIRST_WINDOW_BYTES, Frame, FrameReader, writeHeader } from '../../../src/sharing/frames.js';
+import { SharedLink } from '../../../src/sharing/shared-link.js';
+import { SEED } from '../../support/fixed-seeds.js';
+
+const ADDRESS = '10.0.0.7:4000';
+
+function frame(number: number, kind: Frame, content: string | number = 0): Buffer {
+  const payload = Buffer.from(typeof content === 'string' ? content : '', 'latin1');
+  const header = Buffer.alloc(8);
+  writeHeader(header, 0, number, kind, typeof content === 'string' ? payload.length : content);
+  return Buffer.concat([header, payload]);
+}
+
+/** Keeps the buffers that it gets without a copy, as a socket does. */
+class Pipe {
+  bufferedBytes = 0;
+  writes = 0;
+  private pieces: Buffer[] = [];
+
+  write(bytes: Buffer): void {
+    this.writes++;
+    this.pieces.push(bytes);
+    this.bufferedBytes += bytes.length;
+  }
+
+  destroy(): void {}
+
+  deliver(from: SharedLink, to: SharedLink, mostBytes: number): void {
+    const piece = this.pieces.shift();
+    if (piece === undefined) return;
+    const chunk = Buffer.from(piece.subarray(0, mostBytes));
+    if (chunk.length < piece.length) this.pieces.unshift(piece.subarray(chunk.length));
+    this.bufferedBytes -= chunk.length;
+    to.onData(chunk);
+    if (this.bufferedBytes === 0) from.onDrain();
+  }
+}
+
+class Owner implements ConnectionHandler {
+  connection!: Connection;
+  readonly chunks: Buffer[] = [];
+  readonly events: string[] = [];
+
+  get received(): Buffer {
+    return Buffer.concat(this.chunks);
+  }
+
+  onConnect = (): void => void this.events.push('connect');
+  onData = (chunk: Buffer): void => void this.chunks.push(Buffer.from(chunk));
+  onDrain = (): void => undefined;
+  onEnd = (): void => void this.events.push('end');
+  onClose = (error: Error | null): void => void this.events.push(error === null ? 'close' : 'error');
+}
+
+class Pair {
+  readonly pipes = [new Pipe(), new Pipe()];
+  readonly memory = { usedBytes: 0 };
+  readonly accepted: Owner[] = [];
+  readonly problems: (string | null)[] = [];
+  readonly links: SharedLink[];
+  private readonly turnEnd: (() => void)[] = [];
+
+  constructor() {
+    const timers = { endOfTurn: (callback) => void this.turnEnd.push(callback) } as Timers;
+    const accept = (connection: Connection): void => {
+      const owner = new Owner();
+      owner.connection = connection;
+      connection.handler = owner;
+      this.accepted.push(owner);
+    };
+    this.links = this.pipes.map(
+      (pipe, side) =>
+        new SharedLink(pipe as unknown as Connection, timers, this.memory, {
+          onOutput: () => timers.endOfTurn(() => this.links[side].flush()),
+          onOpened: side === 0 ? null : accept,
+          onLinkClosed: (problem) => this.problems.push(problem),
+        }),
+    );
+    for (const link of this.links) link.start();
+  }
+
+  /** Returns the owners at both ends. */
+  open(): [Owner, Owner] {
+    const owner = new Owner();
+    owner.connection = this.links[0].open(ADDRESS, owner);
+    this.run();
+    return [owner, this.accepted.at(-1)!];
+  }
+
+  turn(mostBytes = 65_536): void {
+    for (const callback of this.turnEnd.splice(0)) callback();
+    this.pipes.forEach((pipe, side) => pipe.deliver(this.links[side], this.links[1 - side], mostBytes));
+  }
+
+  run(): void {
+    while (this.turnEnd.length > 0 || this.pipes.some((pipe) => pipe.bufferedBytes > 0)) this.turn();
+  }
+}
+
+describe('virtual connections', () => {
+  it('share one write in a turn, and a lone one does not wait for the end of the turn', () => {
+    const pair = new Pair();
+    const ends = Array.from({ length: 20 }, () => pair.open());
+    const before = pair.pipes[0].writes;
+    for (const [near] of ends) near.connection.write(Buffer.from('PING'));
+    pair.run();
+    expect(pair.pipes[0].writes - before).toBe(1);
+    expect(ends.map(([, far]) => String(far.received))).toEqual(ends.map(() => 'PING'));
+    ends[19][0].connection.write(Buffer.from('PING'));
+    expect(pair.pipes[0].writes - before).toBe(2);
+  });
+
+  it('hold one window for an owner that does not read, and the others go on', () => {
+    const pair = new Pair();
+    const [[slow, sender], [quick, other]] = [pair.open(), pair.open()];
+    slow.connection.pause();
+    sender.connection.write(Buffer.alloc(5_000_000, 'x'));
+    sender.connection.end();
+    other.connection.write(Buffer.from('+OK'));
+    pair.run();
+    expect(String(quick.received)).toBe('+OK');
+    expect(pair.memory.usedBytes).toBeLessThan(1.2 * FIRST_WINDOW_BYTES);
+    expect(sender.connection.bufferedBytes).toBe(5_000_000 - FIRST_WINDOW_BYTES);
+    slow.connection.resume();
+    pair.run();
+    expect([slow.received.length, pair.memory.usedBytes]).toEqual([5_000_000, 0]);
+    expect([slow.events, sender.events]).toEqual([['connect', 'end', 'close'], ['close']]);
+  });
+
+  it('let a short reply pass a large one that is on its way', () => {
+    const pair = new Pair();
+    const [[large, sender], [quick, other]] = [pair.open(), pair.open()];
+    sender.connection.write(Buffer.alloc(30_000_000));
+    while (large.chunks.length < 150) pair.turn();
+    const before = large.received.length;
+    other.connection.write(Buffer.from('+OK'));
+    while (quick.chunks.length === 0) pair.turn();
+    expect(large.received.length - before).toBeLessThan(400_000);
+  });
+
+  it('get their remaining input and then an error when the link breaks', () => {
+    const pair = new Pair();
+    const [[paused, far], [idle]] = [pair.open(), pair.open()];
+    paused.connection.pause();
+    far.connection.write(Buffer.from('last'));
+    pair.run();
+    pair.links[0].onEnd();
+    expect([paused.events, idle.events]).toEqual([['connect'], ['connect', 'error']]);
+    paused.connection.resume();
+    pair.run();
+    expect([String(paused.received), paused.events]).toEqual(['last', ['connect', 'error']]);
+  });
+
+  it.each([1, 2, 3, 4])('deliver every byte in order under random pauses and pieces, seed %i', (seed) => {
+    const random = new SeededRandom(`${SEED} ${seed}`);
+    const pair = new Pair();
+    const owners = Array.from({ length: 4 }, () => pair.open()).flat();
+    const sent = owners.map((): Buffer[] => []);
+    for (let step = 0; step < 600; step++) {
+      const index = random.integer(owners.length);
+      const { connection } = owners[index];
+      const choice = random.integer(8);
+      if (choice === 0) connection.pause();
+      else if (choice === 1) connection.resume();
+      else if (choice > 4) pair.turn(1 + random.integer(choice === 5 ? 12 : 200_000));
+      else {
+        sent[index].push(Buffer.alloc(random.integer(choice === 2 ? 200_000 : 1500), random.hex(14)));
+        connection.write(sent[index].at(-1)!);
+      }
+    }
+    for (const { connection } of owners) connection.resume();
+    pair.run();
+    expect(owners.map((owner, at) => owner.received.equals(Buffer.concat(sent[at ^ 1])))).not.toContain(false);
+    expect([pair.problems, pair.memory.usedBytes]).toEqual([[], 0]);
+  });
+});
+
+describe('frames', () => {
+  const data = frame(1, Frame.Data, 'x'.repeat(60_000));
+
+  it.each<[string, Buffer[]]>([
+    ['the kind 9', [frame(1, 9 as Frame)]],
+    ['the number 0', [frame(0, Frame.Close)]],
+    ['the size 65537', [frame(1, Frame.Data, 65_537)]],
+    ['connection 1 cannot be opened', [frame(1, Frame.Close), frame(1, Frame.Open, ADDRESS)]],
+    ['connection 2 was never opened', [frame(2, Frame.Data, 'x')]],
+    ['more than its credit', [data, data, data]],
+    ['too much credit', [frame(1, Frame.Credit, 4 * 1024 * 1024)]],
+  ])('end the link with the reason: %s', (problem, frames) => {
+    const pair = new Pair();
+    pair.open()[1].connection.pause();
+    pair.links[1].onData(Buffer.concat(frames));
+    expect(pair.problems).toEqual([expect.stringContaining(problem)]);
+  });
+
+  it('show no address that is none', () => {
+    const pair = new Pair();
+    const addresses = [ADDRESS, '[fe80::1%eth0]:1', '1.2.3.4:5 user=admin', '1.2.3.4:5\n'];
+    pair.links[1].onData(Buffer.concat(addresses.map((text, at) => frame(at + 1, Frame.Open, text))));
+    const shown = pair.accepted.map(({ connection }) => connection.shownAddress);
+    expect(shown).toEqual([ADDRESS, '[fe80::1%eth0]:1', undefined, undefined]);
+  });
+
+  function read(bytes: Buffer, nextLength: () => number): string {
+    let story = '';
+    const reader = new FrameReader({
+      onOpenFrame: (number, address) => (story += `(open ${number} ${address})`),
+      onDataFrame: (number, chunk, start, end) =>
+        chunk.subarray(start, end).forEach((byte) => (story += `${number}:${byte} `)),
+      onCreditFrame: (number, size) => (story += `(credit ${number} ${size})`),
+      onCloseFrame: (number) => (story += `(close ${number})`),
+      onInvalidFrame: (problem) => (story += `(invalid: ${problem})`),
+    });
+    for (let at = 0; at < bytes.length;) reader.read(bytes.subarray(at, (at += nextLength())));
+    return story;
+  }
+
+  it('with random damage are read alike in any pieces, and every connection is closed once', () => {
+    const random = new SeededRandom(SEED);
+    let invalidCount = 0;
+    for (let run = 0; run < 400; run++) {
+      const frames = [1, 2, 3].map((number) => frame(number, Frame.Open, ADDRESS));
+      while (frames.length < 12) {
+        const [number, size] = [1 + random.integer(3), 1 + random.integer(20)];
+        const choices = [frame(number, Frame.Data, random.hex(size)), frame(number, Frame.Credit, size)];
+        frames.push(choices.at(random.integer(3)) ?? frame(number, Frame.Close));
+      }
+      const bytes = Buffer.concat(frames);
+      for (let left = run % 3; left > 0; left--) bytes[random.integer(bytes.length)] = random.integer(256);
+      const story = read(bytes, () => bytes.length);
+      expect(read(bytes, () => 1 + random.integer(13))).toBe(story);
+      if (run % 3 === 0) expect(story).not.toContain('(invalid');
+      if (story.includes('(invalid')) invalidCount++;
+
+      const pair = new Pair();
+      pair.links[1].onData(bytes);
+      pair.links[1].onEnd();
+      expect(pair.problems).toHaveLength(1);
+      for (const { events } of pair.accepted) expect(events.join()).toMatch(/^(?:end,close|error)$/);
+    }
+    expect(invalidCount).toBeGreaterThan(50);
+  });
+});
