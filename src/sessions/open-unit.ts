@@ -71,7 +71,9 @@ export class OpenUnit implements UnitOwner {
     const { list } = this.replicas;
     if (list !== this.knownReplicas) {
       this.knownReplicas = list;
-      this.hasEarlierRelease = list.some(({ options }) => options.readsAllDialects && !options.readsSharedMarks);
+      this.hasEarlierRelease = list.some(
+        ({ options }) => options.readsAllDialects && !options.readsSharedMarks,
+      );
     }
     return this.hasEarlierRelease;
   }

@@ -138,7 +138,8 @@ export class Recorder implements ClientSession {
 
   endInput(): void {
     const { dispatcher, sharedLinks, propagation } = this.server;
-    const staysOpen = sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < OPEN_UNIT_BYTES;
+    const staysOpen =
+      sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < OPEN_UNIT_BYTES;
     if (!staysOpen) return this.endUnit();
     if (this.hasWritten) this.unit.park(this);
     this.leaveUnit();

@@ -41,11 +41,14 @@ async function measure(pool, group) {
   const proxy = await startProxy(pool, group);
   const clients = [];
   while (clients.length < options.clients) {
-    const added = Array.from({ length: Math.min(CONNECTS_AT_ONCE, options.clients - clients.length) }, (_, at) => {
-      const socket = connect(proxy.address.port, '127.0.0.1');
-      socket.on('close', () => state.isStopped || state.errors.push('closed'));
-      return { socket, number: clients.length + at, count: 0 };
-    });
+    const added = Array.from(
+      { length: Math.min(CONNECTS_AT_ONCE, options.clients - clients.length) },
+      (_, at) => {
+        const socket = connect(proxy.address.port, '127.0.0.1');
+        socket.on('close', () => state.isStopped || state.errors.push('closed'));
+        return { socket, number: clients.length + at, count: 0 };
+      },
+    );
     clients.push(...added);
     await Promise.all(added.map(increment));
   }
@@ -66,7 +69,9 @@ async function measure(pool, group) {
   state.isStopped = true;
   await Promise.all(writing);
   for (const { socket } of clients) socket.destroy();
-  console.log(`pause ${pauseMs} ms; CPU time of proxy and replicas ${cpuMs.join(', ')} ms; ${state.errors.length} errors`);
+  console.log(
+    `pause ${pauseMs} ms; CPU time of proxy and replicas ${cpuMs.join(', ')} ms; ${state.errors.length} errors`,
+  );
   for (const text of new Set(state.errors)) console.log(`  ${text}`);
 }
 

@@ -84,7 +84,8 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onLinkClosed(problem: string | null): void {
-    if (problem !== null) this.context.log.warning(`Closing the shared link to ${this.server.name}: ${problem}`);
+    if (problem !== null)
+      this.context.log.warning(`Closing the shared link to ${this.server.name}: ${problem}`);
   }
 
   onConnect(): void {
@@ -117,7 +118,8 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   /** No frame is sent before the answer, because a server that refuses would execute the clients' bytes with the proxy's login. */
   private askForFrames(password: string | undefined): void {
     const { username } = this.context.credentials;
-    const login = password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
+    const login =
+      password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
     this.answers = '';
     this.answerCount = login.length + 1;
     this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1']]));

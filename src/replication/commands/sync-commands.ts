@@ -11,7 +11,12 @@ import { answerCandidate, applyRecord, introduceMember } from '../group/introduc
 import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY, SHARED_MARKS_CAPABILITY, valkeyVersionOf } from '../master/replica-kind.js';
+import {
+  ALL_DIALECTS_CAPABILITY,
+  REDIS_8_CAPABILITY,
+  SHARED_MARKS_CAPABILITY,
+  valkeyVersionOf,
+} from '../master/replica-kind.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 

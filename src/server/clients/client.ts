@@ -466,7 +466,8 @@ export class Client implements ConnectionHandler {
 
   /** Ends this client and leaves its connection open for a shared link. Returns false if the client still has work or output. */
   giveUpConnection(): boolean {
-    if (!this.mayProceed() || this.pendingOutputBytes + this.decoder.unreturnedBytes > 0) return false;
+    const unfinishedBytes = this.reply.pendingBytes + this.heldBytes + this.decoder.unreturnedBytes;
+    if (!this.mayProceed() || unfinishedBytes > 0) return false;
     this.leaveServer();
     return true;
   }

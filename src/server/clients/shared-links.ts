@@ -24,7 +24,7 @@ export class SharedLinks {
   private readonly links = new Set<SharedLink>();
   private readonly unflushed: SharedLink[] = [];
   private isEndingTurn = false;
-  /** No limit applies to the paused input of all links together, because each client's own limit is larger. */
+  /** The input of paused clients. Their windows limit it, as the kernel does for sockets. */
   private readonly memory = { usedBytes: 0 };
 
   constructor(private readonly server: Server) {}

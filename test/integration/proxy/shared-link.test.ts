@@ -85,49 +85,57 @@ async function run(port: number, admin: RawClient, scripts: readonly Batch[][]):
   return [...replies, [await admin.call('DEBUG DIGEST')]];
 }
 
-test('clients on a link that breaks at random bytes get the replies of direct ones', { timeout: 600_000 }, async () => {
-  const { port, relay, proxy, admin } = await start();
-  const random = new SeededRandom(SEED);
-  let breakCount = 0;
-  for (let number = 0; number < RUNS; number++) {
-    const scripts = Array.from({ length: CLIENTS }, (_, client) => drawBatches(random, client));
-    const breaks = Array.from({ length: between(random, 1, 5) }, () => ({
-      direction: oneOf(random, ['commands', 'replies'] as const),
-      afterBytes: random.integer(oneOf(random, [300, 3000, 100_000])),
-    }));
-    const story = `run ${number}, ${JSON.stringify(breaks)}`;
-    relay.breaks = [...breaks];
-    const proxied = await run(proxy.port, admin, scripts);
-    breakCount += breaks.length - relay.breaks.length;
-    relay.breaks = [];
-    expect(proxied, story).toEqual(await run(port, admin, scripts));
-  }
-  expect(breakCount).toBeGreaterThan(RUNS);
-});
+test(
+  'clients on a link that breaks at random bytes get the replies of direct ones',
+  { timeout: 600_000 },
+  async () => {
+    const { port, relay, proxy, admin } = await start();
+    const random = new SeededRandom(SEED);
+    let breakCount = 0;
+    for (let number = 0; number < RUNS; number++) {
+      const scripts = Array.from({ length: CLIENTS }, (_, client) => drawBatches(random, client));
+      const breaks = Array.from({ length: between(random, 1, 5) }, () => ({
+        direction: oneOf(random, ['commands', 'replies'] as const),
+        afterBytes: random.integer(oneOf(random, [300, 3000, 100_000])),
+      }));
+      const story = `run ${number}, ${JSON.stringify(breaks)}`;
+      relay.breaks = [...breaks];
+      const proxied = await run(proxy.port, admin, scripts);
+      breakCount += breaks.length - relay.breaks.length;
+      relay.breaks = [];
+      expect(proxied, story).toEqual(await run(port, admin, scripts));
+    }
+    expect(breakCount).toBeGreaterThan(RUNS);
+  },
+);
 
-test('a client that does not read and a malformed request stop no other client', { timeout: 120_000 }, async () => {
-  const { proxy, admin } = await start();
-  const other = new RawClient(proxy.port);
-  await other.call('SETRANGE large 63999999 x');
-  const slow = connect(proxy.port, '127.0.0.1').pause();
-  onTestFinished(() => void slow.destroy());
-  slow.write('CLIENT SETNAME slow\r\nGET large\r\n');
-  const unsentBytes = async (): Promise<number> =>
-    Number(/name=slow .* omem=(\d+)/.exec((await other.call('CLIENT LIST')) as string)?.[1] ?? 0);
-  await expect.poll(unsentBytes, { timeout: 60_000 }).toBeGreaterThan(0);
+test(
+  'a client that does not read and a malformed request stop no other client',
+  { timeout: 120_000 },
+  async () => {
+    const { proxy, admin } = await start();
+    const other = new RawClient(proxy.port);
+    await other.call('SETRANGE large 63999999 x');
+    const slow = connect(proxy.port, '127.0.0.1').pause();
+    onTestFinished(() => void slow.destroy());
+    slow.write('CLIENT SETNAME slow\r\nGET large\r\n');
+    const unsentBytes = async (): Promise<number> =>
+      Number(/name=slow .* omem=(\d+)/.exec((await other.call('CLIENT LIST')) as string)?.[1] ?? 0);
+    await expect.poll(unsentBytes, { timeout: 60_000 }).toBeGreaterThan(0);
 
-  // The proxy passes this command on, and the server finds its length invalid.
-  await admin.call('CONFIG SET proto-max-bulk-len 1mb');
-  const malformed = new RawClient(proxy.port);
-  malformed.send(['SET', 'k', 'x'.repeat(1024 * 1024 + 1)]);
-  const reply = await malformed.next();
-  expect(reply instanceof ErrorReply ? await malformed.next() : reply).toBe(CLOSED);
-  for (let count = 1; count <= 200; count++) expect(await other.call('INCR n')).toBe(count);
-  expect(await admin.call('INFO sessions')).toContain('shared_links:1\r\n');
-  expect(await unsentBytes()).toBeGreaterThan(30_000_000);
+    // The proxy passes this command on, and the server finds its length invalid.
+    await admin.call('CONFIG SET proto-max-bulk-len 1mb');
+    const malformed = new RawClient(proxy.port);
+    malformed.send(['SET', 'k', 'x'.repeat(1024 * 1024 + 1)]);
+    const reply = await malformed.next();
+    expect(reply instanceof ErrorReply ? await malformed.next() : reply).toBe(CLOSED);
+    for (let count = 1; count <= 200; count++) expect(await other.call('INCR n')).toBe(count);
+    expect(await admin.call('INFO sessions')).toContain('shared_links:1\r\n');
+    expect(await unsentBytes()).toBeGreaterThan(30_000_000);
 
-  let missingBytes = '+OK\r\n$64000000\r\n\r\n'.length + 64_000_000;
-  slow.on('data', (chunk) => (missingBytes -= chunk.length) <= 0 && slow.end()).resume();
-  await once(slow, 'close');
-  expect(missingBytes).toBe(0);
-});
+    let missingBytes = '+OK\r\n$64000000\r\n\r\n'.length + 64_000_000;
+    slow.on('data', (chunk) => (missingBytes -= chunk.length) <= 0 && slow.end()).resume();
+    await once(slow, 'close');
+    expect(missingBytes).toBe(0);
+  },
+);

@@ -106,7 +106,10 @@ it('without the right of its login the proxy gives each client a link, and the s
 
 it('clients go on when the right is taken from the login of their link', () => {
   const { world, clients, links } = start(1, ['user proxy on >secret +@all'], PROXY_LOGIN);
-  expect([clients[0].call('INCR n'), clients[0].call('ACL SETUSER proxy -client|unblock')]).toEqual([1, 'OK']);
+  expect([clients[0].call('INCR n'), clients[0].call('ACL SETUSER proxy -client|unblock')]).toEqual([
+    1,
+    'OK',
+  ]);
   expect([new TestClient(world, 'late').call('INCR n'), clients[0].call('INCR n')]).toEqual([2, 3]);
   expect(links.count).toBe(0);
 });

@@ -174,7 +174,9 @@ describe('virtual connections', () => {
     }
     for (const { connection } of owners) connection.resume();
     pair.run();
-    expect(owners.map((owner, at) => owner.received.equals(Buffer.concat(sent[at ^ 1])))).not.toContain(false);
+    expect(owners.map((owner, at) => owner.received.equals(Buffer.concat(sent[at ^ 1])))).not.toContain(
+      false,
+    );
     expect([pair.problems, pair.memory.usedBytes]).toEqual([[], 0]);
   });
 });

@@ -44,7 +44,10 @@ describe('a replica in the handshake', () => {
     const { sent, step } = converse(plain, UP_TO_PSYNC);
     expect(sent).toEqual([
       ['PING'],
-      ['REPLCONF listening-port 6380', 'REPLCONF capa eof capa psync2 capa all-dialects capa shared-marks version 9.0.0'],
+      [
+        'REPLCONF listening-port 6380',
+        'REPLCONF capa eof capa psync2 capa all-dialects capa shared-marks version 9.0.0',
+      ],
       ['PSYNC ? -1'],
     ]);
     expect(step.kind).toBe('send');
