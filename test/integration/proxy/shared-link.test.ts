@@ -90,7 +90,7 @@ test(
   { timeout: 600_000 },
   async () => {
     const { port, relay, proxy, admin } = await start();
-    const random = new SeededRandom(SEED);
+    const random = new SeededRandom(String(SEED));
     let breakCount = 0;
     for (let number = 0; number < RUNS; number++) {
       const scripts = Array.from({ length: CLIENTS }, (_, client) => drawBatches(random, client));

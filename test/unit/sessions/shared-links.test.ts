@@ -179,7 +179,7 @@ it('a replica of an earlier release gets all sessions again, and then only marks
 });
 
 it('a shared mark with random damage leaves whole replies, or is refused', () => {
-  const random = new SeededRandom(SEED);
+  const random = new SeededRandom(String(SEED));
   const mark = 'session  \0\0\0\x01\x02\0\x02\x02\x0c4::1\r\n4::2\r\n\0\0\0\x01\x03\0\x03\x01\0';
   let refusedCount = 0;
   for (let run = 0; run < 1000; run++) {

@@ -222,7 +222,7 @@ describe('frames', () => {
   }
 
   it('with random damage are read alike in any pieces, and every connection is closed once', () => {
-    const random = new SeededRandom(SEED);
+    const random = new SeededRandom(String(SEED));
     let invalidCount = 0;
     for (let run = 0; run < 400; run++) {
       const frames = [1, 2, 3].map((number) => frame(number, Frame.Open, ADDRESS));
