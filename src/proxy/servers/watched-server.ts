@@ -41,6 +41,7 @@ export class WatchedServer {
 
   /** Whether the server has said that it takes a shared link from this proxy. */
   sharesLinks = false;
+  isVedette = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
 
@@ -157,7 +158,9 @@ export class WatchedServer {
     this.sentLoads = this.context.scripts.loads;
     this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
-      const runId = infoFields(reply).get('run_id') ?? this.name;
+      const fields = infoFields(reply);
+      this.isVedette = fields.has('vedette_version');
+      const runId = fields.get('run_id') ?? this.name;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
