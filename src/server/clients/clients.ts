@@ -2,6 +2,7 @@
 import type { OutputBufferLimit } from '../../config/special-types.js';
 import type { Connection } from '../../platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../resp/request-decoder.js';
+import { VirtualConnection } from '../../sharing/virtual-connection.js';
 import { Admission } from './admission.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
@@ -78,7 +79,10 @@ export class Clients {
   /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
-    const verdict = this.admission.judge(connection.descriptor);
+    // A virtual connection takes no descriptor of its own.
+    const verdict = this.admission.judge(
+      connection instanceof VirtualConnection ? -1 : connection.descriptor,
+    );
     if (verdict === 'refuse') {
       server.statistics.rejectedConnections++;
       this.refuse(connection, `-${this.admission.refusalText}\r\n`);
