@@ -167,7 +167,7 @@ export class WatchedServer {
     this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
-        this.noteDenial('SESSION SHARE', reply, 'Each client gets a link of its own, which costs more.');
+        this.noteDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
     });
     this.loadScripts(connection, this.context.scripts.sources);
   }
