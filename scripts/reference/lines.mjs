@@ -110,6 +110,7 @@ export const LINES = {
       '`INFO sessions`: all sessions, those with a connection, and their bytes',
     'sessions_*': 'counts of sessions: `opened`, `resumed`, `unknown`, `expired`, `evicted`',
     sessions_dropped_replies: 'replies that were dropped at a limit',
-    'shared_links shared_link_clients': 'the [links that proxies share](proxy.md#shared-links), and the clients on them',
+    'shared_links shared_link_clients':
+      'the [links that proxies share](proxy.md#shared-links), and the clients on them',
   },
 };
