@@ -102,6 +102,7 @@ export class Member {
       platform.timers,
       (request, reply) => this.answer(request, reply),
       portConnections,
+      () => this.keeper?.witness ?? null,
     );
     const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
     this.peers = new Peers({ timers: platform.timers, network }, owner);
@@ -143,6 +144,7 @@ export class Member {
         this.phase === 'running' && state.group !== null && this.keeper === null ? 'retired' : this.phase,
       isReady: this.isReady,
       notes: this.notes.texts,
+      knowsWitnesses: true,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,

@@ -1,82 +1,66 @@
-/** Members of `vedette serve` under random faults, and deliberate faults in them that the rules must find. */
-import { describe, expect, test } from 'vitest';
-import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
-import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
-import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
-import { runServed, SERVED_EVENTS, type ServedChoice } from '../../src/simulator/serve/served-run.js';
-import { patch } from './mutation.js';
+/** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
+import { describe, expect, test, vi } from 'vitest';
+import type { Procedure } from '../../src/simulator/faults/fault.js';
+import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
+import { withServedOperator } from '../../src/simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
+import type { Coverage } from '../../src/simulator/report/coverage.js';
+import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
+import { run } from '../../src/simulator/run/run.js';
+import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { namedScenario, SERVED_SCENARIOS, servedScenario, type ServedScenarioName } from '../../src/simulator/scenarios/served-scenarios.js';
+import { expectNothingBroken } from '../support/seeds.js';
 
-const CHOICES: readonly ServedChoice[] = [
-  { shape: 'three', events: SERVED_EVENTS },
-  { shape: 'five', events: ['other size', 'fault'] },
-  { shape: 'witness', events: ['fault', 'lost disk', 'all lose power', 'replacement'] },
-  { shape: 'cluster', events: ['fault', 'lost disk', 'two lost disks'] },
-];
+// A run takes a second or two of CPU time. The long limit only protects against a busy machine.
+vi.setConfig({ testTimeout: 600_000 });
 
-test.each(CHOICES)('all rules hold for a group of the shape $shape', (choice) => {
-  const { violation, coverage } = runServed('1', {}, choice);
-  expect(violation).toBeNull();
-  expect(choice.events!.filter((event) => !coverage.has(event))).toEqual([]);
-});
-
-/** The first rule that a run with one of the first seeds breaks. */
-function firstBroken(choice: ServedChoice): string | undefined {
-  for (let seed = 1; seed <= 10; seed++) {
-    const { violation } = runServed(`mutation-${seed}`, {}, choice);
-    if (violation !== null) return violation.rule;
-  }
-  return undefined;
+function coverageOfSoundRun(plan: ServedPlan): Coverage {
+  const outcome = run(plan);
+  expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
+  expect(outcome.coverage.get('writes acknowledged')).toBeGreaterThan(0);
+  return outcome.coverage;
 }
 
-describe('the simulator finds a violation if', () => {
-  test('an empty member takes a member that has a group for one that agrees to a new group', ({
-    onTestFinished,
-  }) => {
-    const original = Object.getOwnPropertyDescriptor(Peers.prototype, 'contacts')!;
-    onTestFinished(() => void Object.defineProperty(Peers.prototype, 'contacts', original));
-    Object.defineProperty(Peers.prototype, 'contacts', {
-      get(this: Peers): Contacts {
-        const contacts = new Map(original.get!.call(this) as Contacts);
-        const reports = [...contacts.values()].flatMap((contact) =>
-          contact.kind === 'answered' ? [contact.report] : [],
-        );
-        const emptyRoster = reports.find(({ group }) => group === null)?.roster;
-        const ownGroup = (this as unknown as { owner: PeersOwner }).owner.request().groupToken;
-        // The first member founds a group, so the fault shows only while that one has none.
-        const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('m1:') && group !== null);
-        if (ownGroup !== null || hasFirstGroup) return contacts;
-        for (const report of reports.filter(({ group }) => group !== null)) {
-          const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
-          contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing });
-        }
-        return contacts;
-      },
-    });
-    expect(firstBroken({ shape: 'three', events: ['two lost disks'] })).toBe('one-group');
-  });
+describe.each(['serves', 'waits'] as const)('while the missing members stay away, the group %s if', (result) => {
+  const names = (Object.keys(SERVED_SCENARIOS) as ServedScenarioName[]).filter((name) => SERVED_SCENARIOS[name].result === result);
 
-  test('an empty member starts as the master when the group has none', ({ onTestFinished }) => {
-    onTestFinished(
-      patch(
-        GroupKeeper,
-        'look',
-        (original) =>
-          function (this: GroupKeeper, outlook) {
-            const { folder } = (this as unknown as { context: KeeperContext }).context;
-            const [first] = outlook.all
-              .filter(({ hasData }) => !hasData)
-              .map(({ name }) => name)
-              .sort();
-            if (
-              first === outlook.own.name &&
-              outlook.others.every(({ server }) => server?.isLeading !== true) &&
-              outlook.others.some(({ server }) => server !== null)
-            )
-              folder.state = { ...folder.state, isFounding: true };
-            return original.call(this, outlook);
-          },
-      ),
-    );
-    expect(['kept-data', 'liveness']).toContain(firstBroken({ shape: 'three', events: ['two lost disks'] }));
+  test.each(names)('%s', (name) => {
+    const counted = [...coverageOfSoundRun(namedScenario(name, '1')).keys()];
+    const isDemanded = counted.some((each) => each.startsWith('the table demands service'));
+    const repairs = counted.filter((each) => each.startsWith('repairs'));
+    expect([isDemanded, repairs]).toEqual(result === 'serves' ? [true, []] : [false, ['repairs: accept-loss']]);
   });
+});
+
+test.each(['1', '2', '3', '4', '5', '6', '7', '8'])('seed %s breaks no rule', (seed) =>
+  expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
+);
+
+describe('no rule is broken by the procedures', () => {
+  test.each<[PlannedMembers['shape'], Procedure[]]>([
+    ['three', ['rolling restart', 'new password', 'replacement', 'other size']],
+    ['five', ['other size']],
+    ['witness', ['rolling restart', 'replacement']],
+    ['cluster', ['replacement']],
+  ])('of the shape %s: %j', (shape, names) => {
+    const trials = names.map((name) => at(0, 0, { kind: 'procedure', name }));
+    const coverage = coverageOfSoundRun({ ...servedScenario('1', [], { shape }), trials });
+    expect(names.filter((name) => !coverage.has(`procedures: ${name}`))).toEqual([]);
+  });
+});
+
+test.each(['three', 'cluster'] as const)(
+  'after two lost disks the shape %s goes on with accept-loss',
+  (shape) => {
+    const faults = ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target }));
+    expect(coverageOfSoundRun(servedScenario('1', faults, { shape })).get('repairs: accept-loss')).toBe(1);
+  },
+);
+
+test('a run repeats the same events, with logs or without', () => {
+  const plan = servedScenario('replay', [at(300, 500, { kind: 'reboot', target: 'node-1' })]);
+  const lines: string[] = [];
+  const logged = run(plan, { logLevel: 'debug', onLogLine: (_atMs, _member, line) => lines.push(line) });
+  expect(logged.traceHash).toBe(run(plan).traceHash);
+  expect(lines.length).toBeGreaterThan(0);
 });

@@ -1,7 +1,7 @@
 /** The record with which a master of a durable group begins its term. */
 import { bestAddress, isSameAddress } from './addresses.js';
 import type { Victory } from './candidacy.js';
-import type { GroupMember, GroupRecord } from './group-record.js';
+import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { ServerFacts } from './steps.js';
 import { termAfter } from './term.js';
@@ -16,7 +16,19 @@ export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRe
     acknowledgements: facts.acknowledgements,
     members: [{ id: member.id, ...facts.address }],
     former: null,
+    rules: 2,
+    witnesses: [],
+    away: [],
+    since: null,
   };
+}
+
+/** An heir takes the place of the id whose file it has. That changes no quorum. */
+function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: MemberState): Membership {
+  const voter = [id, ...persistent.inheritedIds].find((each) =>
+    hasMember({ acknowledgements, members }, each),
+  );
+  return { acknowledgements, members: members.map((each) => (each.id === voter ? { ...each, id } : each)) };
 }
 
 /** The first record after an election. */
@@ -27,8 +39,14 @@ export function successorRecord(
 ): GroupRecord {
   const { id } = member;
   const { acknowledgements, members } = record;
-  const next = { ...record, term, version: 1, master: id };
-  if (manner === 'member') return next;
+  // A master's own copy always counts.
+  const away = record.away.filter((each) => !member.isOwn(each));
+  const since = away.length === record.away.length ? record.since : member.history(facts);
+  const next = { ...record, term, version: 1, master: id, away, since };
+  if (manner === 'member') {
+    const { former } = record;
+    return { ...next, ...withOwnId(record, member), former: former && withOwnId(former, member) };
+  }
   // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
   // It still counts among the old members, so nothing is lost if it turns out to be alive.
   const isPredecessor = (each: GroupMember): boolean =>
@@ -36,11 +54,14 @@ export function successorRecord(
   // A server without replicas does not know its own address.
   const recorded = members.find((each) => isPredecessor(each) && each.host !== '');
   const self = { ...(recorded ?? facts.address), id };
-  if (manner === 'alone') return { ...next, members: [self], former: null };
+  if (manner === 'alone')
+    return { ...next, members: [self], former: null, witnesses: [], away: [], since: null };
   const others = members.filter((each) => !isPredecessor(each));
   // A server at a new address replaces a member that has not voted. A member that was only late joins again.
   const isSurplus = others.length === members.length && others.length > 2 * acknowledgements;
-  const replaced = isSurplus ? others.find((each) => !voters.includes(each.id)) : undefined;
+  const replaced = isSurplus
+    ? others.find((each) => ![...voters, ...record.witnesses].includes(each.id))
+    : undefined;
   const kept = others.filter((each) => each !== replaced);
   return { ...next, members: [self, ...kept], former: { acknowledgements, members } };
 }

@@ -80,7 +80,7 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
     text: `${replica.address} would refuse writes, because ${cause}`,
     mend,
   });
-  const acknowledgements = numberIn(replica.info, 'min_replicas_to_acknowledge') ?? 0;
+  const acknowledgements = acknowledgementsAt(replica);
   if (followers < acknowledgements)
     return refusal(`min-replicas-to-acknowledge is ${acknowledgements} and ${followers} would follow it`);
   const needed = replicasToWrite(replica);
@@ -115,14 +115,19 @@ export function lacksReplicas(master: Server): boolean {
     (info.get('durable_state') ?? 'leading') !== 'leading' ||
     info.get('durable_isolated') === '1' ||
     (numberIn(info, 'durable_members_connected') ?? Infinity) <
-      (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
+      (numberIn(info, 'durable_replicas_needed') ?? numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
     (numberIn(info, 'min_slaves_good_slaves') ?? Infinity) < replicasToWrite(master)
   );
 }
 
 /** The replicas without which a master takes no writes. */
 export function replicasNeededBy(server: Server): number {
-  return Math.max(replicasToWrite(server), numberIn(server.info, 'min_replicas_to_acknowledge') ?? 0);
+  return Math.max(replicasToWrite(server), acknowledgementsAt(server));
+}
+
+/** The replicas that a durable server needs as the master. A witness stands in for one. */
+export function acknowledgementsAt({ info }: Server): number {
+  return (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) - (numberIn(info, 'durable_witnesses') ?? 0);
 }
 
 function replicasToWrite(server: Server): number {

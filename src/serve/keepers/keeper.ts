@@ -7,6 +7,7 @@ import type { OwnServer } from '../parts/views.js';
 import type { Report } from '../report.js';
 import type { MemberSettings } from '../settings.js';
 import type { Users } from '../users.js';
+import type { Witness } from '../witness.js';
 
 export interface KeeperContext extends PartContext {
   readonly settings: MemberSettings;
@@ -30,6 +31,7 @@ export interface Keeper {
   readonly server: Part<OwnServer> | null;
   /** Null for a witness and in a cluster. */
   readonly proxy: Proxy | null;
+  readonly witness: Witness | null;
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;

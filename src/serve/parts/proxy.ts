@@ -2,7 +2,7 @@
 import { Proxy } from '../../proxy/proxy.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../errors.js';
-import { addressOf, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, type MemberName } from '../member-list.js';
 import { UNLIMITED_PROCESS } from '../process-limits.js';
 import type { Report } from '../report.js';
 import type { AccessSettings, Machine } from '../settings.js';
@@ -22,10 +22,12 @@ export function startGroupProxy(
 ): Proxy {
   const { username, password } = users.loginOf('proxy');
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
+  const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
   const proxy = new Proxy(
     { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
+      durableServers: servers.length > 1 ? servers : [],
       name: MASTER_NAME,
       host: bindHost,
       port: addressOf(self, 'clients').port,

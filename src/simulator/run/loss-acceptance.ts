@@ -4,7 +4,7 @@
  */
 import { membershipsOf } from '../../failover/durable/group-record.js';
 import { isFormed } from '../../failover/durable/quorum.js';
-import { compareHistories } from '../../failover/durable/succession.js';
+import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { Durability } from '../plan/plan.js';
@@ -42,7 +42,9 @@ export class LossAcceptance {
     if (!(isExceeded || hasNoMember) || ++this.repairs <= PATIENCE) return null;
     if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
-    return running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member.name;
+    const { name } = running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member;
+    scene.emit('repaired', 'accept-loss', name);
+    return name;
   }
 
   /** All servers are plain replicas, and the sentinels promote none, because they have last seen the master in durable mode. */
@@ -64,7 +66,7 @@ function isMemberOfFormedGroup({ service }: RunningServer): boolean {
 function compareData({ service: a }: RunningServer, { service: b }: RunningServer): number {
   const [first, second] = [a.replication.group.answer, b.replication.group.answer];
   return (
-    compareHistories(first, second) ||
+    compareHistories(first.history, second.history) ||
     compareTerms(first.record?.term ?? NO_TERM, second.record?.term ?? NO_TERM)
   );
 }

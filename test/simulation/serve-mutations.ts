@@ -1,0 +1,161 @@
+/** Deliberate faults in the members of `vedette serve`. */
+import { LogClaims } from '../../src/failover/durable/log-claim.js';
+import { Lookout } from '../../src/failover/durable/lookout.js';
+import { Poller } from '../../src/failover/durable/poll.js';
+import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
+import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
+import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
+import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
+import type { ServedPlan } from '../../src/simulator/plan/plan.js';
+import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
+import { takeRecoveringForWhole } from './durable-mutations.js';
+import { all, patch, type Mutation } from './mutation.js';
+
+function twoLostDisks(seed: string): ServedPlan {
+  return servedScenario(
+    seed,
+    ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target })),
+  );
+}
+
+/** An empty member takes the members that have a group for ones that agree to a new group. */
+function withFalseAgreement(): () => void {
+  const original = Object.getOwnPropertyDescriptor(Peers.prototype, 'contacts')!;
+  Object.defineProperty(Peers.prototype, 'contacts', {
+    get(this: Peers): Contacts {
+      const contacts = new Map(original.get!.call(this) as Contacts);
+      const reports = [...contacts.values()].flatMap((contact) =>
+        contact.kind === 'answered' ? [contact.report] : [],
+      );
+      const emptyRoster = reports.find(({ group }) => group === null)?.roster;
+      const ownGroup = (this as unknown as { owner: PeersOwner }).owner.request().groupToken;
+      // The first member founds a group, so the fault shows only while that one has none.
+      const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('node-1:') && group !== null);
+      if (ownGroup !== null || hasFirstGroup) return contacts;
+      for (const report of reports.filter(({ group }) => group !== null)) {
+        const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
+        contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing });
+      }
+      return contacts;
+    },
+  });
+  return () => Object.defineProperty(Peers.prototype, 'contacts', original);
+}
+
+export const serveMutations: readonly Mutation[] = [
+  {
+    name: 'a recovering copy is taken for whole',
+    apply: takeRecoveringForWhole,
+    plan: (seed) => namedScenario('two fail together, and one returns from a power failure', seed),
+    seeds: 5,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'a copy that no longer counts is taken as evidence',
+    apply: () =>
+      patch(
+        Poller,
+        'take',
+        (original) =>
+          function (this: Poller, id, address, result, peerHost) {
+            const record = typeof result === 'string' ? null : result.record;
+            const answer = typeof result === 'string' || record === null ? result : { ...result, record: { ...record, away: [], since: null } };
+            original.call(this, id, address, answer, peerHost);
+          },
+      ),
+    plan: (seed) => namedScenario('beside a witness the only copy that counts stops, and the stale one starts', seed),
+    seeds: 3,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'the mark of an orderly stop stays',
+    apply: () =>
+      all(
+        patch(
+          LogClaims,
+          'follow',
+          (original) =>
+            function (this: LogClaims, ...args) {
+              if (this.current?.kind !== 'stopped') original.apply(this, args);
+            },
+        ),
+        patch(
+          LogClaims,
+          'limitOffset',
+          (original) =>
+            function (this: LogClaims, log) {
+              return this.current?.kind === 'stopped' ? Infinity : original.call(this, log);
+            },
+        ),
+      ),
+    plan: (seed) => namedScenario('the same after that one has stopped in order before', seed),
+    seeds: 5,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'a master goes on alone without asking the witness',
+    apply: () =>
+      all(
+        patch(
+          QuorumCheck,
+          'witnessOf',
+          (original) =>
+            function (this: QuorumCheck, record) {
+              return record.members.find(({ id }) => record.witnesses.includes(id)) ?? original.call(this, record);
+            },
+        ),
+        patch(
+          QuorumCheck,
+          'informedOf',
+          (original) =>
+            function (this: QuorumCheck, record) {
+              return record.away.length > 0 ? [...record.witnesses] : original.call(this, record);
+            },
+        ),
+      ),
+    plan: (seed) => ({ ...namedScenario('beside a witness the master is cut off with a client', seed), chaosMs: 6000 }),
+    seeds: 3,
+    rules: ['durable-writes', 'linearizable'],
+  },
+  {
+    name: 'a replica has no election timer',
+    apply: () => patch(Lookout, 'watch', () => () => undefined),
+    plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'an empty member takes a member that has a group for one that agrees to a new group',
+    apply: withFalseAgreement,
+    plan: twoLostDisks,
+    seeds: 3,
+    rules: ['one-group'],
+  },
+  {
+    name: 'an empty member starts as the master when the group has none',
+    apply: () =>
+      patch(
+        GroupKeeper,
+        'look',
+        (original) =>
+          function (this: GroupKeeper, outlook) {
+            const { folder } = (this as unknown as { context: KeeperContext }).context;
+            const [first] = outlook.all
+              .filter(({ hasData }) => !hasData)
+              .map(({ name }) => name)
+              .sort();
+            if (
+              first === outlook.own.name &&
+              outlook.others.every(({ server }) => server?.isLeading !== true) &&
+              outlook.others.some(({ server }) => server !== null)
+            )
+              folder.state = { ...folder.state, isFounding: true };
+            return original.call(this, outlook);
+          },
+      ),
+    plan: twoLostDisks,
+    seeds: 3,
+    rules: ['durable-writes', 'accept-loss', 'liveness'],
+  },
+];
