@@ -2,7 +2,7 @@
 import type { Status, Verdict } from '../../../src/monitoring/model/status.js';
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
 import { Bench, TIMEOUT_MS, type Layout } from './bench.js';
-import { MISTAKES } from './mistakes.js';
+import { MISTAKES, OVERLOADS } from './mistakes.js';
 
 export interface Case {
   readonly seed: number;
@@ -30,6 +30,7 @@ export interface Result {
 const SETTLING_MS = 5000;
 const FAILOVER_LIMIT_MS = 9000;
 const LOOK_MS = 250;
+const KNOWN = { ...MISTAKES, ...OVERLOADS };
 
 export function drawCase(seed: number): Case {
   const random = new SeededRandom(`verdict ${seed}`);
@@ -65,7 +66,7 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   const { world } = bench;
   bench.start((member) =>
     mistakes.flatMap(({ name, at }) => {
-      const { lines = [], sentinelLines = [] } = MISTAKES[name];
+      const { lines = [], sentinelLines = [] } = KNOWN[name];
       return member.startsWith('sentinel') ? sentinelLines : at.includes(member) ? lines : [];
     }),
   );
@@ -73,7 +74,7 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   world.advance(50);
   // The operator logs in before any password changes.
   for (const name of bench.names) bench.call(name, 'PING');
-  for (const { name, at } of mistakes) for (const member of at) MISTAKES[name].make?.(bench, member);
+  for (const { name, at } of mistakes) for (const member of at) KNOWN[name].make?.(bench, member);
   if (mistakes.length > 0) world.advance(SETTLING_MS);
 
   const status = await bench.status();

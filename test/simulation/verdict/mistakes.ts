@@ -93,25 +93,6 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     at: 'servers',
     make: run('CONFIG SET min-replicas-to-write 5 min-replicas-max-lag 0'),
   },
-  'clients have taken all connections': { at: 'master', make: run('CONFIG SET maxclients 1') },
-  'the backlog fills maxmemory': {
-    at: 'master',
-    make: (bench, name) => {
-      bench.call(name, 'CONFIG', 'SET', 'repl-backlog-size', '8mb');
-      for (let count = 0; count < 12; count++) bench.asClient('SET', 'large', 'x'.repeat(200_000));
-      bench.call(name, 'CONFIG', 'SET', 'maxmemory', '3mb');
-    },
-  },
-  'a command stalls a replica': { at: 'replicas', make: run('DEBUG SLEEP 600') },
-  'a guarded replica restarts empty, and gets no snapshot': {
-    at: 'replicas',
-    fits: (layout) => withPassword(layout) && !layout.isDurable,
-    lines: ['replica-refuse-empty-master yes', 'cluster-replica-validity-factor 0'],
-    make: both(run('CONFIG SET masterauth wrong', 'CONFIG REWRITE'), (bench, name) => {
-      bench.hostOf(name).disk.removeTree(`/${name}/dump.rdb`);
-      restart(bench, name);
-    }),
-  },
   'writes are paused': { at: 'master', make: run('CLIENT PAUSE 600000 WRITE') },
   'no user may write': { at: 'servers', make: run('ACL SETUSER default -@write') },
   'the master refuses replicas': {
@@ -264,5 +245,28 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     at: 'replicas',
     fits: (layout) => inCluster(layout) && !layout.isDurable,
     make: (bench, name) => bench.call(name, 'CLUSTER', 'REPLICATE', bench.idOf(bench.voters[0])),
+  },
+};
+
+/** These are added to drawn cases one by one, so that each of them is tried (overload.test.ts). */
+export const OVERLOADS: Readonly<Record<string, Mistake>> = {
+  'clients have taken all connections': { at: 'master', make: run('CONFIG SET maxclients 1') },
+  'the backlog fills maxmemory': {
+    at: 'master',
+    make: (bench, name) => {
+      bench.call(name, 'CONFIG', 'SET', 'repl-backlog-size', '8mb');
+      for (let count = 0; count < 12; count++) bench.asClient('SET', 'large', 'x'.repeat(200_000));
+      bench.call(name, 'CONFIG', 'SET', 'maxmemory', '3mb');
+    },
+  },
+  'a command stalls a replica': { at: 'replicas', make: run('DEBUG SLEEP 600') },
+  'a guarded replica restarts empty, and gets no snapshot': {
+    at: 'replicas',
+    fits: (layout) => withPassword(layout) && !layout.isDurable,
+    lines: ['replica-refuse-empty-master yes', 'cluster-replica-validity-factor 0'],
+    make: both(run('CONFIG SET masterauth wrong', 'CONFIG REWRITE'), (bench, name) => {
+      bench.hostOf(name).disk.removeTree(`/${name}/dump.rdb`);
+      restart(bench, name);
+    }),
   },
 };
