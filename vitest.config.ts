@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
@@ -60,13 +61,25 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** AWS's SDK would ask the metadata address of a cloud, and use the credentials and the proxy of this machine. */
+const NO_CLOUD = {
+  ...Object.fromEntries(
+    Object.keys(process.env)
+      .filter((name) => /^(AWS_|(HTTPS|NO)_PROXY$)/i.test(name))
+      .map((name) => [name, '']),
+  ),
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+};
+
 const common = {
   setupFiles: ['test/support/before-each-file.ts'],
   // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
   testTimeout: 300_000,
   hookTimeout: 300_000,
   // Beside the processes of other files, a test may get a twentieth of a core.
-  env: { VEDETTE_WAIT_LIMIT_MS: '150000' },
+  env: { VEDETTE_WAIT_LIMIT_MS: '150000', ...NO_CLOUD },
 };
 
 export default defineConfig(({ mode }) => ({

@@ -12,10 +12,13 @@ const EXECUTABLES = {
 };
 /** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
 const OWN_COMMANDS = { entry: 'cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
+/** AWS's SDK is large, and only requests to S3 need it. */
+const AWS_SDK = { entry: 'platform/node/storage/aws-sdk.js', path: 'bundles/aws-sdk.cjs' };
+const ASIDE = [OWN_COMMANDS, AWS_SDK];
 
 export async function bundleExecutables() {
   for (const [path, entry] of Object.entries(EXECUTABLES)) await writeBundle(entry, path);
-  await writeBundle(OWN_COMMANDS.entry, OWN_COMMANDS.path);
+  for (const { entry, path } of ASIDE) await writeBundle(entry, path);
 }
 
 /** Writes files that load the modules, in place of the bundles. */
@@ -26,15 +29,17 @@ export function writeUnbundledExecutables() {
 }
 
 async function writeBundle(entry, path) {
-  const isAside = (module) => entry !== OWN_COMMANDS.entry && module === join(dist, OWN_COMMANDS.entry);
+  const asideOf = (module) =>
+    ASIDE.find((aside) => aside.entry !== entry && module === join(dist, aside.entry));
   const { code } = await bundle(
     {
       input: join(dist, entry),
       // hdr-histogram-js hides a `require` from bundlers in this way.
       checks: { eval: false },
-      external: (name, importer) => isAside(importer === undefined ? name : resolve(dirname(importer), name)),
+      external: (name, importer) =>
+        asideOf(importer === undefined ? name : resolve(dirname(importer), name)) !== undefined,
     },
-    { format: 'cjs', paths: (module) => (isAside(module) ? `./${basename(OWN_COMMANDS.path)}` : module) },
+    { format: 'cjs', paths: (module) => (asideOf(module) ? `./${basename(asideOf(module).path)}` : module) },
   );
   writeCommonJs(path, path === CLI ? loadingWhenUsed(code) : code);
 }

@@ -22,6 +22,12 @@ export class BackupError extends Error {
   }
 }
 
+export class PlaceFull extends BackupError {
+  constructor(message: string) {
+    super('PLACE', message);
+  }
+}
+
 export function hasCode(error: unknown, code: BackupErrorCode): error is BackupError {
   return error instanceof BackupError && error.code === code;
 }

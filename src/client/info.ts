@@ -18,3 +18,11 @@ export function infoFields(reply: unknown): Map<string, string> {
 export function fieldsOfValue(value: string): InfoFields {
   return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));
 }
+
+/** The numbers of keys by database. */
+export function keyCountsIn(info: InfoFields): Map<number, number> {
+  const lines = [...info].filter(([name]) => /^db\d+$/.test(name));
+  return new Map(
+    lines.map(([name, value]) => [Number(name.slice(2)), Number(fieldsOfValue(value).get('keys'))]),
+  );
+}

@@ -21,6 +21,7 @@ import { addLoginOptions } from './login-flags.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { addProxyCommand } from './proxy-command.js';
+import { refuseRepeatedOptions } from './repeated-options.js';
 import { Screen } from './screen.js';
 import { addGroupCommands } from './serve/group-commands.js';
 import { addServeCommand } from './serve/serve-command.js';
@@ -136,6 +137,7 @@ export async function runVedette(
     }
   });
 
+  refuseRepeatedOptions(program);
   try {
     await program.parseAsync(args, { from: 'user' });
     return status;

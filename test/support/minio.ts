@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { MINIO } from '../../scripts/oracles.mjs';
-import { S3Client } from '../../src/backup/places/s3-client.js';
+import { openPlace } from '../../src/backup/place.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import type { Platform } from '../../src/platform/platform.js';
 import { freePorts } from './ports.js';
@@ -23,13 +23,17 @@ export class Minio {
   static async start(): Promise<Minio> {
     const minio = new Minio(await freePorts(2));
     try {
-      mkdirSync(join(minio.directory, 'data'));
+      mkdirSync(join(minio.directory, 'data', BUCKET), { recursive: true });
       await minio.restart();
       return minio;
     } catch (error) {
       await minio.close();
       throw error;
     }
+  }
+
+  get port(): number {
+    return this.ports[0];
   }
 
   /** The variables for `vedette`. They replace all that the machine may have. */
@@ -41,6 +45,7 @@ export class Minio {
       AWS_SECRET_ACCESS_KEY: SECRET,
       AWS_SESSION_TOKEN: '',
       AWS_REGION: 'us-east-1',
+      AWS_EC2_METADATA_DISABLED: 'true',
     };
   }
 
@@ -63,14 +68,14 @@ export class Minio {
       MINIO_ROOT_PASSWORD: SECRET,
       MINIO_BROWSER: 'off',
       MINIO_UPDATE: 'off',
+      MINIO_DOMAIN: 'localhost',
     };
     this.child = spawn(MINIO, ['server', '--quiet', ...addresses, join(directory, 'data')], {
       env: { ...settings, HOME: directory, PATH: process.env.PATH },
       stdio: 'ignore',
     });
-    const client = new S3Client(this.platform(), BUCKET);
-    const makeBucket = () => client.send({ method: 'PUT', key: '', expected: ['BucketAlreadyOwnedByYou'] });
-    await vi.waitFor(makeBucket, { timeout: 60_000, interval: 100 });
+    const place = await openPlace(this.platform(), `s3://${BUCKET}`);
+    await vi.waitFor(() => place.list('any/'), { timeout: 60_000, interval: 100 });
   }
 
   async kill(): Promise<void> {

@@ -23,6 +23,7 @@ export class CheckpointLog {
   private last: { readonly checkpoint: Checkpoint; readonly streams: readonly Coverage[] } | null = null;
   /** The last checkpoint of the previous segment. */
   private taken: Checkpoint | null = null;
+  private observed: readonly ShardState[] = [];
   private periods = 0;
 
   constructor(private readonly writer: string) {}
@@ -35,8 +36,14 @@ export class CheckpointLog {
     return this.waiting.length > 0;
   }
 
-  observe(atMs: number, shards: readonly ShardState[]): void {
+  /** Returns false for the state of a replica that stands in for its master, and is behind what the master has told. */
+  observe(atMs: number, shards: readonly ShardState[]): boolean {
+    const isBehind = ({ replid, offset }: ShardState): boolean =>
+      this.observed.some((earlier) => earlier.replid === replid && offset < earlier.offset);
+    if (shards.some(isBehind)) return false;
+    this.observed = shards;
     if (this.waiting.push({ atMs, shards }) > MOST_WAITING) this.waiting.shift();
+    return true;
   }
 
   /** Settles the checkpoints whose bytes have arrived, and drops those whose bytes will not. */

@@ -1,5 +1,5 @@
 import type { Platform } from '../../platform/platform.js';
-import type { Place } from '../places/place.js';
+import type { Place } from '../place.js';
 import type { Masters } from '../taking/masters.js';
 import type { Notes } from './notes.js';
 

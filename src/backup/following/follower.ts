@@ -6,13 +6,15 @@
  */
 import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
+import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
-import { Histories } from '../format/histories.js';
 import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { systemOf } from '../format/snapshots.js';
 import { timelineOf } from '../format/timeline.js';
+import { claimPlace } from '../ownership.js';
 import type { FollowerContext } from './context.js';
 import { Recorder } from './recorder.js';
-import { deleteExpired, writeIndexes } from './upkeep.js';
+import { deleteExpired, removeUnfinished, writeIndexes } from './upkeep.js';
 
 const LOOK_INTERVAL_MS = 2000;
 /** A recorder looks for an older one often at first, and then seldom, because S3 charges for each listing. */
@@ -43,15 +45,21 @@ export class Follower {
     let isStored = true;
     while (!signal.aborted) {
       const catalog = await this.attempt('catalog', () => this.openCatalog());
-      if (catalog === null) {
+      const claim =
+        catalog && (await this.attempt('claim', () => claimPlace(this.context, catalog, true, signal)));
+      if (catalog === null || claim === null) {
         await delay(machine.timers, LOOK_INTERVAL_MS, signal);
         continue;
       }
-      await this.expectNoOtherSystem(catalog, signal);
+      const texts = [
+        claim.warning ?? [],
+        catalog.problems.slice(0, 1).map(({ error }) => `${error.message} (left out)`),
+      ];
+      for (const text of texts.flat()) notes.tell({ event: 'problem', text });
       notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
       if (signal.aborted) break;
       let reason: StopReason;
-      [isStored, reason] = await this.record(catalog, signal);
+      [isStored, reason] = await this.record(catalog, claim.system, signal);
       if (reason === 'archive-lost') notes.newestMs = null;
       else await this.standBy(signal);
     }
@@ -67,17 +75,25 @@ export class Follower {
     return catalog;
   }
 
-  private async record(catalog: Catalog, signal: AbortSignal): Promise<[isStored: boolean, StopReason]> {
-    const recorder = new Recorder({ ...this.context, archive: this.archive }, catalog);
+  private async record(
+    catalog: Catalog,
+    system: string,
+    signal: AbortSignal,
+  ): Promise<[isStored: boolean, StopReason]> {
+    const { clock, timers, random } = this.context.machine;
+    const machine = { clock: archiveClock(clock, catalog), timers, random };
+    const recorder = new Recorder({ ...this.context, machine, archive: this.archive }, catalog, system);
     const ending = new AbortController();
     const end = (): void => ending.abort();
     signal.addEventListener('abort', end);
-    const [isStored, reason] = await Promise.all([
+    const tasks = [
       recorder.run(ending.signal),
-      this.untilReasonToStop(recorder.writer, ending.signal).finally(end),
-      this.keepUp(recorder, ending.signal),
-    ]);
+      this.untilReasonToStop(recorder.writer, ending.signal),
+      this.keepUp(recorder, system, ending.signal),
+    ] as const;
+    await Promise.allSettled(tasks.map((task) => task.finally(end)));
     signal.removeEventListener('abort', end);
+    const [isStored, reason] = await Promise.all(tasks);
     return [isStored, reason];
   }
 
@@ -139,47 +155,31 @@ export class Follower {
     return names.flatMap((name) => (seen === null || seen.has(name) ? [] : (idIn(name)?.writer ?? [])));
   }
 
-  /** A system that has lost all data has unrelated histories too. But only another system goes on writing them. */
-  private async expectNoOtherSystem(catalog: Catalog, signal: AbortSignal): Promise<void> {
-    const { machine, place } = this.context;
-    const beforeMs = await this.newestForeignMs(catalog);
-    if (beforeMs === null || machine.clock.nowMs() - beforeMs > TAKE_OVER_AFTER_MS) return;
-    await delay(machine.timers, TAKE_OVER_AFTER_MS, signal);
-    const later = await this.attempt('catalog', () => readCatalog(place));
-    if (later !== null && ((await this.newestForeignMs(later)) ?? 0) > beforeMs)
-      throw new BackupError(
-        'FOREIGN',
-        `Another system is being backed up to ${place.description}. Each system needs its own place.`,
-      );
-  }
-
-  /** The newest time in the archive, if the histories of that time are not related to those of the masters. */
-  private async newestForeignMs(catalog: Catalog): Promise<number | null> {
-    const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
-    const masters = await this.attempt('masters', () => this.context.masters.read());
-    if (span === undefined || masters === null) return null;
-    const histories = new Histories(catalog);
-    const own = masters.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
-    return span.ends.some(({ replid }) => own.some((id) => histories.sharedUntil(replid, id) >= 0))
-      ? null
-      : span.toMs;
-  }
-
-  private async keepUp(recorder: Recorder, signal: AbortSignal): Promise<void> {
+  /** Another system may have come at the same time, when neither could see the other. So the claim is checked again. */
+  private async keepUp(recorder: Recorder, system: string, signal: AbortSignal): Promise<void> {
     const { machine, place, keepMs, notes } = this.context;
     const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
+    let hasToldRefusal = false;
     const tidy = async (): Promise<Catalog> => {
       const nowMs = machine.clock.nowMs();
-      const { catalog, snapshots, segments } = await deleteExpired(
-        place,
-        await readCatalog(place),
-        nowMs,
+      const found = await readCatalog(place);
+      if (found.manifests.some((manifest) => systemOf(manifest) !== system))
+        await this.attempt('claim', () => claimPlace(this.context, found, true, signal));
+      const { catalog, snapshots, segments, refusal } = await deleteExpired(place, found, {
+        system,
         keepMs,
-      );
+        nowMs,
+      });
       if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
+      // The archive is current all the same, so this is no lasting problem.
+      if (refusal !== null && !hasToldRefusal) notes.tell({ event: 'problem', text: refusal });
+      hasToldRefusal = refusal !== null;
+      notes.clear('claim');
       await writeIndexes(place, catalog, nowMs);
       return catalog;
     };
+    await this.attempt('upkeep', () => removeUnfinished(place, machine.clock.nowMs()));
+    notes.clear('upkeep');
     await delay(machine.timers, Math.min(FIRST_UPKEEP_MS, intervalMs), signal);
     while (!signal.aborted) {
       await this.attempt('upkeep', () => recorder.refresh(tidy));
@@ -187,7 +187,7 @@ export class Follower {
     }
   }
 
-  /** Null after a failure, which is noted as a problem. */
+  /** Null after a failure, which is noted as a problem. A refused claim is final. */
   private async attempt<Result>(subject: string, step: () => Promise<Result>): Promise<Result | null> {
     const { notes } = this.context;
     try {
@@ -195,7 +195,7 @@ export class Follower {
       notes.clear(subject);
       return result;
     } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
+      if (!(error instanceof BackupError) || (subject === 'claim' && error.code === 'FOREIGN')) throw error;
       notes.problem(subject, error.message);
       return null;
     }

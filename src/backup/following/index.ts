@@ -1,5 +1,4 @@
 /** The parts with which a command runs a follower. Commands load this module on demand. */
 export { followerSettings } from './context.js';
-export { eventText, isWarning } from './event-text.js';
 export { Follower } from './follower.js';
 export { Notes } from './notes.js';

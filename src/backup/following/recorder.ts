@@ -8,6 +8,8 @@ import { encodeSegment } from '../format/segments.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
 import type { Fork, Manifest, Summary } from '../format/types.js';
+import { suddenlyEmpty } from '../listing/overview.js';
+import { replayTest } from '../restoring/stream-commands.js';
 import type { ServerState } from '../taking/server-state.js';
 import { CheckpointLog } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
@@ -28,6 +30,9 @@ const STREAM_PER_SNAPSHOT = 8;
 const LEAST_STREAM_BYTES = 256 * 1024 * 1024;
 const LEAST_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
 const LAST_BYTES_WAIT_MS = 2000;
+/** Only a snapshot leads past a command that cannot be replayed. While such commands go on, the pauses before the snapshots double. */
+const FIRST_PAUSE_MS = 100;
+const LONGEST_PAUSE_MS = 10 * 60_000;
 
 export class Recorder {
   /** Begins with the time of the start, so the smaller id of two is that of the older recorder. */
@@ -43,6 +48,9 @@ export class Recorder {
   private readonly checkpoints: CheckpointLog;
   private readonly queue: SegmentQueue;
   private readonly snapshots: ShardSnapshots;
+  /** By history. */
+  private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
+  private readonly isReplayable = replayTest();
   private sealedAtMs = -Infinity;
   private nameMs = 0;
   private restorablePeriod = '';
@@ -50,6 +58,7 @@ export class Recorder {
   constructor(
     private readonly context: FollowerContext,
     contents: Contents,
+    system: string,
   ) {
     const { machine, place, notes } = context;
     this.writer = machine.clock.nowMs().toString(16).padStart(11, '0') + machine.random.hex(5);
@@ -57,7 +66,12 @@ export class Recorder {
     this.summaries = [...contents.summaries];
     this.checkpoints = new CheckpointLog(this.writer);
     this.queue = new SegmentQueue(machine.timers, place, notes, (summary) => this.onStored(summary));
-    this.snapshots = new ShardSnapshots(context, (manifest) => {
+    this.snapshots = new ShardSnapshots(context, system, (manifest) => {
+      if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
+        notes.tell({
+          event: 'problem',
+          text: `The snapshot ${manifest.id} is empty, and the one before it is not`,
+        });
       this.manifests = [...this.manifests, manifest];
       this.lookedUp = new WeakSet();
     });
@@ -111,9 +125,9 @@ export class Recorder {
       this.follow(states);
       this.settle();
       // The time is taken last, so a checkpoint has no write of a later time.
-      if (shards !== null) this.checkpoints.observe(machine.clock.nowMs(), shards);
-      if (takesSnapshots)
-        for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master);
+      const isCurrent = shards === null || this.checkpoints.observe(machine.clock.nowMs(), shards);
+      if (takesSnapshots && isCurrent)
+        for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master, states);
       notes.clear('masters');
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
@@ -130,25 +144,50 @@ export class Recorder {
     for (const stream of ended) {
       stream.close();
       streams.delete(stream.replid);
+      if (stream.isInvalid) this.pause(stream.replid);
+      const master = masters.find(({ replid }) => replid === stream.replid);
+      if (master !== undefined) context.notes.tell({ event: 'gap', server: formatAddress(master.address) });
     }
     this.noteForks(masters);
     for (const master of masters) {
       const { replid } = master;
+      const pause = this.pauses.get(replid);
+      if (pause !== undefined && context.machine.clock.monotonicMs() < pause.untilMs) continue;
       let stream = streams.get(replid);
       if (stream === undefined) {
         const isBroken = ended.some((other) => other.replid === replid);
-        const archived = isBroken ? null : this.histories().endOf(replid);
-        if (isBroken) context.notes.tell({ event: 'gap', server: formatAddress(master.address) });
-        const first = archived ?? (isBroken ? null : this.snapshots.offsetIn(replid));
+        const goesOn = pause === undefined && !isBroken;
+        const first = goesOn
+          ? (this.histories().endOf(replid) ?? this.snapshots.offsetIn(replid))
+          : isBroken
+            ? null
+            : master.offset;
+        const { clock, timers } = context.machine;
         stream = new ShardStream(
-          { ...context.machine, servers: context.masters.servers, notes: context.notes },
+          {
+            clock,
+            timers,
+            servers: context.masters.servers,
+            notes: context.notes,
+            isReplayable: this.isReplayable,
+          },
           replid,
           first,
         );
         streams.set(replid, stream);
+        if (pause !== undefined) this.snapshots.begin(master, masters);
       }
       stream.tend(master);
     }
+  }
+
+  private pause(replid: string): void {
+    const nowMs = this.context.machine.clock.monotonicMs();
+    const last = this.pauses.get(replid);
+    const doubledMs =
+      last === undefined || nowMs - last.untilMs > LONGEST_PAUSE_MS ? FIRST_PAUSE_MS : 2 * last.lengthMs;
+    const lengthMs = Math.min(doubledMs, LONGEST_PAUSE_MS, this.context.snapshotIntervalMs);
+    this.pauses.set(replid, { untilMs: nowMs + lengthMs, lengthMs });
   }
 
   private noteForks(masters: readonly ServerState[]): void {
@@ -170,9 +209,13 @@ export class Recorder {
     const stream = this.streams.get(master.replid);
     // A master without a backlog has no stream until its first snapshot begins.
     if (master.backlogFrom === null) return true;
-    if (stream === undefined || stream.scanner === null) return false;
+    if (stream === undefined || stream.scanner === null || master.offset < (stream.firstOffset ?? 0))
+      return false;
     const { base } = stream;
     if (base === null) return true;
+    // Early releases archived commands that cannot be replayed, so the new moments must not depend on their stream.
+    if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
+      return this.snapshots.isIdle;
     const ageMs = this.context.machine.clock.nowMs() - base.atMs;
     const isLong =
       master.offset - base.position.offset >

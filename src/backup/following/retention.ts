@@ -1,25 +1,64 @@
 /** Decides which objects an archive can lose. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
 import { idIn } from '../format/names.js';
-import { snapshotsOf } from '../format/snapshots.js';
+import { snapshotsOf, systemOf } from '../format/snapshots.js';
 import { momentAtOrBefore, restorableSpans, timelineOf } from '../format/timeline.js';
-import type { Manifest, StreamRange, Summary } from '../format/types.js';
+import type { Manifest, Summary } from '../format/types.js';
 
 /** A restore to a moment just after a snapshot may need the snapshot before. */
 const OVERLAP_MS = 1000;
 
+export interface Retention {
+  /** The system that deletes. The backups of another one expire by the retention with which its last one was taken. */
+  readonly system: string;
+  /** Null: nothing of this system expires. */
+  readonly keepMs: number | null;
+  readonly nowMs: number;
+}
+
 export interface Expired {
   readonly manifests: readonly Manifest[];
-  readonly summaries: readonly Summary[];
+  /** @param staying manifests that could not be deleted. Their moments stay listed, so their stream has to stay. */
+  summaries(staying: readonly Manifest[]): Summary[];
 }
 
 /**
- * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup stays,
- * however old it is.
+ * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
+ * system stays, however old it is.
  */
-export function expiredOf(contents: Contents, cutoffMs: number): Expired {
+export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
+  const horizonsMs = new Map<string, number>();
+  for (const id of new Set(contents.manifests.map(systemOf))) {
+    const manifests = contents.manifests.filter((manifest) => systemOf(manifest) === id);
+    const ownKeepMs = (id === system ? keepMs : manifests.at(-1)?.origin?.keepMs) ?? Infinity;
+    horizonsMs.set(id, horizonOf({ manifests, summaries: contents.summaries }, nowMs - ownKeepMs));
+  }
+  const isKept = (manifest: Manifest): boolean => manifest.atMs >= (horizonsMs.get(systemOf(manifest)) ?? 0);
+  const histories = new Histories(contents);
+  const summaries = (staying: readonly Manifest[]): Summary[] => {
+    const kept = [...contents.manifests.filter(isKept), ...staying];
+    const sinceMs = horizonsMs.get(system) ?? 0;
+    const bases = kept.flatMap(snapshotsOf);
+    const continuesKept = (replid: string, offset: number, atMs: number): boolean =>
+      bases.some(
+        ({ position, atMs: baseMs }) =>
+          position !== null &&
+          (position.offset < offset || (position.offset === offset && baseMs <= atMs)) &&
+          position.offset <= histories.sharedUntil(replid, position.replid),
+      );
+    const isNeeded = ({ through, ranges, spans }: Summary): boolean =>
+      (idIn(through)?.atMs ?? Infinity) >= sinceMs ||
+      ranges.some(({ replid, to }) => continuesKept(replid, to, 0)) ||
+      spans.some(({ ends, toMs }) => ends.some(({ replid, offset }) => continuesKept(replid, offset, toMs)));
+    return contents.summaries.filter((summary) => !isNeeded(summary));
+  };
+  return { manifests: contents.manifests.filter((manifest) => !isKept(manifest)), summaries };
+}
+
+/** The time of the oldest snapshot that the moments from the cutoff on need. */
+function horizonOf(contents: Contents, cutoffMs: number): number {
   const oldestMs = momentAtOrBefore(timelineOf(contents), cutoffMs);
-  if (oldestMs === null) return { manifests: [], summaries: [] };
+  if (oldestMs === null) return 0;
   const histories = new Histories(contents);
   let horizonMs = oldestMs;
   for (const { fromMs, toMs, ends } of restorableSpans(contents, histories)) {
@@ -29,18 +68,5 @@ export function expiredOf(contents: Contents, cutoffMs: number): Expired {
       horizonMs = Math.min(horizonMs, base.atMs);
     }
   }
-  const kept = contents.manifests.filter(({ atMs }) => atMs >= horizonMs).flatMap(snapshotsOf);
-  const continuesKept = ({ replid, to }: StreamRange): boolean =>
-    kept.some(
-      ({ position }) =>
-        position !== null &&
-        position.offset < to &&
-        position.offset <= histories.sharedUntil(replid, position.replid),
-    );
-  const isNeeded = ({ through, ranges }: Summary): boolean =>
-    (idIn(through)?.atMs ?? Infinity) >= horizonMs || ranges.some(continuesKept);
-  return {
-    manifests: contents.manifests.filter(({ atMs }) => atMs < horizonMs),
-    summaries: contents.summaries.filter((summary) => !isNeeded(summary)),
-  };
+  return horizonMs;
 }

@@ -3,7 +3,7 @@ import { delay } from '../../platform/delay.js';
 import type { Timers } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
-import type { Place } from '../places/place.js';
+import type { Place } from '../place.js';
 import type { Notes } from './notes.js';
 
 const RETRY_DELAY_MS = 1000;
@@ -43,7 +43,7 @@ export class SegmentQueue {
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is this process's own, so an existing object is from an attempt whose reply was lost.
-        await this.place.create(summary.through, bytes);
+        await this.place.create(summary.through, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         this.notes.problem('storage', error.message);

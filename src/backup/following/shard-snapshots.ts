@@ -4,10 +4,11 @@ import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { idOf } from '../format/names.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
-import type { Manifest, Position } from '../format/types.js';
+import type { Manifest, Origin, Position } from '../format/types.js';
+import { originOf } from '../ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot } from '../taking/snapshot-source.js';
-import { withoutSessions } from '../../sessions/without-sessions.js';
+import { withoutSessions } from '../taking/without-sessions.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */
@@ -15,6 +16,7 @@ const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 5 * 60_000;
 
 interface Job {
+  readonly origin: Origin;
   position: Position | null;
   done: Promise<void>;
 }
@@ -28,6 +30,7 @@ export class ShardSnapshots {
 
   constructor(
     private readonly context: FollowerContext,
+    private readonly system: string,
     private readonly onStored: (manifest: Manifest) => void,
   ) {}
 
@@ -42,10 +45,12 @@ export class ShardSnapshots {
     );
   }
 
-  begin(master: ServerState): void {
+  /** @param all the masters of all shards */
+  begin(master: ServerState, all: readonly ServerState[]): void {
     const name = formatAddress(master.address);
-    if (this.jobs.has(name)) return;
-    const job: Job = { position: null, done: Promise.resolve() };
+    if (this.jobs.has(name) || this.ending.signal.aborted) return;
+    const origin = originOf(this.context.masters, all, this.system, this.context.keepMs);
+    const job: Job = { origin, position: null, done: Promise.resolve() };
     this.jobs.set(name, job);
     job.done = this.run(name, master, job).finally(() => this.jobs.delete(name));
   }
@@ -82,8 +87,15 @@ export class ShardSnapshots {
       job.position = position;
       const atMs = machine.clock.nowMs();
       const id = idOf(atMs, machine.random.hex(8));
-      const file = await writeSnapshot(place, id, 'dump.rdb', withoutSessions(snapshot.bytes));
-      const manifest = { id, atMs, isWhole: !isNode(master), files: [{ ...file, position, slots: null }] };
+      const file = await writeSnapshot(
+        place,
+        id,
+        'dump.rdb',
+        withoutSessions(snapshot.bytes),
+        snapshot.expectedBytes,
+      );
+      const files = [{ ...file, position, slots: null, keys: snapshot.keys }];
+      const manifest = { id, atMs, isWhole: !isNode(master), files, origin: job.origin };
       await writeManifest(place, archive, manifest);
       this.tried.clear();
       notes.tell({ event: 'snapshot', server, id, sizeBytes: file.sizeBytes });

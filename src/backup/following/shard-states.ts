@@ -9,7 +9,7 @@ import {
   rangesIn,
   settledSlots,
   targetOf,
-} from '../taking/slot-owners.js';
+} from '../../client/slot-owners.js';
 
 /**
  * @param again the masters' states from a second look, which began after the first one had ended; null if there was none

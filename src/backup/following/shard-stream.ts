@@ -9,6 +9,7 @@ import type { WireConnection } from '../../client/wire/wire-connection.js';
 import { SyncReply } from '../../client/wire/sync-reply.js';
 import { formatAddress } from '../../client/address.js';
 import type { Platform, Timer } from '../../platform/platform.js';
+import type { Request } from '../../resp/request.js';
 import { BackupError } from '../errors.js';
 import type { Base } from '../format/histories.js';
 import { openFollowerLink } from '../taking/follower-link.js';
@@ -27,6 +28,7 @@ const RETURN_DELAY_MS = 5000;
 export interface StreamContext extends Pick<Platform, 'clock' | 'timers'> {
   readonly servers: Servers;
   readonly notes: Notes;
+  readonly isReplayable: (request: Request) => boolean;
 }
 
 interface Link {
@@ -44,6 +46,8 @@ export class ShardStream {
   scanner: StreamScanner | null;
   /** No server has the next bytes any more. */
   isBroken = false;
+  /** It broke at bytes that no restore could replay. */
+  isInvalid = false;
   /** The newest snapshot that this stream continues. The owner sets it. */
   base: Base | null = null;
   private link: Link | null = null;
@@ -60,7 +64,7 @@ export class ShardStream {
     readonly replid: string,
     public firstOffset: number | null,
   ) {
-    this.scanner = firstOffset === null ? null : new StreamScanner(replid, firstOffset);
+    this.scanner = firstOffset === null ? null : new StreamScanner(replid, firstOffset, context.isReplayable);
   }
 
   get hasBase(): boolean {
@@ -72,7 +76,7 @@ export class ShardStream {
     const { link } = this;
     const nowMs = this.context.clock.monotonicMs();
     if (link !== null && this.mustLeave(link, master, nowMs)) this.unlink();
-    if (this.isBusy || master.backlogFrom === null) return;
+    if (this.isBusy || this.isInvalid || master.backlogFrom === null) return;
     if (this.link === null && nowMs >= this.retryAtMs) void this.work(() => this.connect(master));
     else if (this.link?.source.isMaster && nowMs >= this.returnAtMs)
       void this.work(() => this.returnToReplica(master));
@@ -168,7 +172,7 @@ export class ShardStream {
       );
     }
     this.firstOffset ??= source.offset;
-    this.scanner ??= new StreamScanner(this.replid, source.offset);
+    this.scanner ??= new StreamScanner(this.replid, source.offset, this.context.isReplayable);
     this.returnAtMs = clock.monotonicMs() + RETURN_DELAY_MS;
     this.link = { connection, source, isHidden, acks: null, heardAtMs: clock.monotonicMs(), awaited: null };
     this.listen(this.link, this.scanner);
@@ -188,7 +192,7 @@ export class ShardStream {
         if (this.link === link) scanner.push(chunk, clock.nowMs());
       } catch (error) {
         if (!(error instanceof InvalidStream)) throw error;
-        this.isBroken = true;
+        this.isBroken = this.isInvalid = true;
         lose(error.message);
       }
     };

@@ -1,16 +1,15 @@
 /** Collects the stream of one history in whole transactions, and notes their times and the commands that empty databases. Pure. */
+import { CommandScanner } from '../../proxy/framing/command-scanner.js';
+import { INCOMPLETE, INVALID } from '../../proxy/framing/scanner.js';
 import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { Request } from '../../resp/request.js';
 import { sha256Of } from '../format/documents.js';
 import type { Mark, Piece } from '../format/types.js';
 
-const [LF, CR, SPACE, DOLLAR, STAR, ZERO] = [...'\n\r $*0'].map((character) => character.charCodeAt(0));
-const LOWER_CASE = 0x20;
-const INCOMPLETE = -1;
 const FIRST_BYTES = 64 * 1024;
 const ARRIVAL_STEP_MS = 10;
-/** No command with more words matters here. */
-const NOTED_WORDS = 3;
 
+/** The stream has something that no restore could replay. */
 export class InvalidStream extends Error {
   override readonly name = 'InvalidStream';
 }
@@ -26,13 +25,12 @@ export class StreamScanner {
   private length = 0;
   /** The bytes up to here are whole transactions. */
   private whole = 0;
-  /** The next line to scan. */
+  /** The start of the next command. */
   private at = 0;
-  private wordCount = 0;
-  private wordIndex = 0;
-  /** The start and the length of the first words of the present command, from {@link whole} on. */
-  private readonly words = new Float64Array(2 * NOTED_WORDS);
-  private lineEnd = 0;
+  /** Finds the end of a command that arrives in several chunks, of which it has scanned so many bytes. */
+  private ends = new CommandScanner();
+  private scannedBytes = 0;
+  private readonly request = new Request();
   private isInTransaction = false;
   /** The selected database now, and at {@link whole}. */
   private database: number | null = null;
@@ -45,6 +43,7 @@ export class StreamScanner {
   constructor(
     private readonly replid: string,
     private from: number,
+    private readonly isReplayable: (request: Request) => boolean = () => true,
   ) {}
 
   /** The offset after the last whole transaction. */
@@ -75,7 +74,7 @@ export class StreamScanner {
   /** The link has ended, and the next one continues at {@link offset}. */
   dropIncomplete(): void {
     this.length = this.at = this.whole;
-    this.wordCount = this.wordIndex = 0;
+    [this.ends, this.scannedBytes] = [new CommandScanner(), 0];
     this.isInTransaction = false;
     this.database = this.wholeDatabase;
     this.flushes = [];
@@ -100,52 +99,40 @@ export class StreamScanner {
     this.at -= start;
   }
 
-  /** Returns false if the command is incomplete. The next call goes on at its first incomplete word. */
+  /** Returns false if the next command is incomplete. */
   private scanCommand(): boolean {
-    if (this.wordIndex === this.wordCount) {
-      const count = this.numberAfter(STAR);
-      if (count === INCOMPLETE) return false;
-      this.at = this.lineEnd;
-      this.wordCount = count;
-      this.wordIndex = 0;
+    const { bytes, at, length, request, ends } = this;
+    if (this.scannedBytes > 0 || !request.locate(bytes, at, length)) {
+      const end = ends.scan(bytes, at + this.scannedBytes, length);
+      this.scannedBytes = end === INCOMPLETE ? ends.position - at : 0;
+      if (end === INCOMPLETE) return false;
+      if (end === INVALID || !request.locate(bytes, at, end))
+        throw new InvalidStream(`its stream has no command at offset ${this.from + at}`);
     }
-    for (; this.wordIndex < this.wordCount; this.wordIndex++) {
-      const length = this.numberAfter(DOLLAR);
-      if (length === INCOMPLETE || this.lineEnd + length + 2 > this.length) return false;
-      if (this.wordIndex < NOTED_WORDS) {
-        this.words[2 * this.wordIndex] = this.lineEnd - this.whole;
-        this.words[2 * this.wordIndex + 1] = length;
-      }
-      this.at = this.lineEnd + length + 2;
-    }
+    this.at = request.end;
     return true;
   }
 
-  private numberAfter(sign: number): number {
-    const { bytes, length } = this;
-    let at = this.at;
-    if (at === length) return INCOMPLETE;
-    if (bytes[at++] !== sign) throw this.invalid();
-    let number = 0;
-    for (; at < length && bytes[at] !== CR; at++) {
-      const digit = bytes[at] - ZERO;
-      if (digit < 0 || digit > 9 || number > 2 ** 32) throw this.invalid();
-      number = 10 * number + digit;
-    }
-    if (at + 2 > length) return INCOMPLETE;
-    if (bytes[at + 1] !== LF) throw this.invalid();
-    this.lineEnd = at + 2;
-    return number;
-  }
-
   private noteCommand(): void {
-    if (this.wordCount === 0 || this.wordCount > NOTED_WORDS) return;
-    if (this.isWord(0, 'multi')) this.isInTransaction = true;
-    else if (this.isWord(0, 'exec')) this.isInTransaction = false;
-    else if (this.isWord(0, 'flushall')) this.flushes.push({ command: 'FLUSHALL', database: null });
-    else if (this.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
-    else if (this.wordCount === 2 && this.isWord(0, 'select')) this.select(this.word(1).latin1Slice());
-    else if (this.wordCount === 3 && this.isWord(0, 'replconf')) blankSession(this.word(2));
+    const { request } = this;
+    // The error does not name the command, because the new name of a renamed one is a secret.
+    if (!this.isReplayable(request))
+      throw new InvalidStream(
+        `its stream has a command that a restore cannot replay, at offset ${this.offset}`,
+      );
+    if (request.count > 3) return;
+    if (request.isWord(0, 'multi')) this.isInTransaction = true;
+    else if (request.isWord(0, 'exec')) this.isInTransaction = false;
+    else if (request.isWord(0, 'flushall')) this.flushes.push({ command: 'FLUSHALL', database: null });
+    else if (request.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
+    else if (request.count === 2 && request.isWord(0, 'select')) this.select(request.text(1));
+    // The sessions of proxies are no data. Spaces keep the offsets.
+    else if (
+      request.count === 3 &&
+      request.isWord(0, 'replconf') &&
+      request.startsWith(2, SESSION_RECORD_PREFIX)
+    )
+      this.bytes.fill(' ', request.startOf(2), request.endOf(2));
   }
 
   private select(text: string): void {
@@ -161,31 +148,4 @@ export class StreamScanner {
     this.whole = this.at;
     this.wholeDatabase = this.database;
   }
-
-  private word(index: number): Buffer {
-    const start = this.whole + this.words[2 * index];
-    return this.bytes.subarray(start, start + this.words[2 * index + 1]);
-  }
-
-  /** @param word lower-case letters */
-  private isWord(index: number, word: string): boolean {
-    if (this.words[2 * index + 1] !== word.length) return false;
-    const start = this.whole + this.words[2 * index];
-    for (let i = 0; i < word.length; i++)
-      if ((this.bytes[start + i] | LOWER_CASE) !== word.charCodeAt(i)) return false;
-    return true;
-  }
-
-  private invalid(): InvalidStream {
-    return new InvalidStream(`its stream has no command at offset ${this.from + this.at}`);
-  }
-}
-
-/** The sessions of proxies are no data. Spaces keep the offsets. */
-function blankSession(record: Buffer): void {
-  if (
-    record.length >= SESSION_RECORD_PREFIX.length &&
-    record.latin1Slice(0, SESSION_RECORD_PREFIX.length) === SESSION_RECORD_PREFIX
-  )
-    record.fill(SPACE);
 }

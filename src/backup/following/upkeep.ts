@@ -1,4 +1,5 @@
 /** Deletes the objects of an archive that have expired, and writes its indexes. Any step may be interrupted and repeated. */
+import { hasCode } from '../errors.js';
 import type { Catalog } from '../format/catalog.js';
 import { encodeDocument } from '../format/documents.js';
 import {
@@ -11,9 +12,10 @@ import {
   SNAPSHOTS,
 } from '../format/names.js';
 import { joinSummaries } from '../format/summaries.js';
-import { inParallel } from '../in-parallel.js';
-import type { Place } from '../places/place.js';
-import { expiredOf } from './retention.js';
+import type { Manifest, Summary } from '../format/types.js';
+import { inParallel } from '../../platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { expiredOf, type Retention } from './retention.js';
 
 const REMOVALS_AT_ONCE = 8;
 /** Files without a manifest belong to a backup that is under way, or that was cut off. */
@@ -22,77 +24,117 @@ const ABANDONED_AFTER_MS = 24 * 3_600_000;
 const INDEX_DELAY_MS = 60_000;
 const LEAST_INDEXED = 100;
 const MOST_INDEXED = 600;
+/** A storage that refuses so many deletions in a folder is spared the others until the next time. */
+const MOST_REFUSALS = 3;
 
 export interface Deletions {
   readonly snapshots: number;
   readonly segments: number;
   /** The catalog without them. */
   readonly catalog: Catalog;
+  /** Tells of deletions that have failed. They do not stop the others. */
+  readonly refusal: string | null;
 }
 
 /** @throws BackupError */
+export function removeUnfinished(place: Place, nowMs: number): Promise<void> {
+  return place.removeAbandoned(SNAPSHOTS, nowMs - ABANDONED_AFTER_MS);
+}
+
+/** @param retention `abandonedMs`: files without a manifest that began before this time are deleted @throws BackupError */
 export async function deleteExpired(
   place: Place,
   found: Catalog,
-  nowMs: number,
-  keepMs: number,
+  retention: Retention & { readonly abandonedMs?: number },
 ): Promise<Deletions> {
-  const removeAll = (names: readonly string[]) =>
-    inParallel(names, REMOVALS_AT_ONCE, (name) => place.remove(name));
+  const { abandonedMs = retention.nowMs - ABANDONED_AFTER_MS } = retention;
+  const refusals = new Map<string, number>();
+  let refusal: string | null = null;
+  const refuse = (error: unknown): false => {
+    if (!hasCode(error, 'PLACE')) throw error;
+    refusal ??= `What has expired cannot be deleted, and stays: ${error.message}`;
+    return false;
+  };
+  const remove = async (name: string): Promise<boolean> => {
+    const folder = name.slice(0, name.lastIndexOf('/'));
+    if ((refusals.get(folder) ?? 0) >= MOST_REFUSALS) return false;
+    const isRemoved = await place.remove(name).then(() => true, refuse);
+    if (!isRemoved) refusals.set(folder, (refusals.get(folder) ?? 0) + 1);
+    return isRemoved;
+  };
+  const removeAll = (names: readonly string[]) => inParallel(names, REMOVALS_AT_ONCE, remove);
   const names = await place.list(SNAPSHOTS);
   const present = new Set(names);
   // A snapshot whose file is lost must not replace an older one.
   const whole = found.manifests.filter(({ id, files }) =>
     files.every(({ name }) => present.has(snapshotName(id, name))),
   );
-  const expired = expiredOf({ manifests: whole, summaries: found.summaries }, nowMs - keepMs);
-  for (const { id, files } of expired.manifests) {
-    await place.remove(manifestName(id));
-    await removeAll(files.map(({ name }) => snapshotName(id, name)));
+  const expired = expiredOf({ manifests: whole, summaries: found.summaries }, retention);
+  const gone = new Set<Manifest | Summary>();
+  for (const manifest of expired.manifests) {
+    if (!(await remove(manifestName(manifest.id)))) continue;
+    gone.add(manifest);
+    await removeAll(manifest.files.map(({ name }) => snapshotName(manifest.id, name)));
   }
+  const snapshots = gone.size;
+  const summaries = expired.summaries(expired.manifests.filter((manifest) => !gone.has(manifest)));
   const indexes = new Set(found.summaries.slice(0, found.indexCount));
-  const loose = expired.summaries.filter((summary) => !indexes.has(summary));
-  let segments = (await removeAll(loose.map(({ through }) => through))).length;
-  for (const index of expired.summaries.filter((summary) => indexes.has(summary))) {
+  const loose = summaries.filter((summary) => !indexes.has(summary));
+  (await removeAll(loose.map(({ through }) => through))).forEach(
+    (isGone, at) => isGone && gone.add(loose[at]),
+  );
+  let segments = gone.size - snapshots;
+  for (const index of summaries.filter((summary) => indexes.has(summary))) {
     const listed = await place.list(SEGMENTS, index.after, index.through);
-    segments += (await removeAll(listed.filter((name) => SEGMENT_NAME.test(name)))).length;
-    await place.remove(indexName(index.through));
+    const outcomes = await removeAll(listed.filter((name) => SEGMENT_NAME.test(name)));
+    segments += outcomes.filter(Boolean).length;
+    if (outcomes.includes(false) || !(await remove(indexName(index.through)))) continue;
+    gone.add(index);
     indexes.delete(index);
   }
   const isAbandoned = (name: string): boolean => {
     const { id, atMs } = idIn(name) ?? { id: '', atMs: Infinity };
-    return (
-      atMs < nowMs - ABANDONED_AFTER_MS &&
-      name.startsWith(snapshotName(id, '')) &&
-      !present.has(manifestName(id))
-    );
+    return atMs < abandonedMs && name.startsWith(snapshotName(id, '')) && !present.has(manifestName(id));
   };
   await removeAll(names.filter((name) => name.endsWith('.rdb') && isAbandoned(name)));
-  await place.removeAbandoned(SNAPSHOTS, nowMs - ABANDONED_AFTER_MS);
+  await place.removeAbandoned(SNAPSHOTS, abandonedMs).catch(refuse);
 
-  const gone = new Set([...expired.manifests, ...expired.summaries]);
   const catalog = {
     ...found,
     manifests: whole.filter((manifest) => !gone.has(manifest)),
     summaries: found.summaries.filter((summary) => !gone.has(summary)),
     indexCount: indexes.size,
   };
-  return { snapshots: expired.manifests.length, segments, catalog };
+  return { snapshots, segments, catalog, refusal };
 }
 
 /** @throws BackupError */
 export async function writeIndexes(
   place: Place,
-  { archive, summaries, indexCount }: Catalog,
+  { archive, summaries, indexCount, problems }: Catalog,
   nowMs: number,
 ): Promise<void> {
   let after = summaries[indexCount - 1]?.through ?? '';
   const loose = summaries
     .slice(indexCount)
     .filter(({ through }) => through > after && (idIn(through)?.atMs ?? Infinity) < nowMs - INDEX_DELAY_MS);
-  for (let at = 0; at + LEAST_INDEXED <= loose.length; at += MOST_INDEXED) {
-    const joined = joinSummaries(loose.slice(at, at + MOST_INDEXED));
-    const index = { ...joined, after: after === '' ? joined.after : after };
+  // An index would hide a segment that could not be read this time. So such a segment stays between two indexes.
+  const unread = problems.flatMap(({ name, error }) =>
+    error.code === 'PLACE' && name.startsWith(SEGMENTS) ? name : [],
+  );
+  while (loose.length >= LEAST_INDEXED) {
+    if (after === '' || unread.some((name) => after < name && name < loose[0].through))
+      after = loose[0].after;
+    const next =
+      unread
+        .filter((name) => name > loose[0].through)
+        .sort()
+        .at(0) ?? '~';
+    const taken = loose.splice(
+      0,
+      Math.min(MOST_INDEXED, loose.filter(({ through }) => through < next).length),
+    );
+    const index = { ...joinSummaries(taken), after };
     await place.create(indexName(index.through), encodeDocument('index', archive, index));
     after = index.through;
   }

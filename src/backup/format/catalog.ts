@@ -1,8 +1,9 @@
 /** Reads the table of contents of a place: its manifests, its indexes, and the headers of the segments without an index. */
 import type { Platform } from '../../platform/platform.js';
+import { UNLISTED } from '../../platform/storage.js';
 import { BackupError, hasCode } from '../errors.js';
-import { inParallel } from '../in-parallel.js';
-import { readWhole, type Place } from '../places/place.js';
+import { inParallel } from '../../platform/in-parallel.js';
+import { readWhole, type Place } from '../place.js';
 import { decodeDocument, encodeDocument } from './documents.js';
 import type { Contents } from './histories.js';
 import {
@@ -18,14 +19,21 @@ import { readSegment } from './segments.js';
 import { record, text } from './shapes.js';
 import { readManifest } from './snapshots.js';
 import { summaryOf } from './summaries.js';
-import { isArchive, isSummary, type Archive, type SourceDescription, type Summary } from './types.js';
+import {
+  isArchive,
+  isManifest,
+  isSummary,
+  type Archive,
+  type SourceDescription,
+  type Summary,
+} from './types.js';
 
 export const READS_AT_ONCE = 16;
 
 export interface Catalog extends Contents, Archive {
   /** The first summaries are indexes. Each of the others is that of one segment. */
   readonly indexCount: number;
-  /** Objects that are left out, because they are damaged, foreign or of a later version. */
+  /** Objects that are left out, because they are unreadable, damaged, foreign or of a later version. */
   readonly problems: readonly Problem[];
 }
 
@@ -34,16 +42,26 @@ export interface Problem {
   readonly error: BackupError;
 }
 
-/** @throws BackupError */
-export async function readArchive(place: Place): Promise<Archive> {
-  try {
-    const bytes = await readWhole(place, ARCHIVE_NAME);
-    const { archive, createdAtMs, source } = decodeDocument('archive', isArchive, null, ARCHIVE_NAME, bytes);
+/** The manifests stand in for an archive.json that is damaged or unreadable. @throws BackupError */
+export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
+  const read = async (name: string): Promise<Archive> => {
+    const { archive, createdAtMs, source } = decodeDocument(
+      'archive',
+      isArchive,
+      null,
+      name,
+      await readWhole(place, name),
+    );
     return { archive, createdAtMs, source };
-  } catch (error) {
-    if (!hasCode(error, 'MISSING')) throw error;
+  };
+  const found = await readListed(place, ARCHIVE_NAME, read, problems);
+  if (found !== null) return found;
+  const error = problems.at(-1)?.error;
+  if (error === undefined)
     throw new BackupError('MISSING', `${place.description} has no backups: ${ARCHIVE_NAME} is missing.`);
-  }
+  const standIn = error.code === 'DAMAGED' || error.code === 'PLACE' ? await archiveInManifests(place) : null;
+  if (standIn === null) throw error;
+  return standIn;
 }
 
 /**
@@ -61,7 +79,7 @@ export async function openArchive(
   const found = await readArchive(place).catch(async (error: unknown) => {
     if (!hasCode(error, 'MISSING')) throw error;
     const content = { createdAtMs: clock.nowMs(), source };
-    const id = (await idInManifests(place)) ?? formerId ?? random.hex(32);
+    const id = (await archiveInManifests(place))?.archive ?? formerId ?? random.hex(32);
     await place.create(ARCHIVE_NAME, encodeDocument('archive', id, content));
     return await readArchive(place);
   });
@@ -77,28 +95,49 @@ export async function openArchive(
   return found;
 }
 
-/** The id of the archive in the newest manifest that can be read. */
-async function idInManifests(place: Place): Promise<string | null> {
-  const read = async (name: string): Promise<string> =>
-    decodeDocument('manifest', record({ archive: text }), null, name, await readWhole(place, name)).archive;
+/** The archive as the newest manifest that can be read tells it. */
+async function archiveInManifests(place: Place): Promise<Archive | null> {
+  const read = async (name: string): Promise<Archive> => {
+    const bytes = await readWhole(place, name);
+    const { archive } = decodeDocument('manifest', record({ archive: text }), null, name, bytes);
+    const { atMs, origin, isWhole, files } = decodeDocument('manifest', isManifest, archive, name, bytes);
+    const isCluster = !isWhole || files.some(({ slots }) => slots !== null);
+    return {
+      archive,
+      createdAtMs: atMs,
+      source: { kind: origin?.kind ?? (isCluster ? 'cluster' : 'server'), name: origin?.name ?? null },
+    };
+  };
   for (const name of (await place.list(SNAPSHOTS)).reverse()) {
-    const id = MANIFEST_NAME.test(name) ? await readListed(name, read, []) : null;
-    if (id !== null) return id;
+    const found = MANIFEST_NAME.test(name) ? await readListed(place, name, read, []) : null;
+    if (found !== null) return found;
   }
   return null;
 }
 
 /** @throws BackupError */
 export async function readCatalog(place: Place): Promise<Catalog> {
-  const identity = await readArchive(place);
-  const { archive } = identity;
   const problems: Problem[] = [];
+  const identity = await readArchive(place, problems);
+  const { archive } = identity;
   const readAll = async <Item>(names: string[], read: (name: string) => Promise<Item>): Promise<Item[]> => {
-    const items = await inParallel(names, READS_AT_ONCE, (name) => readListed(name, read, problems));
+    const items = await inParallel(names, READS_AT_ONCE, (name) => readListed(place, name, read, problems));
     return items.filter((item) => item !== null);
   };
-  const list = async (folder: string, pattern: RegExp, after?: string): Promise<string[]> =>
-    (await place.list(folder, after)).filter((name) => pattern.test(name));
+  const list = async (
+    folder: string,
+    pattern: RegExp,
+    after?: string,
+    through?: string,
+  ): Promise<string[]> => {
+    const names = await place.list(folder, after, through);
+    for (const name of names.filter((listed) => listed.endsWith(`/${UNLISTED}`)))
+      problems.push({
+        name,
+        error: new BackupError('PLACE', `${place.description}/${name}: Permission denied`),
+      });
+    return names.filter((name) => pattern.test(name));
+  };
 
   const indexes = await readAll(await list(INDEXES, INDEX_NAME), async (name) =>
     decodeDocument('index', isSummary, archive, name, await readWhole(place, name)),
@@ -108,7 +147,9 @@ export async function readCatalog(place: Place): Promise<Catalog> {
   const hasHole =
     problems.length > 0 || indexes.some(({ after }, at) => at > 0 && after > indexes[at - 1].through);
   const listFrom = hasHole ? '' : indexes.at(-1)?.through;
-  const names = withoutIndexed(await list(SEGMENTS, SEGMENT_NAME, listFrom), indexes);
+  const early =
+    hasHole || indexes.length === 0 ? [] : await list(SEGMENTS, SEGMENT_NAME, '', indexes[0].after);
+  const names = withoutIndexed([...early, ...(await list(SEGMENTS, SEGMENT_NAME, listFrom))], indexes);
   const loose = await readAll(names, async (name) =>
     summaryOf(name, justBefore(name), await readSegment(place, archive, name)),
   );
@@ -126,6 +167,7 @@ function justBefore(name: string): string {
 
 /** Reads an object of a listing. Null if retention has deleted it since, or if it has a problem. */
 export async function readListed<Item>(
+  place: Place,
   name: string,
   read: (name: string) => Promise<Item>,
   problems: Problem[],
@@ -133,10 +175,16 @@ export async function readListed<Item>(
   try {
     return await read(name);
   } catch (error) {
-    if (!(error instanceof BackupError) || error.code === 'PLACE') throw error;
+    if (!(error instanceof BackupError)) throw error;
+    if (error.code === 'PLACE') await expectAnswer(place, error);
     if (error.code !== 'MISSING') problems.push({ name, error });
     return null;
   }
+}
+
+/** A failure is that of one object only if the storage still answers. @throws the failure */
+export async function expectAnswer(place: Place, failure: Error): Promise<void> {
+  await place.list(INDEXES, '~').catch(() => Promise.reject(failure));
 }
 
 /** Both lists are in ascending order. */

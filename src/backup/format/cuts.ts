@@ -19,6 +19,8 @@ export interface Evidence {
   /** The pieces that arrived around the moment. */
   readonly pieces: readonly Piece[];
   readonly marks: readonly Mark[];
+  /** Positions that the masters had before the moment. */
+  readonly earlier: readonly Position[];
 }
 
 /**
@@ -44,7 +46,14 @@ export function cutAt(
   const own = before.shards.map((shard, index) => {
     const end = isCalm ? next.shards[index] : undefined;
     const offset = end === undefined ? shard.offset : refined(atMs, shard, end, evidence);
-    return part(shard, offset, shard.slots);
+    // Early releases noted the offset of a replica that was behind, when its master did not answer.
+    const reached =
+      shard.slots === null ? evidence.earlier.filter(({ replid }) => replid === shard.replid) : [];
+    return part(
+      shard,
+      reached.reduce((most, position) => Math.max(most, position.offset), offset),
+      shard.slots,
+    );
   });
   const arriving = before.shards.flatMap((shard) =>
     shard.arriving === null ? [] : [part(shard, shard.arriving.offset, shard.arriving.slots)],

@@ -1,7 +1,7 @@
 /** Finds the snapshots and the pieces of the stream that make the data of a moment. */
 import { BackupError } from '../errors.js';
-import { inParallel } from '../in-parallel.js';
-import type { Place } from '../places/place.js';
+import { inParallel } from '../../platform/in-parallel.js';
+import type { Place } from '../place.js';
 import { READS_AT_ONCE, readListed, type Catalog, type Problem } from './catalog.js';
 import { cutAt, type CutPart } from './cuts.js';
 import { Histories, type Step } from './histories.js';
@@ -77,7 +77,10 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
     ),
   );
   const pieces = [...new Set([...near, ...arrived])].flatMap((segment) => segment.pieces);
-  const evidence = { histories, pieces, marks: timeline.marks };
+  const earlier = catalog.summaries.flatMap(({ spans }) =>
+    spans.flatMap(({ toMs, ends }) => (toMs <= atMs ? ends : [])),
+  );
+  const evidence = { histories, pieces, marks: timeline.marks, earlier };
   const hasBases = (parts: CutPart[]): boolean =>
     parts.every(({ position }) => histories.basesOf(position).length > 0);
   let cut = cutAt(atMs, before, next, evidence);
@@ -143,7 +146,7 @@ class SegmentReader {
     }
     const read = (name: string): Promise<Segment> => readSegment(place, catalog.archive, name);
     const segments = await inParallel([...names].sort(), READS_AT_ONCE, async (name) => {
-      if (!known.has(name)) known.set(name, await readListed(name, read, this.problems));
+      if (!known.has(name)) known.set(name, await readListed(place, name, read, this.problems));
       return known.get(name) ?? null;
     });
     return segments.filter((segment) => segment !== null);

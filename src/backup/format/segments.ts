@@ -1,5 +1,5 @@
 /** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them. */
-import { readWhole, type Place } from '../places/place.js';
+import { readWhole, type Place } from '../place.js';
 import { damaged, decodeDocument, encodeDocument, sha256Of } from './documents.js';
 import { isSegmentHeader, type Piece, type SegmentHeader } from './types.js';
 

@@ -19,6 +19,10 @@ export function orNull<Value>(shape: Shape<Value>): Shape<Value | null> {
   return (value) => value === null || shape(value);
 }
 
+export function optional<Value>(shape: Shape<Value>): Shape<Value | undefined> {
+  return (value) => value === undefined || shape(value);
+}
+
 export function listOf<Item>(shape: Shape<Item>): Shape<readonly Item[]> {
   return (value) => Array.isArray(value) && value.every(shape);
 }

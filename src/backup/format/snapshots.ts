@@ -1,7 +1,7 @@
 /** Writes and reads the RDB files of an archive and their manifests. */
 import { Sha256 } from '../../platform/node/hashing.js';
 import { BackupError } from '../errors.js';
-import { readWhole, type Place } from '../places/place.js';
+import { readWhole, type Place } from '../place.js';
 import { damaged, decodeDocument, encodeDocument } from './documents.js';
 import { manifestName, snapshotName } from './names.js';
 import { isManifest, type Manifest, type SnapshotFile } from './types.js';
@@ -16,11 +16,17 @@ export function snapshotsOf({ id, atMs, files }: Manifest): StoredSnapshot[] {
   return files.map((file) => ({ ...file, id, atMs }));
 }
 
+/** The manifests of early releases count as one system. */
+export function systemOf({ origin }: Manifest): string {
+  return origin?.system ?? '';
+}
+
 export async function writeSnapshot(
   place: Place,
   id: string,
   name: string,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
+  expectedBytes?: number,
 ): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256'>> {
   const digest = new Sha256();
   let sizeBytes = 0;
@@ -31,7 +37,7 @@ export async function writeSnapshot(
       yield chunk;
     }
   }
-  await place.upload(snapshotName(id, name), counted());
+  await place.upload(snapshotName(id, name), counted(), expectedBytes);
   return { name, sizeBytes, sha256: digest.hex() };
 }
 
@@ -52,7 +58,7 @@ export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIt
 
 export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
   // The id is this process's own, so an existing object is from an attempt whose reply was lost.
-  await place.create(manifestName(manifest.id), encodeDocument('manifest', archive, manifest));
+  await place.create(manifestName(manifest.id), encodeDocument('manifest', archive, manifest), true);
 }
 
 export async function readManifest(place: Place, archive: string, name: string): Promise<Manifest> {

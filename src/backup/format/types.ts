@@ -4,7 +4,7 @@
  * Times are Unix milliseconds on the clock of the process that took the backup. Offsets are those of replication: a dataset
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
  */
-import { count, flag, listOf, matching, oneOf, orNull, pair, record, text } from './shapes.js';
+import { count, flag, listOf, matching, oneOf, optional, orNull, pair, record, text } from './shapes.js';
 
 export const FORMAT_VERSION = 1;
 
@@ -39,6 +39,21 @@ export interface SnapshotFile {
   readonly position: Position | null;
   /** The file has keys of these slots only; null if the file is as its server sent it. */
   readonly slots: SlotRanges | null;
+  /** Unless the file was filtered, as its server counted when the snapshot had begun. Early releases wrote none. */
+  readonly keys?: number;
+}
+
+/** The source of a backup. */
+export interface Origin extends SourceDescription {
+  /** Equal in the backups of one system. */
+  readonly system: string;
+  /** The retention with which the backup was taken. */
+  readonly keepMs: number | null;
+  readonly masters: readonly string[];
+  /** Those of the masters, replicas and sentinels. One on loopback ends with `@` and the name of the machine. */
+  readonly addresses: readonly string[];
+  /** The replication ids, run ids and node ids of the masters. */
+  readonly ids: readonly string[];
 }
 
 /** Written after its files, so files without a manifest are no backup. */
@@ -49,6 +64,8 @@ export interface Manifest {
   /** The files together have each key exactly once. False for the snapshot of one shard, which only a stream continues. */
   readonly isWhole: boolean;
   readonly files: readonly SnapshotFile[];
+  /** Early releases wrote none. */
+  readonly origin?: Origin;
 }
 
 /** A history that shares the bytes up to `offset` with its parent. */
@@ -144,10 +161,13 @@ const marks = listOf(
   record<Mark>({ ...position, atMs: count, command: oneOf('FLUSHALL', 'FLUSHDB'), database: orNull(count) }),
 );
 
+const source = { kind: oneOf('server', 'sentinel', 'cluster'), name: orNull(text) };
+const texts = listOf(text);
+
 export const isArchive = record<Archive>({
   archive: text,
   createdAtMs: count,
-  source: record<SourceDescription>({ kind: oneOf('server', 'sentinel', 'cluster'), name: orNull(text) }),
+  source: record<SourceDescription>(source),
 });
 
 export const isManifest = record<Manifest>({
@@ -161,6 +181,17 @@ export const isManifest = record<Manifest>({
       sha256,
       position: orNull(record<Position>(position)),
       slots: orNull(slots),
+      keys: optional(count),
+    }),
+  ),
+  origin: optional(
+    record<Origin>({
+      ...source,
+      system: text,
+      keepMs: orNull(count),
+      masters: texts,
+      addresses: texts,
+      ids: texts,
     }),
   ),
 });

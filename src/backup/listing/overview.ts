@@ -1,12 +1,18 @@
 /** The moments that a place can restore, and the faults that show without reading its data. */
-import type { Catalog } from '../format/catalog.js';
+import { BackupError } from '../errors.js';
+import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
 import { manifestName, snapshotName, SNAPSHOTS } from '../format/names.js';
-import { snapshotsOf, type StoredSnapshot } from '../format/snapshots.js';
+import { readSnapshot, snapshotsOf, systemOf, type StoredSnapshot } from '../format/snapshots.js';
 import { joinRanges } from '../format/summaries.js';
 import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
-import type { Mark } from '../format/types.js';
-import type { Place } from '../places/place.js';
+import type { Manifest, Mark } from '../format/types.js';
+import { inParallel } from '../../platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { walk } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+
+const MOST_COUNTED_BYTES = 64 * 1024;
 
 export interface Flush extends Mark {
   /** The last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
@@ -16,6 +22,7 @@ export interface Flush extends Mark {
 export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
   readonly snapshots: readonly StoredSnapshot[];
+  readonly manifests: readonly Manifest[];
   readonly streamBytes: number;
   /** Messages for users. */
   readonly problems: readonly string[];
@@ -24,7 +31,10 @@ export interface Overview extends Timeline {
 /** @throws BackupError */
 export async function overviewOf(place: Place, catalog: Catalog): Promise<Overview> {
   const timeline = timelineOf(catalog);
-  const snapshots = catalog.manifests.flatMap(snapshotsOf);
+  const manifests = await inParallel(catalog.manifests, READS_AT_ONCE, (manifest) =>
+    withKeys(place, manifest),
+  );
+  const snapshots = manifests.flatMap(snapshotsOf);
   const problems = catalog.problems.map(({ error }) => error.message);
   const stored = new Set(await place.list(SNAPSHOTS));
   for (const { id, name } of snapshots) {
@@ -42,9 +52,58 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
     ...timeline,
     marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
     snapshots,
+    manifests,
     streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),
     problems,
   };
+}
+
+/** Early releases noted no keys. Those of small files are counted, so that an empty backup shows. */
+async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
+  const files = await inParallel(snapshotsOf(manifest), 1, async (file) => {
+    if (file.keys !== undefined || file.sizeBytes > MOST_COUNTED_BYTES) return file;
+    const parts = [{ name: file.name, slots: null, isChecked: true, read: () => readSnapshot(place, file) }];
+    const counting = walk(
+      { identity: '', timeMs: null, parts },
+      { pattern: null, nowMs: -Infinity },
+      { onEntry: () => undefined },
+    );
+    // A verification tells what is wrong with a file that cannot be counted.
+    const isFault = (error: unknown): boolean =>
+      error instanceof BackupError || error instanceof RestoreError;
+    return await counting.then(
+      ({ keys }) => ({ ...file, keys }),
+      (error: Error) => (isFault(error) ? file : Promise.reject(error)),
+    );
+  });
+  return { ...manifest, files };
+}
+
+/** Null if the number is not known. */
+export function keysOf({ files }: Manifest): number | null {
+  return files.some(({ keys }) => keys === undefined)
+    ? null
+    : files.reduce((sum, { keys = 0 }) => sum + keys, 0);
+}
+
+/** The backups without keys that follow one with keys. The snapshot of one shard is compared with the last one of its history. */
+export function suddenlyEmpty(manifests: readonly Manifest[]): Manifest[] {
+  const last = new Map<string | undefined, Manifest>();
+  return manifests.filter((manifest) => {
+    const scope = manifest.isWhole ? '' : manifest.files[0].position?.replid;
+    const before = last.get(scope);
+    last.set(scope, manifest);
+    return keysOf(manifest) === 0 && before !== undefined && keysOf(before) !== 0;
+  });
+}
+
+/** The backups that are of another system than the one before them, as far as anything shows. */
+export function sourceChanges({
+  manifests,
+}: Pick<Contents, 'manifests'>): { atMs: number; master: string }[] {
+  return manifests
+    .filter((manifest, at) => at > 0 && systemOf(manifest) !== systemOf(manifests[at - 1]))
+    .map(({ atMs, origin }) => ({ atMs, master: origin?.masters.join(', ') ?? 'an unknown server' }));
 }
 
 /** The last moment of the stream if it is later than all restorable moments; otherwise null. */

@@ -1,13 +1,13 @@
 /** Reads every object of a place, decodes every snapshot, and replays the stream after each of them. */
 import type { Platform } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
-import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
+import { expectAnswer, READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/names.js';
 import { planRestore, type PlanPart } from '../format/restore-plan.js';
 import { readPiece, readSegment } from '../format/segments.js';
 import { readSnapshot, type StoredSnapshot } from '../format/snapshots.js';
-import { inParallel } from '../in-parallel.js';
-import type { Place } from '../places/place.js';
+import { inParallel } from '../../platform/in-parallel.js';
+import type { Place } from '../place.js';
 import { replay } from '../restoring/archive-source.js';
 import { walk } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
@@ -94,8 +94,8 @@ export class Verification {
     try {
       await check();
     } catch (error) {
-      if (!(error instanceof RestoreError || error instanceof BackupError) || error.code === 'PLACE')
-        throw error;
+      if (!(error instanceof RestoreError || error instanceof BackupError)) throw error;
+      if (error.code === 'PLACE') await expectAnswer(this.place, error);
       if (error.code !== 'MISSING' || !(await wasDeleted?.())) this.problems.add(error.message);
     }
   }

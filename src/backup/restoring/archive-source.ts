@@ -3,12 +3,12 @@ import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
 import { readCatalog, type Catalog } from '../format/catalog.js';
-import { idIn, snapshotName } from '../format/names.js';
+import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
 import { timelineOf } from '../format/timeline.js';
-import { formatMoment, unreachableUntilMs } from '../listing/overview.js';
-import type { Place } from '../places/place.js';
+import { formatMoment, sourceChanges, suddenlyEmpty, unreachableUntilMs } from '../listing/overview.js';
+import type { Place } from '../place.js';
 import { slotMask, type Part, type Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { ReplayedServer } from './replayed-server.js';
@@ -30,6 +30,16 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn): Sou
       for (const { error } of catalog.problems) warn(`${error.message} This moment does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
         warn('A failover has lost the last writes before this moment. They are not restored.');
+      const change = sourceChanges(catalog).findLast(({ atMs }) => atMs <= plan.atMs);
+      if (change !== undefined)
+        warn(
+          `Since ${formatMoment(change.atMs)} the backups are from ${change.master}, and not from the earlier source.`,
+        );
+      const empty = suddenlyEmpty(catalog.manifests).find(({ id }) =>
+        plan.parts.some(({ snapshot, steps }) => snapshot.id === id && steps.length === 0),
+      );
+      if (empty !== undefined)
+        warn(`The backup of ${formatMoment(empty.atMs)} is empty, and the one before it is not.`);
       const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
       return { identity: catalog.archive, timeMs: plan.atMs, parts };
     },
@@ -60,7 +70,8 @@ function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: numb
   };
   for (const { name, error } of catalog.problems) {
     const writtenAtMs = idIn(name)?.atMs ?? atMs;
-    if (writtenAtMs >= atMs && writtenAtMs <= (untilMs ?? Infinity)) refuse(error.message, gap?.toMs);
+    if (name !== ARCHIVE_NAME && writtenAtMs >= atMs && writtenAtMs <= (untilMs ?? Infinity))
+      refuse(error.message, gap?.toMs);
   }
   const { windows } = timelineOf(catalog);
   const unreachableMs = unreachableUntilMs(catalog, windows);
@@ -101,8 +112,8 @@ export async function replay(
   // A restore without a stream does not load the code of a server.
   const { ReplayedServer } = await import('./replayed-server.js');
   const name = snapshotName(snapshot.id, snapshot.name);
-  const server = new ReplayedServer(name, timeMs, random.integer(2 ** 31));
-  await server.load(readSnapshot(place, snapshot));
+  const server = new ReplayedServer(name, timeMs, random);
+  await server.load(() => readSnapshot(place, snapshot));
   await server.apply(readSteps(place, steps));
   if (server.errorCount > 0)
     warn(

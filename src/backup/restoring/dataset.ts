@@ -57,7 +57,7 @@ export class Contents {
   /** The size of the counted keys in their snapshots. */
   sizeBytes = 0;
   readonly databases = new Set<number>();
-  /** The sources of the function libraries by their first lines. Each shard of a cluster has the same libraries. */
+  /** The sources of the function libraries by their names. Each shard of a cluster has the same libraries. */
   readonly functions = new Map<string, string>();
   /** The modules whose data outside of keys were skipped. */
   readonly skippedModules = new Set<string>();
@@ -159,7 +159,8 @@ class Selector implements EntrySink {
 
   onFunction(source: string): void {
     const [firstLine] = source.split('\n', 1);
-    if (this.selection.pattern === null) this.contents.functions.set(firstLine, source);
+    const name = /\bname=(\S+)/i.exec(firstLine)?.[1] ?? firstLine;
+    if (this.selection.pattern === null) this.contents.functions.set(name, source);
   }
 
   onModuleAux(moduleName: string): void {

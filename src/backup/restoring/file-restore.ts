@@ -1,5 +1,6 @@
 /** Writes a dataset as one RDB file, in the oldest version that holds its types. The file appears only when it is whole. */
-import { makeTrailer, writeFunction } from '../../persistence/rdb/writer.js';
+import { RawWriter } from '../../persistence/rdb/raw-writer.js';
+import { writeFunction } from '../../persistence/rdb/writer.js';
 import type { FileHandle, Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import {
@@ -8,14 +9,11 @@ import {
   temporaryPath,
   UNIQUE_DIGITS,
 } from '../../platform/temporary-paths.js';
-import { Crc64 } from '../../rdb/crc64.js';
 import { dialectOf } from '../../rdb/dialect.js';
-import { DEFAULT_RDB_VERSION, Opcode } from '../../rdb/format.js';
+import { DEFAULT_RDB_VERSION } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
-import { RdbOutput } from '../../rdb/output.js';
-import { versionOf } from './conversion.js';
+import { versionOf } from '../../persistence/rdb/conversion.js';
 import { asChecked, Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
-import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import { decode } from './target-checks.js';
@@ -36,10 +34,20 @@ export async function restoreToFile(
   const version = await checkVersion(dataset, selection, contents, observer);
   if (!request.isDryRun) {
     await publish(platform, path, async (file) => {
-      const written = new Contents();
-      const writer = new FileWriter(file, version, contents, () => observer.onProgress(written, contents));
-      await walk(asChecked(dataset), selection, writer, written);
-      writer.finish();
+      const [written, writer] = [new Contents(), new RawWriter()];
+      writer.output.rawText(magicOf(version));
+      for (const source of contents.functions.values()) writeFunction(writer.output, source);
+      const afterChunk = (): Promise<void> => {
+        file.writeSync(writer.take());
+        return Promise.resolve(observer.onProgress(written, contents));
+      };
+      await walk(
+        asChecked(dataset),
+        selection,
+        { onEntry: (entry) => writer.copy(entry), afterChunk },
+        written,
+      );
+      file.writeSync(writer.end());
     });
   }
   return { timeMs: dataset.timeMs, contents, targets: [path], replacedKeys: 0, isRepeated: false };
@@ -90,52 +98,5 @@ async function publish(
   } catch (error) {
     if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);
     throw isSystemError(error) ? new RestoreError('REFUSED', `${path}: ${systemErrorText(error)}`) : error;
-  }
-}
-
-class FileWriter implements Visitor {
-  private readonly output = new RdbOutput(false);
-  private readonly crc = new Crc64();
-  private database = -1;
-
-  constructor(
-    private readonly file: FileHandle,
-    version: number,
-    { functions }: Contents,
-    private readonly onProgress: () => void,
-  ) {
-    this.output.rawText(magicOf(version));
-    for (const source of functions.values()) writeFunction(this.output, source);
-  }
-
-  onEntry({ database, expiresAtMs, bytes, start, end }: RawEntry): void {
-    const { output } = this;
-    if (database !== this.database) {
-      this.database = database;
-      output.byte(Opcode.SelectDatabase);
-      output.lengthOf(database);
-    }
-    if (expiresAtMs !== -1) {
-      output.byte(Opcode.ExpiryMs);
-      output.int64(expiresAtMs);
-    }
-    output.raw(bytes.subarray(start, end));
-  }
-
-  afterChunk(): Promise<void> {
-    this.flush();
-    return Promise.resolve(this.onProgress());
-  }
-
-  finish(): void {
-    this.flush();
-    this.file.writeSync(makeTrailer(this.crc));
-  }
-
-  private flush(): void {
-    const bytes = this.output.collected.subarray(0, this.output.length);
-    this.crc.update(bytes);
-    this.file.writeSync(bytes);
-    this.output.clear();
   }
 }

@@ -6,15 +6,26 @@ import { ByteRange } from '../../resp/byte-range.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
 import { CommandWriter } from '../../resp/command-writer.js';
 import { slotOfRange } from '../../resp/key-slot.js';
-import { versionOf, type Conversion } from './conversion.js';
+import { versionOf, type Conversion } from '../../persistence/rdb/conversion.js';
 import type { Visitor } from './dataset.js';
 import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import type { TargetLink } from './target-link.js';
 import type { Masters } from './masters.js';
 
-/** A string up to this length is sent with SET or MSET, which spare both sides the checksum. */
+/** A string up to this length shares an MSET with others. */
 const LONGEST_PLAIN_BYTES = 4096;
 const PAIRS_PER_COMMAND = 100;
+
+/** A server answers nobody while it decodes a payload. */
+const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
+
+/** SET and MSET spare both sides the checksum. Strings of a middle length stay compressed in a payload. */
+export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
+  return (
+    type === ValueTypeCode.String &&
+    (stringBytes <= LONGEST_PLAIN_BYTES || stringBytes > LONGEST_STRING_PAYLOAD_BYTES)
+  );
+}
 
 /** The payload of RESTORE for the bytes of an entry. It is valid until the range is used again. */
 export function payloadOf(entry: RawEntry, into: ByteRange): ByteRange {
@@ -92,14 +103,12 @@ export class KeySender implements Visitor {
     const slot = this.isCluster ? slotOfRange(key.bytes, key.start, key.end) : 0;
     const pipeline = this.pipelines[this.masters.indexBySlot[slot]];
     pipeline.select(entry.database);
-    if (entry.type === ValueTypeCode.String && entry.longestStringBytes <= LONGEST_PLAIN_BYTES) {
+    if (isSentPlain(entry)) {
       const value = this.stringOf(entry);
-      if (expiresAtMs === -1) return pipeline.addPair(slot, key, value);
-      pipeline
-        .begin(5, 'SET', key)
-        .bytes(value.bytes, value.start, value.end)
-        .text('PXAT')
-        .integer(expiresAtMs);
+      const expires = expiresAtMs !== -1;
+      if (!expires && value.length <= LONGEST_PLAIN_BYTES) return pipeline.addPair(slot, key, value);
+      const output = pipeline.begin(expires ? 5 : 3, 'SET', key).bytes(value.bytes, value.start, value.end);
+      if (expires) output.text('PXAT').integer(expiresAtMs);
     } else if (this.conversion.isAcceptedAsItIs(entry))
       restore(pipeline, entry, payloadOf(entry, this.value));
     else this.sendConverted(pipeline, entry);

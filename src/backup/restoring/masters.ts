@@ -5,7 +5,7 @@ import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
-import { NO_OWNER, ownersOf } from '../taking/slot-owners.js';
+import { NO_OWNER, ownersOf } from '../../client/slot-owners.js';
 import { RestoreError } from './errors.js';
 import { TargetLink, textOf } from './target-link.js';
 
@@ -32,7 +32,7 @@ export class Masters {
 
   /** @throws RestoreError */
   static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
-    const states = await readMasters(finder);
+    const states = await finder.read().catch(unavailable);
     // A backup takes a named replica for its master. A restore writes only where it is told to.
     if (target.mode === 'server' && !sameAddress(states[0].address, target.seeds[0]))
       throw new RestoreError(
@@ -42,7 +42,7 @@ export class Masters {
     const masters = new Masters(finder, indexBySlotOf(states));
     try {
       for (const [index, { address }] of states.entries()) {
-        const link = await TargetLink.open(finder.servers.platform, address, target.serverCredentials);
+        const link = await TargetLink.open(finder.servers, address).catch(unavailable);
         const info = new Map<string, string>();
         masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
         for (const [name, value] of infoFields(textOf(await link.call('INFO')))) info.set(name, value);
@@ -69,9 +69,14 @@ export class Masters {
     return await Promise.all(steps);
   }
 
-  /** A replaced master accepts writes until it learns of its successor, and they are lost. @throws RestoreError */
+  /**
+   * Proves that the present history of the target has all writes so far. A replaced master accepts writes until it learns of
+   * its successor, and they are lost.
+   * @throws RestoreError
+   */
   async expectNoFailover(): Promise<void> {
-    const present = await readMasters(this.finder);
+    await this.each(expectSameHistory);
+    const present = await this.finder.read().catch(unavailable);
     const replaced = this.all.find(
       ({ address, slot }) => slot !== -1 && !present.some((state) => sameAddress(state.address, address)),
     );
@@ -84,12 +89,21 @@ export class Masters {
   }
 }
 
-async function readMasters(finder: MasterFinder): Promise<ServerState[]> {
-  try {
-    return await finder.read();
-  } catch (error) {
-    throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
-  }
+function unavailable(error: unknown): never {
+  throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
+}
+
+/** A proxy keeps the connection over a failover, so only the server behind it can tell of one. */
+export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'info'>): Promise<void> {
+  const now = infoFields(textOf(await link.call('INFO', 'server', 'replication')));
+  const isSame = (field: string): boolean => now.get(field) === info.get(field);
+  // A master takes a new id without a fork when it makes or frees its backlog.
+  const hasForked = !isSame('master_replid') && now.get('second_repl_offset') !== '-1';
+  if (!isSame('run_id') || now.get('role') !== 'master' || hasForked)
+    throw new RestoreError(
+      'UNAVAILABLE',
+      `the master at ${link.name} has changed, and may lack writes of the restore`,
+    );
 }
 
 function indexBySlotOf(states: readonly ServerState[]): Int16Array {

@@ -2,8 +2,6 @@
  * A server in this process that loads a snapshot and applies a stream as a replica does: no key expires unless the stream
  * deletes it. It runs on the virtual platform, so no command of a stream reaches the disk or the network.
  */
-import { dataCommands } from '../../commands/index.js';
-import { serverCommands } from '../../commands/server-commands.js';
 import { ServerConfig } from '../../config/server-config.js';
 import type { Entry } from '../../keyspace/entry.js';
 import { freePostponedBlocks } from '../../keyspace/store/blocks.js';
@@ -14,6 +12,7 @@ import { Persistence } from '../../persistence/persistence.js';
 import { beginValue, runToEnd } from '../../persistence/rdb/value-writing.js';
 import { SnapshotFrame } from '../../persistence/snapshot/snapshot-frame.js';
 import { newestExtendedKey } from '../../persistence/snapshot/version-choice.js';
+import type { Randomness } from '../../platform/platform.js';
 import { VirtualWorld } from '../../platform/virtual/index.js';
 import { dialectOf, NEWEST_CLASSIC_VERSION, NEWEST_REDIS_VERSION, versionFor } from '../../rdb/dialect.js';
 import { RdbError } from '../../rdb/errors.js';
@@ -24,7 +23,8 @@ import { requestOf } from '../../resp/command-writer.js';
 import { Scripting } from '../../scripting/scripting.js';
 import { Server } from '../../server/server.js';
 import { RestoreError } from './errors.js';
-import { streamOnlyCommands } from './stream-commands.js';
+import { ForeignValues } from './foreign-values.js';
+import { replayedCommands } from './stream-commands.js';
 
 /** A backup does not tell the `databases` of its server. */
 const DATABASES = 1024;
@@ -39,6 +39,8 @@ export class ReplayedServer {
   private readonly persistence: Persistence;
   private readonly replay: Replay;
   private snapshotVersion = 0;
+  private foreign: ForeignValues | null = null;
+  private readonly uniqueText: string;
 
   /**
    * @param name that of the snapshot, for errors
@@ -47,9 +49,12 @@ export class ReplayedServer {
   constructor(
     private readonly name: string,
     timeMs: number,
-    seed: number,
+    random: Randomness,
   ) {
-    const platform = new VirtualWorld({ seed, startMs: timeMs }).createProcess('replay');
+    this.uniqueText = random.hex(32);
+    const platform = new VirtualWorld({ seed: random.integer(2 ** 31), startMs: timeMs }).createProcess(
+      'replay',
+    );
     const config = new ServerConfig(platform.processes);
     config.assign('databases', DATABASES);
     config.assign('save', []);
@@ -59,24 +64,29 @@ export class ReplayedServer {
     };
     const log: Logger = { debug: skip, verbose: skip, notice: skip, warning, isEnabled: () => false };
     this.server = new Server({ platform, config, log, mode: 'standalone' });
-    this.server.commands.register([...dataCommands, ...serverCommands, ...streamOnlyCommands]);
+    this.server.commands.register(replayedCommands);
     new Scripting(this.server);
     this.persistence = new Persistence(this.server);
     this.replay = new Replay(this.server);
   }
 
   /** @throws RestoreError */
-  async load(snapshot: AsyncIterable<Buffer>): Promise<void> {
+  async load(read: () => AsyncIterable<Buffer>): Promise<void> {
     const loader = this.persistence.loading.newLoader(this.server.keyspace, false);
     let magic = '';
     try {
-      for await (const chunk of snapshot) {
+      for await (const chunk of this.foreign?.takeFrom(read()) ?? read()) {
         magic += chunk.toString('latin1', 0, MAGIC_BYTES - magic.length);
         loader.reader.push(chunk);
       }
       loader.reader.end();
     } catch (error) {
       if (!(error instanceof RdbError)) throw error;
+      if (error.code === 'unsupported' && this.foreign === null) {
+        this.deleteAll();
+        this.foreign = new ForeignValues(this.uniqueText);
+        return await this.load(read);
+      }
       const verdict = error.code === 'unsupported' ? 'cannot be loaded for a replay' : 'is damaged';
       throw new RestoreError('SOURCE', `${this.name} ${verdict}: ${error.message}`);
     }
@@ -106,7 +116,11 @@ export class ReplayedServer {
   }
 
   /** The data as a snapshot, in the dialect of the loaded one. */
-  *snapshot(): Iterable<Buffer> {
+  snapshot(): Iterable<Buffer> | AsyncIterable<Buffer> {
+    return this.foreign?.putInto(this.ownSnapshot()) ?? this.ownSnapshot();
+  }
+
+  private *ownSnapshot(): Iterable<Buffer> {
     const { keyspace, functions } = this.server;
     const version = this.chooseVersion();
     const frame = new SnapshotFrame({
@@ -144,9 +158,13 @@ export class ReplayedServer {
 
   /** Frees the memory of the data. */
   close(): void {
+    this.deleteAll();
+    this.server.close();
+  }
+
+  private deleteAll(): void {
     for (const database of this.server.keyspace.databases) if (database.size > 0) database.flush();
     this.freeDeleted();
-    this.server.close();
   }
 
   private chooseVersion(): WritableRdbVersion {

@@ -11,28 +11,33 @@ import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
+import { hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { asChecked, Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
-import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { expectSameHistory, Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
   acceptedVersions,
   checkDataset,
-  checkFlush,
-  checkMasters,
-  keyCounts,
+  checkMaster,
+  checkMemory,
+  countKeys,
+  isFull,
   scanKeys,
-  type CheckedDataset,
+  type Needs,
 } from './target-checks.js';
+import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
 
 /** After a failover the restore begins again, because the new master may lack acknowledged writes. */
 const MOST_ATTEMPTS = 5;
 const RETRY_PAUSE_MS = 1000;
 const RETRY_LIMIT_MS = 60_000;
 const REPLICA_WAIT_MS = 10_000;
+const REPLICA_WAITS = 4;
+const MARKER_WAIT_MS = 1000;
 const FREEING_PAUSE_MS = 50;
 const FREEING_LIMIT_MS = 60_000;
 
@@ -76,17 +81,21 @@ export class ServerRestore {
           await this.presentData(masters),
         ] as const,
     );
-    const dataset = await request.source.open(request.untilMs ?? this.interruptedTimeMs(marker));
+    const dataset = await this.openDataset(marker);
     const isRepeated = marker === this.markerOf(dataset);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
-    const checked = await checkDataset(dataset, this.selection, versions, (read) =>
+    const isCluster = finder.description.kind === 'cluster';
+    const checked = await checkDataset(dataset, this.selection, { versions, isCluster }, (read) =>
       observer.onProgress(read, null),
     );
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
     return await closing(await this.reopen(finder, 0), async (masters) => {
-      await checkMasters(masters, checked);
-      if (request.replaces && request.pattern === null) await masters.each(checkFlush);
+      if (first.libraries + checked.contents.functions.size > 0)
+        checked.addCommand('FUNCTION', 'RESTORE', '');
+      await this.checkRights(masters, dataset, checked);
+      await masters.each((master) => checkMaster(master, checked));
+      await checkMemory(masters, checked, request.pattern);
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
       if (!request.isDryRun) await this.writeWithRetries(finder, masters, dataset, checked);
@@ -106,29 +115,57 @@ export class ServerRestore {
     return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
   }
 
-  /** The newest moment moves on, and has the half-restored data if the target is backed up to the same place. */
-  private interruptedTimeMs(marker: string): number | null {
+  /**
+   * An interrupted restore keeps its moment, if the place still has it. The newest moment moves on, and has the half-restored
+   * data if the target is backed up to the same place.
+   */
+  private async openDataset(marker: string): Promise<Dataset> {
+    const { source, untilMs } = this.request;
     const timeMs = Number.parseInt(marker, 10);
     const isOwn = !Number.isNaN(timeMs) && marker.startsWith(this.markerOf({ timeMs, identity: '' }));
-    return isOwn ? timeMs : null;
+    if (untilMs !== null || !isOwn) return await source.open(untilMs);
+    return await source.open(timeMs).catch((error: unknown) => {
+      if (!hasCode(error, 'NO_MOMENT')) throw error;
+      this.observer.onWarning(
+        'The moment of the interrupted restore has expired. This restore takes the newest one.',
+      );
+      return source.open(null);
+    });
   }
 
+  private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
+    const { pattern, replaces } = this.request;
+    if (replaces) needs.addCommand(...(pattern === null ? ['FLUSHALL', '?'] : ['UNLINK', SOME_KEY]));
+    const always = [
+      ['SET', SOME_KEY, ''],
+      ['MSET', SOME_KEY, ''],
+      ['DEL', SOME_KEY],
+    ];
+    await masters.each((master) => checkCommands(master, [...needs.commands.values(), ...always]));
+    if (!(await masters.each(hasKeyPatterns)).includes(true)) return;
+    await checkDatasetKeys(masters, asChecked(dataset), this.selection);
+    if (replaces && pattern !== null)
+      await masters.each(({ link }) => scanKeys(link, pattern, (keys) => checkKeys(link, keys)));
+  }
+
+  /** The marker of an interrupted restore is no data. */
   private async presentData(masters: Masters): Promise<PresentData> {
     const { pattern } = this.request;
-    const all = await masters.each(async ({ link }): Promise<PresentData> => {
-      let keys = 0;
-      if (pattern !== null) await scanKeys(link, pattern, () => keys++);
-      else for (const count of (await keyCounts(link)).values()) keys += count;
-      return { keys, libraries: pattern === null ? await countLibraries(link) : 0 };
+    let keys = pattern === null && (await readMarker(masters)) !== '' ? -1 : 0;
+    const add = (count: number): void => void (keys += count);
+    const libraries = await masters.each(async ({ link }) => {
+      if (pattern === null) add(await countKeys(link));
+      else await scanKeys(link, pattern, ({ length }) => add(length));
+      return pattern === null ? await countLibraries(link) : 0;
     });
-    return all.reduce((a, b) => ({ keys: a.keys + b.keys, libraries: Math.max(a.libraries, b.libraries) }));
+    return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
   }
 
   private async writeWithRetries(
     finder: MasterFinder,
     first: Masters,
     dataset: Dataset,
-    checked: CheckedDataset,
+    checked: Needs,
   ): Promise<void> {
     let masters = first;
     for (let attempt = 1; ; attempt++) {
@@ -160,32 +197,62 @@ export class ServerRestore {
   private async write(
     masters: Masters,
     dataset: Dataset,
-    { contents, conversion }: CheckedDataset,
+    { contents, conversion, lastingKeys }: Needs,
   ): Promise<void> {
-    const { pattern, replaces } = this.request;
     const markerLink = masters.linkOf(MARKER_KEY);
-    // The functions come first, because only an attempt shows whether a server accepts them. A refusal changes nothing.
-    if (pattern === null) for (const { link } of masters.all) await this.replaceFunctions(link, contents);
-    this.hasWritten = true;
-    // The marker comes as early as possible, but FLUSHALL would delete it.
-    if (replaces && pattern === null) await markerLink.call('FLUSHALL', 'ASYNC');
-    await markerLink.call('SET', MARKER_KEY, this.markerOf(dataset));
-    if (replaces) await masters.each((master) => this.deleteKeys(master, master.link === markerLink));
+    const marker = this.markerOf(dataset);
+    await this.prepare(masters, marker, contents);
     const sent = new Contents();
     const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
+    await masters.expectNoFailover();
     await masters.each(refuseEvictions);
+    const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
+    if ((await readMarker(masters)) !== marker || keys <= lastingKeys)
+      throw new RestoreError('REFUSED', 'another client has deleted or replaced keys of the restore');
+    await masters.each((master) => this.waitForReplicas(master));
     await masters.expectNoFailover();
     await markerLink.call('DEL', MARKER_KEY);
-    await masters.each((master) => this.waitForReplicas(master));
+    // A replica that is promoted now should not have the marker.
+    const replicas = listedReplicas(
+      masters.all.find(({ link }) => link === markerLink)?.info ?? new Map(),
+    ).size;
+    if (replicas > 0) await markerLink.ask(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
     await masters.expectNoFailover();
   }
 
-  private async deleteKeys({ link, info }: Master, hasMarker: boolean): Promise<void> {
+  /** Sets the marker and the functions, and deletes the keys that are replaced. */
+  private async prepare(masters: Masters, marker: string, contents: Contents): Promise<void> {
+    const { pattern, replaces } = this.request;
+    const markerLink = masters.linkOf(MARKER_KEY);
+    const setMarker = () => markerLink.call('SET', MARKER_KEY, marker);
+    const setFunctions = async (): Promise<void> => {
+      if (pattern === null) for (const { link } of masters.all) await this.replaceFunctions(link, contents);
+    };
+    if (!replaces) {
+      // The marker comes first, so that a repetition knows the functions as its own.
+      await setMarker();
+      this.hasWritten = true;
+      return await setFunctions();
+    }
+    // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
+    const isPutOff = await setFunctions().then(
+      () => false,
+      (error: unknown) => isFull(error) || Promise.reject(error as Error),
+    );
+    this.hasWritten = true;
+    await masters.each((master) => this.deleteKeys(master, master.link === markerLink ? marker : null));
+    await setMarker();
+    if (isPutOff) await setFunctions();
+  }
+
+  private async deleteKeys({ link, info }: Master, marker: string | null): Promise<void> {
     const { pattern } = this.request;
-    if (pattern !== null) await scanKeys(link, pattern, (key) => link.send(['UNLINK', key]));
-    else if (!hasMarker) await link.call('FLUSHALL', 'ASYNC');
+    if (pattern === null) link.send(['FLUSHALL', 'ASYNC']);
+    else await scanKeys(link, pattern, (keys) => keys.forEach((key) => link.send(['UNLINK', key])));
+    // The marker comes as early as possible. If the server is still full, it is set again later.
+    await link.askAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
     // Deleted keys count against maxmemory until they are freed.
     if (!(Number(info.get('maxmemory')) > 0)) return;
     const endMs = this.platform.clock.monotonicMs() + FREEING_LIMIT_MS;
@@ -207,12 +274,16 @@ export class ServerRestore {
     this.hasWritten = true;
   }
 
+  /** A master that no replica hears may be cut off, and about to be replaced. So the wait for the first replica is longer. */
   private async waitForReplicas({ link, info }: Master): Promise<void> {
     const replicas = listedReplicas(info).size;
-    if (replicas === 0) return;
-    const reply = await link.ask(['WAIT', String(replicas), String(REPLICA_WAIT_MS)]);
-    if (reply.type === 'error') return this.observer.onWarning(link.refusal(reply.text, 'WAIT').message);
-    const current = Number(textOf(reply));
+    let current = 0;
+    for (let round = 0; replicas > 0 && current === 0 && round < REPLICA_WAITS; round++) {
+      if (round > 0) await expectSameHistory({ link, info });
+      const reply = await link.ask(['WAIT', String(replicas), String(REPLICA_WAIT_MS)]);
+      if (reply.type === 'error') return this.observer.onWarning(link.refusal(reply.text, 'WAIT').message);
+      current = Number(textOf(reply));
+    }
     if (current < replicas)
       this.observer.onWarning(
         `${current} of the ${counted(replicas, 'replica')} of ${link.name} have the data so far.`,

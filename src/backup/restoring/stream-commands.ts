@@ -1,4 +1,8 @@
-/** The commands of a replication stream that a server without replication and cluster does not have. */
+/** The commands that a replay knows. */
+import { dataCommands } from '../../commands/index.js';
+import { serverCommands } from '../../commands/server-commands.js';
+import { CommandTable } from '../../server/dispatch/command-table.js';
+import { isForeign } from '../../persistence/rdb/conversion.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -21,7 +25,8 @@ function command(name: string, run: (client: Client, request: Request) => void):
   };
 }
 
-export const streamOnlyCommands: readonly CommandSpec[] = [
+/** A server without replication and cluster does not have these. */
+const streamOnlyCommands: readonly CommandSpec[] = [
   command('replconf', () => undefined),
   // The other subcommands are about the owners of slots, which the checkpoints of a backup tell.
   command('cluster', (client, request) => {
@@ -33,6 +38,22 @@ export const streamOnlyCommands: readonly CommandSpec[] = [
     deleteSlots(client, ranges);
   }),
 ];
+
+/** The engine for scripts adds its own. */
+export const replayedCommands = [...dataCommands, ...serverCommands, ...streamOnlyCommands];
+const SCRIPT_COMMANDS = ['function', 'script', 'eval', 'evalsha', 'fcall'];
+
+/** Returns a test of whether a replay can apply a command. It cannot apply one that is renamed, or belongs to a module. */
+export function replayTest(): (request: Request) => boolean {
+  const table = new CommandTable();
+  table.register(replayedCommands);
+  return (request) => {
+    const known = table.findCalled(request);
+    if (known === undefined) return SCRIPT_COMMANDS.some((name) => request.isWord(0, name));
+    if (!known.acceptsArgumentCount(request.count)) return false;
+    return !known.fullName.startsWith('restore') || !isForeign(request.buffer[request.startOf(3)]);
+  };
+}
 
 function deleteSlots({ server }: Client, ranges: readonly (readonly [number, number])[]): void {
   const slots = slotMask(ranges);

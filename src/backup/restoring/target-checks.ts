@@ -1,89 +1,210 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
-import { fieldsOfValue } from '../../client/info.js';
+import { infoFields, keyCountsIn, type InfoFields } from '../../client/info.js';
 import { formatBytes } from '../../monitoring/format.js';
 import { withFooter } from '../../persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../rdb/dialect.js';
-import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../rdb/format.js';
+import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../rdb/format.js';
 import { quoteBytes } from '../../resp/ascii.js';
 import { ByteRange } from '../../resp/byte-range.js';
-import { keySlot } from '../../resp/key-slot.js';
-import { Conversion, isForeign, withValue } from './conversion.js';
+import { slotOfRange } from '../../resp/key-slot.js';
+import type { Words } from '../taking/servers.js';
+import { Conversion, isForeign, withValue } from '../../persistence/rdb/conversion.js';
 import { Contents, MARKER_KEY, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { RestoreError } from './errors.js';
-import { payloadOf } from './key-sender.js';
+import { isSentPlain, payloadOf } from './key-sender.js';
+import { MemoryNeed } from './memory-need.js';
+import { SOME_KEY, unusedKey } from './target-rights.js';
 import { itemsOf, textOf, type TargetLink } from './target-link.js';
 import type { Master, Masters } from './masters.js';
 
 const SHARED_VERSIONS = [DEFAULT_RDB_VERSION, NEWEST_CLASSIC_VERSION, VALKEY_VERSION];
 const REDIS_VERSIONS = [12, 13, 14];
+/** The releases of Redis that began a version of the format. */
+const REDIS_RELEASES = [
+  [7, 10],
+  [7.2, 11],
+  [7.4, 12],
+  [8.6, 13],
+  [8.8, 14],
+];
 const EMPTY_STRING = Buffer.from([ValueTypeCode.String, 0]);
 const SCAN_COUNT = '5000';
+const MOST_MEASURED_KEYS = 1000;
+/** No server has a lower `proto-max-bulk-len`. */
+const LEAST_BULK_LIMIT_BYTES = 1024 * 1024;
+const TRIED_WORD_BYTES = 64;
 
-export interface CheckedDataset {
-  readonly contents: Contents;
-  readonly conversion: Conversion;
+/** What a dataset needs of its target. */
+export class Needs {
+  readonly contents = new Contents();
+  readonly memory = new MemoryNeed();
   /** The first key of each foreign type, with its payload. */
-  readonly samples: ReadonlyMap<string, Sample>;
-}
+  readonly samples = new Map<string, { readonly key: string; readonly payload: string }>();
+  /** An example of each command, by its name. */
+  readonly commands = new Map<string, Words>();
+  longestWordBytes = 0;
+  /** The keys that cannot expire. */
+  lastingKeys = 0;
 
-interface Sample {
-  readonly key: string;
-  readonly payload: string;
+  constructor(readonly conversion: Conversion) {}
+
+  add(slot: number, entry: RawEntry): void {
+    const { conversion, samples } = this;
+    this.memory.add(slot, entry);
+    if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
+    if (entry.expiresAtMs === -1) this.lastingKeys++;
+    this.addWord(isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES);
+    if (!isForeign(entry.type)) return;
+    const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;
+    if (samples.has(type)) return;
+    const { bytes, start, end } = payloadOf(entry, new ByteRange());
+    samples.set(type, { key: entry.keyText, payload: bytes.latin1Slice(start, end) });
+  }
+
+  addCommand(...words: Words): void {
+    this.commands.set(words[0], words);
+  }
+
+  private addWord(bytes: number): void {
+    if (bytes > this.longestWordBytes) this.longestWordBytes = bytes;
+  }
+
+  private addConverted(entry: RawEntry): void {
+    const { keyText } = entry;
+    this.conversion.convert(entry, {
+      onPayload: (payload) => this.addWord(payload.length),
+      onCommands: (commands) => {
+        this.addCommand('UNLINK', SOME_KEY);
+        if (entry.expiresAtMs !== -1) this.addCommand('PEXPIREAT', SOME_KEY, '1');
+        for (const words of commands) {
+          for (const word of words) this.addWord(word.length);
+          if (this.commands.has(words[0])) continue;
+          this.commands.set(
+            words[0],
+            words.map((word, at) =>
+              at > 0 && word === keyText ? SOME_KEY : word.slice(0, TRIED_WORD_BYTES),
+            ),
+          );
+        }
+      },
+    });
+  }
 }
 
 /** Reads the whole dataset. @param versions see {@link acceptedVersions} @throws RestoreError */
 export async function checkDataset(
   dataset: Dataset,
   selection: Selection,
-  versions: readonly number[],
+  { versions, isCluster }: { readonly versions: readonly number[]; readonly isCluster: boolean },
   onProgress: (contents: Contents) => void,
-): Promise<CheckedDataset> {
-  const conversion = new Conversion(versions);
-  const contents = new Contents();
-  const samples = new Map<string, Sample>();
+): Promise<Needs> {
+  const needs = new Needs(
+    new Conversion(versions, (reason) => {
+      throw new RestoreError('UNFIT', reason);
+    }),
+  );
   const visitor: Visitor = {
-    onEntry(entry) {
-      if (!conversion.isAcceptedAsItIs(entry)) return conversion.check(entry);
-      if (!isForeign(entry)) return;
-      const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;
-      if (samples.has(type)) return;
-      const { bytes, start, end } = payloadOf(entry, new ByteRange());
-      samples.set(type, { key: entry.keyText, payload: bytes.latin1Slice(start, end) });
-    },
-    afterChunk: () => Promise.resolve(onProgress(contents)),
+    onEntry: (entry) =>
+      needs.add(isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry),
+    afterChunk: () => Promise.resolve(onProgress(needs.contents)),
   };
-  await walk(dataset, selection, visitor, contents);
-  if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
-  return { contents, conversion, samples };
+  await walk(dataset, selection, visitor, needs.contents);
+  if (!needs.contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
+  return needs;
 }
 
-/** @throws RestoreError */
-export async function checkMasters(masters: Masters, { contents, samples }: CheckedDataset): Promise<void> {
-  await masters.each(async (master) => {
-    if (master.slot === -1) return;
-    for (const [type, { key, payload }] of samples) {
-      if (await accepts(master, payload)) continue;
+/** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
+export async function checkMaster(
+  master: Master,
+  { contents, samples, longestWordBytes }: Needs,
+): Promise<void> {
+  const { link, slot } = master;
+  if (slot === -1) return;
+  for (const [type, { key, payload }] of samples) {
+    if (await accepts(master, payload)) continue;
+    throw new RestoreError(
+      'UNFIT',
+      `the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold`,
+    );
+  }
+  for (const database of [...contents.databases].filter((index) => index > 0)) {
+    const [reply] = await link.askAll([
+      ['SELECT', String(database)],
+      ['SELECT', '0'],
+    ]);
+    if (reply.type === 'error')
       throw new RestoreError(
         'UNFIT',
-        `the key ${quoteBytes(key)} has the type ${type}, which ${master.link.name} cannot hold`,
+        `the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`,
       );
-    }
-    await checkDatabases(master.link, contents.databases);
-  });
-  checkMemory(masters, contents);
+  }
+  if (longestWordBytes > LEAST_BULK_LIMIT_BYTES) await checkLength(link, longestWordBytes);
 }
 
-/** FLUSHALL is often renamed or denied. A server that permits it answers a wrong argument with a syntax error. @throws RestoreError */
-export async function checkFlush({ link }: Master): Promise<void> {
-  const reply = await link.ask(['FLUSHALL', 'NOTHING']);
-  if (reply.type === 'error' && /^(NOPERM|ERR unknown command)/.test(reply.text))
-    throw link.refusal(reply.text, 'FLUSHALL');
+async function checkLength(link: TargetLink, bytes: number): Promise<void> {
+  const unfit = (reason: string): never => {
+    throw new RestoreError('UNFIT', `the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
+  };
+  for (const name of ['proto-max-bulk-len', 'client-query-buffer-limit']) {
+    const limitBytes = Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
+    if (limitBytes > 0 && limitBytes < bytes) unfit(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
+    if (limitBytes > 0) continue;
+    // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
+    await link
+      .ask(['PING', 'x'.repeat(bytes), ''])
+      .then(() => link.call('PING'))
+      .catch(() => unfit(`${link.name} does not take so long a word`));
+    return;
+  }
+}
+
+/**
+ * @param pattern the keys that the restore deletes or overwrites; null for all
+ * @throws RestoreError
+ */
+export async function checkMemory(
+  masters: Masters,
+  { memory }: Needs,
+  pattern: string | null,
+): Promise<void> {
+  await masters.each(async (master) => {
+    const { link, info } = master;
+    const number = (field: string): number => Number(info.get(field) ?? 0);
+    const [limit, limitBytes] =
+      number('maxmemory') > 0
+        ? ['maxmemory', number('maxmemory')]
+        : ['the memory', number('total_system_memory')];
+    const keyBytes = memory.bytesAt(info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
+    if (keyBytes === 0 || limitBytes === 0) return;
+    const backlogBytes = number('repl_backlog_active') * Math.min(number('repl_backlog_size'), keyBytes);
+    const neededBytes = number('used_memory_startup') + backlogBytes + keyBytes;
+    const ownBytes =
+      number('used_memory_startup') + number('mem_replication_backlog') + number('mem_not_counted_for_evict');
+    const otherBytes =
+      pattern === null ? 0 : number('used_memory') - ownBytes - (await bytesOfKeys(link, pattern));
+    if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
+    const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
+    throw new RestoreError('UNFIT', `the data need about ${sizes}`);
+  });
+}
+
+/** Estimates the memory of the keys of a pattern from the first ones. */
+async function bytesOfKeys(link: TargetLink, pattern: string): Promise<number> {
+  let [keyCount, measuredCount, measuredBytes] = [0, 0, 0];
+  await scanKeys(link, pattern, async (keys) => {
+    const measured = keys.slice(0, MOST_MEASURED_KEYS - measuredCount);
+    for (const reply of await link.askAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
+      measuredBytes += Number(textOf(reply)) || 0;
+    measuredCount += measured.length;
+    keyCount += keys.length;
+  });
+  return (measuredBytes * keyCount) / Math.max(1, measuredCount);
 }
 
 /** Finds the damage inside of a value. Throws MalformedPart. */
 export function decode(entry: RawEntry): void {
-  if (!isForeign(entry)) withValue(entry, () => undefined);
+  if (!isForeign(entry.type)) withValue(entry, () => undefined);
 }
 
 /** The versions of payloads that all masters accept. The attempts also show that each master takes writes. */
@@ -93,8 +214,13 @@ export async function acceptedVersions(masters: Masters): Promise<number[]> {
     // With `rdb-version-check relaxed` Valkey accepts the versions of Redis, but not their types.
     const candidates = SHARED_VERSIONS.concat(master.info.has('valkey_version') ? [] : REDIS_VERSIONS);
     const accepted: number[] = [];
-    for (const version of candidates)
-      if (await accepts(master, withFooter(EMPTY_STRING, version).latin1Slice())) accepted.push(version);
+    try {
+      for (const version of candidates)
+        if (await accepts(master, withFooter(EMPTY_STRING, version).latin1Slice())) accepted.push(version);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      return versionsByName(master.info);
+    }
     if (accepted.length === 0) throw new RestoreError('UNFIT', `${master.link.name} is older than Redis 7.0`);
     return accepted;
   });
@@ -109,43 +235,32 @@ async function accepts({ link, slot }: Master, payload: string): Promise<boolean
   throw link.refusal(reply.text, 'RESTORE');
 }
 
-function unusedKey(slot: number): string {
-  for (let i = 0; ; i++) if (keySlot(`${MARKER_KEY}:${i}`) === slot) return `${MARKER_KEY}:${i}`;
+/** A server that is full refuses every RESTORE, but the restore is going to empty it. */
+function versionsByName(info: InfoFields): number[] {
+  const release = Number.parseFloat(info.get('valkey_version') ?? info.get('redis_version') ?? '');
+  if (info.has('vedette_version')) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
+  if (info.has('valkey_version')) return SHARED_VERSIONS.slice(0, release >= 9 ? 3 : 2);
+  return REDIS_RELEASES.flatMap(([first, version]) => (release >= first ? version : []));
 }
 
-async function checkDatabases(link: TargetLink, databases: ReadonlySet<number>): Promise<void> {
-  const last = [...databases].reduce((a, b) => Math.max(a, b), 0);
-  if (last === 0) return;
-  const reply = await link.ask(['SELECT', String(last)]);
-  if (reply.type === 'error')
-    throw new RestoreError(
-      'UNFIT',
-      `the backup has keys in database ${last}, and ${link.refusal(reply.text, 'it').message}`,
-    );
-  await link.call('SELECT', '0');
+export function isFull(error: unknown): boolean {
+  return error instanceof RestoreError && error.message.includes(': OOM ');
 }
 
-/** Keys need more memory than they have bytes in a snapshot, so this finds only targets that are far too small. */
-function checkMemory({ all }: Masters, { sizeBytes }: Contents): void {
-  const limitBytes = all.reduce((sum, { info }) => sum + (Number(info.get('maxmemory')) || Infinity), 0);
-  if (sizeBytes <= limitBytes) return;
-  const sizes = `${formatBytes(sizeBytes)}, and maxmemory of the target is ${formatBytes(limitBytes)}`;
-  throw new RestoreError('UNFIT', `the keys need more than ${sizes}`);
+export async function countKeys(link: TargetLink): Promise<number> {
+  return [...(await keyCounts(link)).values()].reduce((sum, count) => sum + count, 0);
 }
 
 /** The numbers of keys by database. */
-export async function keyCounts(link: TargetLink): Promise<Map<number, number>> {
-  const lines = textOf(await link.call('INFO', 'keyspace')).matchAll(/^db(\d+):(.*)$/gm);
-  return new Map(
-    Array.from(lines, ([, index, value]) => [Number(index), Number(fieldsOfValue(value).get('keys'))]),
-  );
+async function keyCounts(link: TargetLink): Promise<Map<number, number>> {
+  return keyCountsIn(infoFields(textOf(await link.call('INFO', 'keyspace'))));
 }
 
 /** Calls back with the keys that match a pattern, while their database is selected. A key may come twice. */
 export async function scanKeys(
   link: TargetLink,
   pattern: string,
-  onKey: (key: string) => void,
+  onKeys: (keys: string[]) => unknown,
 ): Promise<void> {
   let selected = 0;
   for (const database of (await keyCounts(link)).keys()) {
@@ -153,7 +268,11 @@ export async function scanKeys(
     let cursor = '0';
     do {
       const [next, keys] = itemsOf(await link.call('SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT));
-      for (const key of itemsOf(keys).map(textOf)) if (key !== MARKER_KEY) onKey(key);
+      await onKeys(
+        itemsOf(keys)
+          .map(textOf)
+          .filter((key) => key !== MARKER_KEY),
+      );
       cursor = textOf(next);
     } while (cursor !== '0');
   }

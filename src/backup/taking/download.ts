@@ -8,7 +8,7 @@ import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
 
 /** A replica may share the snapshot, and a stock server holds a fork for it. So a stalled storage must not hold it for long. */
-const STALL_LIMIT_MS = 30_000;
+const STALL_LIMIT_MS = 120_000;
 
 export interface Download {
   /** The position of the snapshot's data. */

@@ -4,14 +4,10 @@
  * Vedette does not count such a follower as a replica. Redis and Valkey do, so the follower announces the port -1. Sentinels
  * ignore a replica with an invalid port, and so never list or promote it.
  */
-import { WireConnection, ConnectionLost } from '../../client/wire/wire-connection.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import { ConnectionLost, type WireConnection } from '../../client/wire/wire-connection.js';
 import { ALL_DIALECTS_CAPABILITY } from '../../replication/master/replica-kind.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
-
-/** A server sends a line feed each second while it prepares a snapshot, and PING every ten seconds in its stream. */
-const SILENCE_LIMIT_MS = 60_000;
 
 export interface FollowerLink {
   readonly connection: WireConnection;
@@ -21,16 +17,14 @@ export interface FollowerLink {
 
 /** The caller sends PSYNC next. @throws BackupError */
 export async function openFollowerLink(
-  { platform, credentials, timeoutMs }: Servers,
+  servers: Servers,
   { address, info }: ServerState,
   purpose: 'snapshot' | 'stream',
 ): Promise<FollowerLink> {
-  const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS).catch(
-    (error: unknown) => {
-      throw sourceError(address, systemErrorText(error));
-    },
+  const connection = await servers.openOwn(address);
+  const limit = servers.platform.timers.after(4 * servers.timeoutMs, () =>
+    connection.lose('it does not answer'),
   );
-  const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
   const accepts = async (...words: string[]): Promise<boolean> =>
     (await connection.ask(words)).type !== 'error';
   const demand = async (...words: string[]): Promise<void> => {
@@ -38,15 +32,6 @@ export async function openFollowerLink(
     if (reply.type === 'error') throw sourceError(address, reply.text);
   };
   try {
-    // If the server needs a login and refuses both, the next command says so.
-    for (const password of [credentials.password, credentials.formerPassword]) {
-      const { username } = credentials;
-      if (
-        password !== undefined &&
-        (await accepts('AUTH', ...(username === undefined ? [] : [username]), password))
-      )
-        break;
-    }
     await demand(
       'REPLCONF',
       'listening-port',

@@ -5,13 +5,14 @@ import type { Credentials } from '../../client/credentials.js';
 import { DiscoveryError } from '../../client/discovery.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
 import { fieldsOf } from '../../client/reply.js';
+import { machineName } from '../../platform/node/machine.js';
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { BackupError } from '../errors.js';
 import type { SourceDescription } from '../format/types.js';
 import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
 import { Servers, sourceError } from './servers.js';
-import { unownedSlot } from './slot-owners.js';
+import { unownedSlot } from '../../client/slot-owners.js';
 
 /** A system to back up, and how to get into its members. */
 export interface Source {
@@ -27,6 +28,9 @@ export interface Source {
 export interface Masters {
   readonly description: SourceDescription;
   readonly servers: Servers;
+  /** The addresses that the user has named, and the machine on which they count. */
+  readonly seeds: readonly HostAndPort[];
+  readonly machineName: string;
   /** In a cluster also masters without slots. @throws BackupError if a master with data is missing */
   read(): Promise<ServerState[]>;
   close(): void;
@@ -40,15 +44,23 @@ export async function findMasters(
   source: Source,
 ): Promise<Masters> {
   const servers = new Servers(platform, source.serverCredentials, source.timeoutMs);
-  if (source.mode === 'server') return new NamedServer(servers, platform.clock, source.seeds[0]);
-  if (source.mode === 'cluster') return new ClusterMasters(servers, source.seeds);
-  return new GroupMaster(servers, source, source.name ?? (await onlyName(platform, source)));
+  const { mode, seeds } = source;
+  const finder =
+    mode === 'server'
+      ? new NamedServer(servers, platform.clock, seeds[0])
+      : mode === 'cluster'
+        ? new ClusterMasters(servers, seeds)
+        : new GroupMaster(servers, source, source.name ?? (await onlyName(platform, source)));
+  return Object.assign(finder, { seeds, machineName: machineName() });
 }
 
+type Finder = Omit<Masters, 'seeds' | 'machineName'>;
+
 /** A named replica stands for its master. */
-class NamedServer implements Masters {
+class NamedServer implements Finder {
   readonly description = { kind: 'server', name: null } as const;
   private masterUnreachableUntilMs = -Infinity;
+  private hasReachedMaster = false;
 
   constructor(
     readonly servers: Servers,
@@ -63,13 +75,19 @@ class NamedServer implements Masters {
     if (named.isMaster) return [named];
     if (!hasLink(named))
       throw sourceError(this.address, 'it is a replica without a link to its master, so its data may be old');
-    if (this.clock.monotonicMs() < this.masterUnreachableUntilMs) return [named];
+    // A link that hangs is up for a minute. If the master has fallen silent here, only fresh bytes show that the link works.
+    const mayStandIn = !this.hasReachedMaster || Number(named.info.get('master_last_io_seconds_ago')) <= 1;
+    if (mayStandIn && this.clock.monotonicMs() < this.masterUnreachableUntilMs) return [named];
     const address = {
       host: named.info.get('master_host') ?? '',
       port: Number(named.info.get('master_port')),
     };
     const [master] = await answersOf([readServer(this.servers, address)]);
-    if (master?.replid === named.replid) return [{ ...master, replicas: [this.address] }];
+    if (master?.replid === named.replid) {
+      this.hasReachedMaster = true;
+      return [{ ...master, replicas: [this.address] }];
+    }
+    if (!mayStandIn) throw sourceError(this.address, 'its master does not answer, so its data may be old');
     // The master's address may work only in its own network. Then the replica's link has to suffice.
     this.masterUnreachableUntilMs = this.clock.monotonicMs() + UNREACHABLE_FOR_MS;
     return [named];
@@ -80,7 +98,7 @@ class NamedServer implements Masters {
   }
 }
 
-class GroupMaster implements Masters {
+class GroupMaster implements Finder {
   readonly description: SourceDescription;
   private readonly discovery: MasterDiscovery;
 
@@ -125,14 +143,14 @@ class GroupMaster implements Masters {
   }
 }
 
-class ClusterMasters implements Masters {
+class ClusterMasters implements Finder {
   readonly description = { kind: 'cluster', name: null } as const;
   /** The nodes that answered last. Their views name the masters. */
   private views: readonly NodeState[] = [];
 
   constructor(
     readonly servers: Servers,
-    private readonly seeds: readonly HostAndPort[],
+    readonly seeds: readonly HostAndPort[],
   ) {}
 
   async read(): Promise<NodeState[]> {
@@ -143,6 +161,13 @@ class ClusterMasters implements Masters {
     const known = this.addressesOf(() => true);
     const attempts = distinct([...this.seeds, ...known]).map((address) => readNode(this.servers, address));
     const views = await answersOf(attempts);
+    const isFirst = this.views.length === 0;
+    const knows = (view: NodeState, other: NodeState): boolean =>
+      view.nodes.some(({ id }) => id === other.myself.id);
+    const serving = views.filter(({ nodes }) => nodes.some(({ slots }) => slots.length > 0));
+    const stranger = serving.find((view) => !knows(view, serving[0]) && !knows(serving[0], view));
+    if (isFirst && stranger !== undefined)
+      throw sourceError(stranger.address, `it is not in the cluster of ${formatAddress(serving[0].address)}`);
     this.views = views.length > 0 ? views : await Promise.all(attempts);
     return await this.readMasters();
   }

@@ -8,6 +8,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { RawWriter } from '../../persistence/rdb/raw-writer.js';
 import { delay } from '../../platform/delay.js';
 import { FOOTER_BYTES } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
@@ -17,8 +18,7 @@ import { BackupError } from '../errors.js';
 import type { Masters } from './masters.js';
 import { isNode } from './server-state.js';
 import { sourceError, type Words } from './servers.js';
-import { RawWriter } from './slot-filter.js';
-import { NO_OWNER, ownersOf, settledSlots, targetOf } from './slot-owners.js';
+import { NO_OWNER, ownersOf, settledSlots, targetOf } from '../../client/slot-owners.js';
 
 const SLOTS_AT_ONCE = 128;
 const KEYS_AT_ONCE = 128;
@@ -32,14 +32,14 @@ const PASSING_CODES: ReadonlySet<string> = new Set(['MOVED', 'ASK', 'TRYAGAIN', 
 
 export class MovingSlots {
   /** A file holds the values of one version of the format. */
-  private readonly files = new Map<number, { writer: RawWriter; sizeBytes: number }>();
+  private readonly files = new Map<number, { writer: RawWriter; sizeBytes: number; keys: number }>();
   /** The copied keys of the present slots, each behind its database. */
   private copied = new BytesSet();
 
   /** @param store gets each complete RDB file */
   constructor(
     private readonly masters: Masters,
-    private readonly store: (file: Buffer) => Promise<void>,
+    private readonly store: (file: Buffer, keys: number) => Promise<void>,
     private readonly signal: AbortSignal,
   ) {}
 
@@ -163,7 +163,7 @@ export class MovingSlots {
 
   private add(database: number, key: string, payload: Buffer, expiresAtMs: number): void {
     const version = payload.readUInt16LE(payload.length - FOOTER_BYTES);
-    const file = this.files.get(version) ?? { writer: new RawWriter(), sizeBytes: 0 };
+    const file = this.files.get(version) ?? { writer: new RawWriter(), sizeBytes: 0, keys: 0 };
     const { output } = file.writer;
     if (file.sizeBytes === 0) output.raw(Buffer.from(magicOf(version), 'latin1'));
     file.writer.beginEntry(database, expiresAtMs);
@@ -171,15 +171,16 @@ export class MovingSlots {
     output.string(key);
     output.raw(payload.subarray(1, -FOOTER_BYTES));
     file.sizeBytes += key.length + payload.length;
+    file.keys++;
     this.files.set(version, file);
     this.copied.add(`${database} ${key}`);
   }
 
   private async storeFiles(leastBytes: number): Promise<void> {
-    for (const [version, { writer, sizeBytes }] of this.files) {
+    for (const [version, { writer, sizeBytes, keys }] of this.files) {
       if (sizeBytes < leastBytes) continue;
       this.files.delete(version);
-      await this.store(writer.end());
+      await this.store(writer.end(), keys);
     }
   }
 }

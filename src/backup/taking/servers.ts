@@ -3,9 +3,13 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { WireConnection } from '../../client/wire/wire-connection.js';
 import { printable } from '../../monitoring/reading/member-text.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { BackupError } from '../errors.js';
+
+/** A server sends a line feed each second while it prepares a snapshot. A large payload keeps it busy for some time. */
+const SILENCE_LIMIT_MS = 60_000;
 
 export type Words = readonly string[];
 
@@ -42,6 +46,29 @@ export class Servers {
     const refusal = replies.flat().find((reply) => reply instanceof ReplyError);
     if (refusal !== undefined) throw sourceError(address, refusal.message);
     return replies;
+  }
+
+  /** Opens a connection for the caller alone, and logs in. If the server refuses that, the next command says so. @throws BackupError */
+  async openOwn(address: HostAndPort): Promise<WireConnection> {
+    const { platform, credentials, timeoutMs } = this;
+    const { username, password, formerPassword } = credentials;
+    try {
+      const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS);
+      const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
+      try {
+        for (const word of [password, formerPassword].filter((given) => given !== undefined))
+          if (
+            (await connection.ask(['AUTH', ...(username === undefined ? [] : [username]), word])).type !==
+            'error'
+          )
+            break;
+      } finally {
+        limit.cancel();
+      }
+      return connection;
+    } catch (error) {
+      throw sourceError(address, systemErrorText(error));
+    }
   }
 
   close(): void {

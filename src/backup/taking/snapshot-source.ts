@@ -1,12 +1,22 @@
 /** Begins a snapshot of a shard that has every write which its master had before. */
 import { formatAddress } from '../../client/address.js';
+import { infoFields, keyCountsIn, type InfoFields } from '../../client/info.js';
+import { delay } from '../../platform/delay.js';
 import { beginDownload, type Download } from './download.js';
+import { answersOf } from './masters.js';
 import { currentReplica } from './replica-choice.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
 
+const SAVE_POLL_MS = 200;
+/** Each replica that joins may begin a snapshot just before ours. */
+const MOST_EARLIER_SNAPSHOTS = 20;
+
 export interface ShardSnapshot extends Download {
   readonly server: string;
+  /** Unknown if the server does not answer meanwhile. */
+  readonly keys: number | undefined;
+  readonly expectedBytes: number;
 }
 
 /**
@@ -23,15 +33,32 @@ export async function beginShardSnapshot(
   // A replica that takes writes of its own may have other data than its master.
   const isUsable = ({ address, info }: ServerState): boolean =>
     info.get('slave_read_only') !== '0' && !tried.has(formatAddress(address));
-  const replica = await currentReplica(servers, master, isUsable);
-  const { address } = replica ?? master;
+  const source = (await currentReplica(servers, master, isUsable)) ?? master;
+  const { address } = source;
+  const readInfo = async (): Promise<InfoFields> =>
+    infoFields((await servers.call(address, ['INFO', 'memory', 'persistence', 'keyspace']))[0]);
   tried.add(formatAddress(address));
-  const download = await beginDownload(servers, replica ?? master, signal);
-  const { replid, offset } = download.position;
-  // A master without a backlog begins a new history with its first snapshot.
-  if (master.backlogFrom !== null && (replid !== master.replid || offset < master.offset)) {
+  for (let earlier = 0; ; earlier++) {
+    const download = await beginDownload(servers, source, signal);
+    const { replid, offset } = download.position;
+    // A master without a backlog begins a new history with its first snapshot.
+    const isOther = master.backlogFrom !== null && replid !== master.replid;
+    if (!isOther && (replid !== master.replid || offset >= master.offset)) {
+      const info = (await answersOf([readInfo()])).at(0);
+      const keys = info && [...keyCountsIn(info).values()].reduce((sum, count) => sum + count, 0);
+      return {
+        ...download,
+        server: formatAddress(address),
+        keys,
+        expectedBytes: Number(info?.get('used_memory') ?? 0),
+      };
+    }
     download.close();
-    throw sourceError(address, 'its history changed before the snapshot began');
+    if (isOther) throw sourceError(address, 'its history changed before the snapshot began');
+    if (earlier === MOST_EARLIER_SNAPSHOTS)
+      throw sourceError(address, 'it is always busy with the snapshots of replicas');
+    // The server has offered the file that it is writing for a replica, which lacks the last writes.
+    do await delay(servers.platform.timers, SAVE_POLL_MS, signal);
+    while (!signal.aborted && (await readInfo()).get('rdb_bgsave_in_progress') === '1');
   }
-  return { ...download, server: formatAddress(address) };
 }

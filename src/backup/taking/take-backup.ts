@@ -1,19 +1,25 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
-import { hasCode } from '../errors.js';
-import { openArchive } from '../format/catalog.js';
+import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
+import { RdbError } from '../../rdb/errors.js';
+import { hasCode, PlaceFull } from '../errors.js';
+import { deleteExpired, removeUnfinished } from '../following/upkeep.js';
+import { archiveClock } from '../format/archive-clock.js';
+import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
+import { Histories } from '../format/histories.js';
 import { idOf, snapshotName } from '../format/names.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
-import type { Place } from '../places/place.js';
+import { suddenlyEmpty } from '../listing/overview.js';
+import { claimPlace, originOf, type Claimant } from '../ownership.js';
+import { readWhole, type Place } from '../place.js';
 import type { Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
-import { assignedSlots, rangesIn, settledSlots, type SlotMask } from './slot-owners.js';
+import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../client/slot-owners.js';
 import { beginShardSnapshot, type ShardSnapshot } from './snapshot-source.js';
-import { withoutSessions } from '../../sessions/without-sessions.js';
+import { withoutSessions } from '../taking/without-sessions.js';
 
 /** After a failure of a source the backup begins again. The pauses give a failover time. */
 const RETRY_DELAYS_MS = [500, 2000, 5000, 10_000];
@@ -29,33 +35,94 @@ export interface TakenBackup {
   readonly manifest: Manifest;
   /** The addresses of the servers that have sent snapshots. */
   readonly servers: readonly string[];
+  /** The older backups that had expired. */
+  readonly deletedCount: number;
 }
 
 type Machine = Pick<Platform, 'clock' | 'timers' | 'random'>;
 
-/** @throws BackupError; the place then has no part of this backup, as far as it can be reached */
+/**
+ * @param keepMs null: nothing expires
+ * @throws BackupError; the place then has no part of this backup, as far as it can be reached
+ */
 export async function takeBackup(
-  machine: Machine,
-  masters: Masters,
-  place: Place,
+  { machine, masters, place }: Claimant,
+  keepMs: number | null,
   listener: BackupListener,
   signal: AbortSignal,
 ): Promise<TakenBackup> {
-  let states: ServerState[] | null = await masters.read();
-  const { archive } = await openArchive(machine, place, masters.description);
+  const warn = (error: unknown): null => {
+    if (!hasCode(error, 'PLACE')) throw error;
+    listener.onWarning(error.message);
+    return null;
+  };
+  await masters.read();
+  const identity = await openArchive(machine, place, masters.description);
+  // Keys that may write and not list are enough for a backup.
+  const catalog = (await readCatalog(place).catch(warn)) ?? {
+    ...identity,
+    manifests: [],
+    summaries: [],
+    indexCount: 0,
+    problems: [],
+  };
+  const { system, warning } = await claimPlace({ machine, masters, place }, catalog, false, signal);
+  if (warning !== null) listener.onWarning(warning);
+  const clock = archiveClock(machine.clock, catalog);
+  const { timers, random } = machine;
+  const tidy = async (contents: Catalog, abandonedMs?: number): Promise<number> => {
+    const { snapshots, refusal } = await deleteExpired(place, contents, {
+      system,
+      keepMs,
+      nowMs: machine.clock.nowMs(),
+      abandonedMs,
+    });
+    if (refusal !== null) listener.onWarning(refusal);
+    return snapshots;
+  };
+  await removeUnfinished(place, machine.clock.nowMs()).catch(warn);
   const tried = new Set<string>();
-  for (let failures = 0; ; failures++, states = null) {
-    const attempt = new Attempt(machine, masters, place, listener, tried);
+  let deletedCount: number | null = null;
+  for (let failures = 0; ; failures++) {
+    const attempt = new Attempt({ clock, timers, random }, masters, place, listener, tried);
     try {
-      const backup = await attempt.run(states ?? (await masters.read()), signal);
-      await writeManifest(place, archive, backup.manifest);
-      return backup;
+      const states = await masters.read();
+      refuseOlderData(catalog, states);
+      const { manifest: taken, servers } = await attempt.run(states, signal);
+      const manifest = { ...taken, origin: originOf(masters, states, system, keepMs) };
+      await writeManifest(place, identity.archive, manifest);
+      await expectFiles(place, manifest);
+      const manifests = [...catalog.manifests, manifest];
+      if (suddenlyEmpty(manifests).includes(manifest))
+        listener.onWarning('This backup is empty, and the one before it is not.');
+      const expired = keepMs === null ? 0 : await tidy({ ...catalog, manifests }).catch(warn);
+      return { manifest, servers, deletedCount: (deletedCount ?? 0) + (expired ?? 0) };
     } catch (error) {
-      if (!hasCode(error, 'SOURCE') || signal.aborted || failures === RETRY_DELAYS_MS.length) throw error;
+      if (signal.aborted) throw error;
+      if (error instanceof PlaceFull && deletedCount === null) {
+        listener.onWarning(
+          `${error.message}; deleting what has expired or was left unfinished, and trying again`,
+        );
+        deletedCount = await tidy(catalog, machine.clock.nowMs());
+        continue;
+      }
+      if (!hasCode(error, 'SOURCE') || failures >= RETRY_DELAYS_MS.length) throw error;
       listener.onWarning(`${error.message}; trying again`);
       await delay(machine.timers, RETRY_DELAYS_MS[failures], signal);
     }
   }
+}
+
+/** A replica whose link hangs looks current while its master does not answer. */
+function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void {
+  for (const { address, replid, offset, isMaster } of states)
+    if (!isMaster && offset < (new Histories(catalog).endOf(replid) ?? 0))
+      throw sourceError(address, 'it is a replica that lacks writes which the backups have already');
+}
+
+/** Another process that has found the place full may have taken the files for abandoned ones. */
+async function expectFiles(place: Place, { id, files }: Manifest): Promise<void> {
+  for (const { name } of files) await readWhole(place, snapshotName(id, name), { start: 0, length: 1 });
 }
 
 class Attempt {
@@ -78,7 +145,7 @@ class Attempt {
     this.id = idOf(machine.clock.nowMs(), machine.random.hex(8));
   }
 
-  async run(states: readonly ServerState[], signal: AbortSignal): Promise<TakenBackup> {
+  async run(states: readonly ServerState[], signal: AbortSignal): Promise<Omit<TakenBackup, 'deletedCount'>> {
     const { id, files, place } = this;
     const stop = (): void => this.abort.abort();
     signal.addEventListener('abort', stop);
@@ -113,8 +180,9 @@ class Attempt {
         this.id,
         'dump.rdb',
         withoutSessions(this.counted(snapshot)),
+        snapshot.expectedBytes,
       );
-      this.files.push({ ...file, position: snapshot.position, slots: null });
+      this.files.push({ ...file, position: snapshot.position, slots: null, keys: snapshot.keys });
     } finally {
       snapshot.close();
     }
@@ -122,7 +190,7 @@ class Attempt {
 
   /** A snapshot has a slot whole if the master had it settled both before and after the snapshot's offset. */
   private async copyShard(master: NodeState, name: string): Promise<void> {
-    const { keysOfSlots } = await import('./slot-filter.js');
+    const { rewritten } = await import('../rewriting.js');
     const beginning = this.begin(master);
     const [begun, watched] = await Promise.allSettled([beginning, this.watchSlots(master, beginning)]);
     if (begun.status === 'rejected') throw begun.reason;
@@ -141,13 +209,25 @@ class Attempt {
         Number(isTaken === 0 && settled.every((mask) => mask[slot] === 1)),
       );
       slots.forEach((isOwn, slot) => (this.taken[slot] |= isOwn));
-      const bytes = keysOfSlots(this.counted(snapshot), slots, (module) =>
-        this.listener.onWarning(
-          `${snapshot.server}: the data of module ${module} that belong to no key are left out`,
-        ),
-      );
-      const file = await writeSnapshot(this.place, this.id, name, bytes);
-      this.files.push({ ...file, position: null, slots: rangesIn((slot) => slots[slot] === 1) });
+      let keys = 0;
+      // A node may also have keys of slots that arrive or have left.
+      const bytes = rewritten(this.counted(snapshot), {
+        onEntry(entry, writer) {
+          if (slots[slotOfRange(entry.key.bytes, entry.key.start, entry.key.end)] === 0) return;
+          writer.copy(entry);
+          keys++;
+        },
+        onModuleAux: (module) =>
+          this.listener.onWarning(
+            `${snapshot.server}: the data of module ${module} that belong to no key are left out`,
+          ),
+      });
+      const file = await writeSnapshot(this.place, this.id, name, bytes, snapshot.expectedBytes);
+      this.files.push({ ...file, position: null, slots: rangesIn((slot) => slots[slot] === 1), keys });
+    } catch (error) {
+      throw error instanceof RdbError
+        ? sourceError(master.address, `its snapshot cannot be read: ${error.message}`)
+        : error;
     } finally {
       snapshot.close();
     }
@@ -172,9 +252,9 @@ class Attempt {
     if (left.length === 0) return;
     const { MovingSlots } = await import('./moving-slots.js');
     let count = 0;
-    const store = async (bytes: Buffer): Promise<void> => {
+    const store = async (bytes: Buffer, keys: number): Promise<void> => {
       const file = await writeSnapshot(this.place, this.id, `moving-${++count}.rdb`, [bytes]);
-      this.files.push({ ...file, position: null, slots: rangesIn(isLeft) });
+      this.files.push({ ...file, position: null, slots: rangesIn(isLeft), keys });
     };
     await new MovingSlots(this.masters, store, this.abort.signal).copy(left);
     this.atMs = this.machine.clock.nowMs();

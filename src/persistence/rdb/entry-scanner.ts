@@ -1,21 +1,22 @@
 /**
- * Splits a snapshot into its entries while its bytes arrive, and checks its checksum. Values are not decoded, because most of
- * them reach their target as they are. The scanner needs memory for the largest entry.
+ * Splits a snapshot into its entries while its bytes arrive. The {@link RdbReader} reads everything but the entries, whose values
+ * stay undecoded, because most of them reach their target as they are. The scanner needs memory for the largest entry.
  */
-import { readModuleName, skipModuleValue } from './module-data.js';
-import { Crc64 } from '../../rdb/crc64.js';
-import { MalformedPart, RdbError, unsupported } from '../../rdb/errors.js';
-import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
-import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
-import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
+import { DEFAULT_ENCODING_LIMITS } from '../../keyspace/encoding-limits.js';
+import { RdbError } from '../../rdb/errors.js';
+import { ValueTypeCode } from '../../rdb/format.js';
+import type { RdbInput } from '../../rdb/input.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { NO_BYTES } from '../../resp/byte-ranges.js';
+import { RdbReader, type RdbSink } from './reader.js';
 import { ValueExtent } from './value-extent.js';
 
-const CHECKSUM_BYTES = 8;
+/** `redis-cli --rdb -` cannot remove the mark that ends a transfer from its output. */
+const END_MARK = /^[0-9a-f]{40}$/;
+const END_MARK_BYTES = 40;
 
 /** A key with its undecoded value. The scanner reuses the object and its bytes. */
-export class RawEntry {
+export class RawEntry extends ValueExtent {
   /** The version of the snapshot. */
   version = 0;
   database = 0;
@@ -28,166 +29,84 @@ export class RawEntry {
   start = 0;
   valueStart = 0;
   end = 0;
-  longestStringBytes = 0;
-  /** Only for the value of a module. */
-  moduleName = '';
 
   get keyText(): string {
     return this.key.bytes.latin1Slice(this.key.start, this.key.end);
   }
 }
 
-export interface EntrySink {
+export interface EntrySink extends Pick<RdbSink, 'onFunction' | 'onModuleAux'> {
   /** May throw MalformedPart. */
   onEntry(entry: RawEntry): void;
-  /** The source of a function library. */
-  onFunction(source: string): void;
-  /** Data of a module that belong to no key. They are skipped. */
-  onModuleAux(moduleName: string): void;
+  onAux?(name: string, value: string): void;
 }
 
 export class EntryScanner {
-  /** Valid after {@link end}. */
-  hasChecksum = false;
-  private readonly input = new RdbInput();
-  private readonly extent = new ValueExtent(this.input);
   private readonly entry = new RawEntry();
-  private readonly crc = new Crc64();
-  private state: 'magic' | 'body' | 'checksum' | 'complete' = 'magic';
-  private checksummedTo = 0;
-  /** An incomplete entry is scanned again from its start. Waiting for more bytes each time keeps that work linear. */
-  private awaitedBytes = 0;
+  private readonly reader: RdbReader;
+  /** The first bytes after the snapshot. */
+  private rest = '';
 
   constructor(
     private readonly sink: EntrySink,
-    private readonly verifiesChecksum = true,
-  ) {}
+    verifyChecksum = true,
+  ) {
+    const skip = (): void => undefined;
+    const frame: RdbSink = {
+      onAux: (name, value) => sink.onAux?.(name, value),
+      onFunction: (source) => sink.onFunction(source),
+      onModuleAux: (name) => sink.onModuleAux(name),
+      onSelectDatabase: (index) => (this.entry.database = index),
+      onSizeHint: skip,
+      onEntry: skip,
+      onEmptyKey: skip,
+      onEnd: skip,
+    };
+    this.reader = new RdbReader(frame, {
+      limits: DEFAULT_ENCODING_LIMITS,
+      verifyChecksum,
+      takeEntry: (input, expiresAtMs) => this.readEntry(input, expiresAtMs),
+    });
+  }
+
+  /** Valid after {@link end}. */
+  get hasChecksum(): boolean {
+    return this.reader.hasChecksum;
+  }
 
   /** The chunk may be reused after the call. @throws RdbError */
   push(chunk: Buffer): void {
-    this.input.append(chunk);
-    if (this.input.availableBytes >= this.awaitedBytes) this.scan();
-    this.input.keep();
+    if (this.reader.isComplete) return this.addRest(chunk);
+    this.reader.push(chunk);
+    if (this.reader.isComplete) this.addRest(this.reader.takeRest());
   }
 
   /** Called at the end of the bytes. @throws RdbError */
   end(): void {
-    const { input } = this;
-    this.scan();
-    if (this.state !== 'complete')
-      throw new RdbError('truncated', 'Unexpected end of the RDB file', input.offset + input.availableBytes);
+    const { reader } = this;
+    if (!reader.isComplete) reader.resume();
+    reader.end();
+    this.addRest(reader.takeRest());
     // The base of an append-only file of old servers looks like this. Its commands would be lost.
-    if (input.availableBytes > 0)
-      throw new RdbError('corrupt', 'More bytes follow the snapshot', input.offset);
+    if (this.rest !== '' && !END_MARK.test(this.rest))
+      throw new RdbError('corrupt', 'More bytes follow the snapshot', reader.offset);
   }
 
-  private scan(): void {
-    const { input } = this;
-    let mark = input.mark;
-    this.checksummedTo = mark;
-    try {
-      for (; this.state !== 'complete'; mark = input.mark) {
-        if (this.state === 'body') this.readItem();
-        else if (this.state === 'magic') this.readMagic();
-        else this.readChecksum();
-      }
-    } catch (problem) {
-      input.rewind(mark);
-      if (problem instanceof MalformedPart) throw new RdbError(problem.code, problem.reason, input.offset);
-      if (problem !== UNDERFLOW) throw problem;
-    }
-    if (this.state === 'body') this.updateChecksum();
-    this.awaitedBytes = 1.5 * input.availableBytes;
+  private addRest(bytes: Buffer): void {
+    this.rest += bytes.toString('latin1', 0, END_MARK_BYTES + 1 - this.rest.length);
   }
 
-  private readMagic(): void {
-    const version = parseMagic(this.input.rawText(MAGIC_BYTES));
-    if (typeof version === 'string') throw new RdbError('signature', version, 0);
-    this.input.version = version;
-    this.entry.version = version;
-    this.state = 'body';
-  }
-
-  private readItem(): void {
-    const { input, entry } = this;
-    const code = input.byte() as Opcode;
-    if (code < Opcode.KeyMetadataOrSlotImport) return this.readEntry();
-    switch (code) {
-      case Opcode.ExpiryMs:
-        entry.expiresAtMs = input.int64();
-        return;
-      case Opcode.ExpirySeconds:
-        entry.expiresAtMs = input.int32() * 1000;
-        return;
-      case Opcode.SelectDatabase:
-        entry.database = input.lengthOf();
-        return;
-      case Opcode.Frequency:
-        return input.skip(1);
-      case Opcode.Idle:
-        return this.skipNumbers(1);
-      case Opcode.ResizeDatabase:
-        return this.skipNumbers(2);
-      case Opcode.SlotInfo:
-        return this.skipNumbers(3);
-      case Opcode.Aux:
-        this.extent.skip(ValueTypeCode.String);
-        return this.extent.skip(ValueTypeCode.String);
-      case Opcode.Function:
-        return this.sink.onFunction(input.string());
-      case Opcode.FunctionPreRelease:
-        return unsupported('Pre-release function format not supported.');
-      case Opcode.KeyMetadataOrSlotImport:
-        if (input.dialect !== 'valkey') unsupported('A key has metadata of a module');
-        this.extent.skip(ValueTypeCode.String);
-        return this.skipNumbers(2 * input.lengthOf());
-      case Opcode.ModuleAux:
-        return this.readModuleAux();
-      case Opcode.End:
-        this.updateChecksum();
-        this.state = input.version < FIRST_VERSION_WITH_CHECKSUM ? 'complete' : 'checksum';
-    }
-  }
-
-  private readEntry(): void {
-    const { input, entry, extent } = this;
-    entry.start = input.mark - 1;
-    input.rewind(entry.start);
+  private readEntry(input: RdbInput, expiresAtMs: number): void {
+    const { entry } = this;
+    entry.start = input.mark;
     entry.type = input.valueType();
     input.range(entry.key);
     entry.valueStart = input.mark;
-    extent.skip(entry.type);
+    entry.measure(input, entry.type);
+    entry.version = input.version;
+    entry.expiresAtMs = expiresAtMs;
     entry.bytes = input.bytes;
     entry.end = input.mark;
-    entry.longestStringBytes = extent.longestStringBytes;
-    entry.moduleName = extent.moduleName;
     this.sink.onEntry(entry);
-    entry.expiresAtMs = -1;
-  }
-
-  private readModuleAux(): void {
-    const name = readModuleName(this.input);
-    this.skipNumbers(2);
-    while (!skipModuleValue(this.input));
-    this.sink.onModuleAux(name);
-  }
-
-  private readChecksum(): void {
-    const { input } = this;
-    const start = input.mark;
-    input.skip(CHECKSUM_BYTES);
-    this.hasChecksum = input.bytes.readBigUInt64LE(start) !== 0n;
-    if (this.verifiesChecksum && this.hasChecksum && !this.crc.equals(input.bytes, start))
-      throw new RdbError('checksum', 'RDB CRC error', input.offset);
-    this.state = 'complete';
-  }
-
-  private skipNumbers(count: number): void {
-    for (let i = 0; i < count; i++) this.input.lengthOf();
-  }
-
-  private updateChecksum(): void {
-    if (this.verifiesChecksum) this.crc.update(this.input.bytes, this.checksummedTo, this.input.mark);
-    this.checksummedTo = this.input.mark;
   }
 }

@@ -59,6 +59,8 @@ export interface RdbReaderOptions {
   readonly verifyChecksum: boolean;
   /** The sink keeps no entry, and lets a key take each value or frees it. Then the reader need not copy either. */
   readonly lendsEntries?: boolean;
+  /** Reads each entry from its type byte on, and the sink gets none. After UNDERFLOW it is called again with more bytes. */
+  readonly takeEntry?: (input: RdbInput, expireAtMs: number) => void;
 }
 
 /** An entry that is reused, and makes the text of its key only if it is asked for it. */
@@ -90,6 +92,8 @@ export const VALKEY_IMPORT_FIELD = 'valkey-slot-import';
 const FIRST_OPCODE: number = Opcode.KeyMetadataOrSlotImport;
 
 export class RdbReader {
+  /** Valid when the snapshot is complete. */
+  hasChecksum = false;
   private readonly input = new RdbInput();
   private readonly crc = new Crc64();
   private readonly sink: RdbSink;
@@ -102,6 +106,8 @@ export class RdbReader {
   private checksummedTo = 0;
   /** The position in that window at which reading goes on if the input ends. */
   private itemMark = 0;
+  /** `takeEntry` reads an incomplete entry again from its start. Waiting for more bytes each time keeps that work linear. */
+  private awaitedBytes = 0;
 
   private readonly slotImports: string[] = [];
   private moduleName = '';
@@ -141,8 +147,15 @@ export class RdbReader {
    * @throws RdbError when the snapshot is bad; the reader cannot be used any more
    */
   push(chunk: Buffer): void {
-    this.input.appendInWorkspace(chunk);
+    const { input } = this;
+    if (this.options.takeEntry === undefined) {
+      input.appendInWorkspace(chunk);
+      return this.run();
+    }
+    input.append(chunk);
+    if (input.availableBytes < this.awaitedBytes) return input.keep();
     this.run();
+    this.awaitedBytes = 1.5 * input.availableBytes;
   }
 
   /** Called by the sink to stop after the current entry. The other bytes are kept for {@link resume}. */
@@ -233,6 +246,11 @@ export class RdbReader {
     }
     if (code >= FIRST_OPCODE) return this.readOpcode(code);
     input.rewind(input.mark - 1);
+    if (this.options.takeEntry !== undefined) {
+      this.options.takeEntry(input, this.entry.expireAtMs);
+      this.entry.expireAtMs = -1;
+      return;
+    }
     this.type = input.valueType();
     this.state = 'key';
     this.itemMark = input.mark;
@@ -341,8 +359,8 @@ export class RdbReader {
     const start = input.mark;
     input.skip(8);
     const { bytes } = input;
-    const isAbsent = bytes.readInt32LE(start) === 0 && bytes.readInt32LE(start + 4) === 0;
-    if (this.options.verifyChecksum && !isAbsent && !this.crc.equals(bytes, start)) {
+    this.hasChecksum = bytes.readInt32LE(start) !== 0 || bytes.readInt32LE(start + 4) !== 0;
+    if (this.options.verifyChecksum && this.hasChecksum && !this.crc.equals(bytes, start)) {
       this.fail('checksum', 'RDB CRC error');
     }
     this.complete();

@@ -1,26 +1,50 @@
-/** Finds the end of a value in a snapshot without decoding it. */
-import { readModuleName, skipModuleValue } from './module-data.js';
+/**
+ * Finds the end of a value in a snapshot. The frequent types, and those that Vedette cannot hold, are skipped without decoding.
+ * Any other type is read by its loader, so a new type needs nothing here.
+ */
+import { DEFAULT_ENCODING_LIMITS } from '../../keyspace/encoding-limits.js';
+import { freePostponedBlocks } from '../../keyspace/store/blocks.js';
+import type { DetachedValue } from '../../keyspace/value.js';
 import { corrupt } from '../../rdb/errors.js';
 import { StringEncoding, ValueTypeCode } from '../../rdb/format.js';
-import type { RdbInput } from '../../rdb/input.js';
+import { RdbInput } from '../../rdb/input.js';
+import { beginLoad } from '../../value-types/index.js';
+import { readModuleName, skipModuleValue } from './module-data.js';
 
 const STREAM_ID_BYTES = 16;
 const TIME_BYTES = 8;
-/** From this byte on, the length of a score in text stands for NaN or an infinity. */
-const FIRST_SPECIAL_SCORE = 253;
 
+/** Decodes the next value of the input for the time of a call. Throws as the input does. */
+export function withLoadedValue<Result>(
+  input: RdbInput,
+  type: ValueTypeCode,
+  use: (value: DetachedValue) => Result,
+): Result {
+  const { value, step } = beginLoad(type, DEFAULT_ENCODING_LIMITS);
+  try {
+    while (!step(input));
+    return use(value);
+  } finally {
+    value.free();
+    while (freePostponedBlocks(Infinity));
+  }
+}
+
+/** The fields describe the last value. */
 export class ValueExtent {
-  /** The expanded length of the longest string in the last value. */
+  /** The expanded lengths of its longest string, and of all its strings. */
   longestStringBytes = 0;
-  /** The module's type of the last value of a module. */
+  stringBytes = 0;
+  /** The elements, pairs or nodes of a collection that is not one packed string. */
+  itemCount = 0;
+  /** Only for the value of a module. */
   moduleName = '';
-
-  constructor(private readonly input: RdbInput) {}
+  private input = new RdbInput();
 
   /** Moves the input behind the value. Throws as the input does. */
-  skip(type: ValueTypeCode): void {
-    const { input } = this;
-    this.longestStringBytes = 0;
+  measure(input: RdbInput, type: ValueTypeCode): void {
+    this.input = input;
+    this.longestStringBytes = this.stringBytes = this.itemCount = 0;
     switch (type) {
       case ValueTypeCode.String:
       case ValueTypeCode.HashZipmap:
@@ -43,8 +67,6 @@ export class ValueExtent {
         return this.items(0, 1, 8);
       case ValueTypeCode.ListQuicklist2:
         return this.items(1, 1, 0);
-      case ValueTypeCode.HashMetadataPreRelease:
-        return this.items(1, 2, 0);
       case ValueTypeCode.ValkeyHashWithExpiry:
         return this.items(0, 2, TIME_BYTES);
       case ValueTypeCode.HashMetadata:
@@ -53,8 +75,6 @@ export class ValueExtent {
       case ValueTypeCode.HashListpackEx:
         input.skip(TIME_BYTES);
         return this.string();
-      case ValueTypeCode.SortedSet:
-        return this.textScores();
       case ValueTypeCode.Stream:
       case ValueTypeCode.Stream2:
       case ValueTypeCode.Stream3:
@@ -68,7 +88,7 @@ export class ValueExtent {
         while (!skipModuleValue(input));
         return;
       default:
-        return corrupt(`Unknown RDB encoding type ${type}`);
+        this.longestStringBytes = this.stringBytes = withLoadedValue(input, type, (value) => value.sizeBytes);
     }
   }
 
@@ -88,6 +108,7 @@ export class ValueExtent {
       if (first > StringEncoding.Int32) corrupt(`Unknown RDB string encoding type ${first & 0x3f}`);
       return input.skip(1 << (first - StringEncoding.Int8));
     }
+    this.stringBytes += length;
     if (length > this.longestStringBytes) this.longestStringBytes = length;
   }
 
@@ -97,19 +118,12 @@ export class ValueExtent {
 
   /** A count, and that many items of numbers, strings and raw bytes. */
   private items(numbers: number, strings: number, rawBytes: number): void {
-    for (let left = this.input.lengthOf(); left > 0; left--) {
+    const count = this.input.lengthOf();
+    this.itemCount += count;
+    for (let left = count; left > 0; left--) {
       this.numbers(numbers);
       for (let i = 0; i < strings; i++) this.string();
       this.input.skip(rawBytes);
-    }
-  }
-
-  private textScores(): void {
-    const { input } = this;
-    for (let left = input.lengthOf(); left > 0; left--) {
-      this.string();
-      const length = input.byte();
-      if (length < FIRST_SPECIAL_SCORE) input.skip(length);
     }
   }
 

@@ -1,11 +1,10 @@
 /** Runs `vedette backup` and prints its course. */
 import type { Command } from 'commander';
 import { BackupError } from '../../backup/errors.js';
-import { openArchive, readCatalog } from '../../backup/format/catalog.js';
+import { openArchive } from '../../backup/format/catalog.js';
 import { snapshotName } from '../../backup/format/names.js';
-import { formatMoment } from '../../backup/listing/overview.js';
-import { openPlace } from '../../backup/places/open-place.js';
-import type { Place } from '../../backup/places/place.js';
+import { formatMoment, keysOf } from '../../backup/listing/overview.js';
+import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
 import { takeBackup } from '../../backup/taking/take-backup.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
@@ -13,6 +12,7 @@ import type { Platform } from '../../platform/platform.js';
 import type { Screen } from '../screen.js';
 import { onAskedToEnd, statusOfSignal } from '../signals.js';
 import type { BackupFlags } from './backup-command.js';
+import { eventText, isWarning } from './event-text.js';
 import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
@@ -82,9 +82,15 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
     screen.error(`vedette: ${text}`);
   };
   show('Waiting for the snapshot');
-  const { manifest, servers } = await takeBackup(machine, masters, place, { onProgress, onWarning }, signal);
+  const { manifest, servers, deletedCount } = await takeBackup(
+    { machine, masters, place },
+    flags.keep ?? null,
+    { onProgress, onWarning },
+    signal,
+  );
   show('');
   const { id, atMs } = manifest;
+  const keys = keysOf(manifest);
   const durationMs = Math.round(clock.monotonicMs() - startedAtMs);
   const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
   if (screen.isJson) {
@@ -98,6 +104,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
       id,
       time: formatMoment(atMs),
       atMs,
+      keys,
       sizeBytes,
       durationMs,
       servers,
@@ -108,18 +115,14 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
       `Backed up the data of ${formatMoment(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
     );
     screen.line(
-      `  ${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${place.description}/${snapshotName(id, '')}`,
+      `  ${keys === null ? '' : `${counted(keys, 'key')}, `}${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${place.description}/${snapshotName(id, '')}`,
     );
   }
-  if (flags.keep === undefined) return;
-  const { deleteExpired } = await import('../../backup/following/upkeep.js');
-  const { snapshots } = await deleteExpired(place, await readCatalog(place), clock.nowMs(), flags.keep);
-  if (snapshots > 0 && !screen.isJson) screen.line(`Deleted ${counted(snapshots, 'older backup')}.`);
+  if (deletedCount > 0 && !screen.isJson) screen.line(`Deleted ${counted(deletedCount, 'older backup')}.`);
 }
 
 async function follow({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
-  const { Follower, followerSettings, Notes, eventText, isWarning } =
-    await import('../../backup/following/index.js');
+  const { Follower, followerSettings, Notes } = await import('../../backup/following/index.js');
   const { clock, timers } = machine;
   // A wrong address or login ends the command. Later faults are waited out.
   await masters.read();

@@ -1,9 +1,18 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readCatalog, type Catalog } from '../../backup/format/catalog.js';
 import type { Gap, Window } from '../../backup/format/timeline.js';
-import { formatMoment, overviewOf, type Flush, type Overview } from '../../backup/listing/overview.js';
+import type { Manifest } from '../../backup/format/types.js';
+import {
+  formatMoment,
+  keysOf,
+  overviewOf,
+  sourceChanges,
+  suddenlyEmpty,
+  type Flush,
+  type Overview,
+} from '../../backup/listing/overview.js';
 import { Verification } from '../../backup/listing/verification.js';
-import { openPlace } from '../../backup/places/open-place.js';
+import { openPlace } from '../../backup/place.js';
 import { counted, formatBytes, formatDuration } from '../../monitoring/format.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Screen } from '../screen.js';
@@ -55,7 +64,16 @@ export async function backups(
 }
 
 function print(screen: Screen, name: string, { source }: Catalog, overview: Overview, nowMs: number): void {
-  const { windows, gaps, marks, snapshots, streamBytes } = overview;
+  const { windows, gaps, marks, snapshots, manifests, streamBytes } = overview;
+  const empty = suddenlyEmpty(manifests);
+  const backupText = (manifest: Manifest): string => {
+    const isSingle = windows.some(({ fromMs, toMs }) => fromMs === manifest.atMs && toMs === fromMs);
+    const keys = keysOf(manifest);
+    const size = formatBytes(manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    const kind = !manifest.isWhole ? 'snapshot of a shard' : isSingle ? 'backup' : 'snapshot';
+    const text = `${kind}: ${keys === null ? '' : `${counted(keys, 'key')}, `}${size}`;
+    return empty.includes(manifest) ? screen.colors.red(`${text}; empty, unlike the one before`) : text;
+  };
   const { colors } = screen;
   const owner = source.name === null ? `a ${source.kind}` : `the group ${source.name}`;
   const snapshotBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -64,7 +82,14 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     `${name}: backups of ${owner}, ${counted(snapshots.length, 'snapshot')} (${formatBytes(snapshotBytes)})${stream}`,
   );
   const rows = [
-    ...windows.map((window) => ({ atMs: window.fromMs, text: windowText(window) })),
+    ...sourceChanges(overview).map(({ atMs, master }) => ({
+      atMs,
+      text: colors.red(`another source from here on: ${master}`),
+    })),
+    ...manifests.map((manifest) => ({ atMs: manifest.atMs, text: backupText(manifest) })),
+    ...windows
+      .filter(({ fromMs, toMs }) => fromMs < toMs)
+      .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `every moment until ${formatMoment(toMs)}` })),
     // The time between two single backups is no gap of a stream.
     ...gaps
       .filter((_gap, at) => windows[at].fromMs < windows[at].toMs)
@@ -78,10 +103,6 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     screen.line(`The newest moment is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
 }
 
-function windowText({ fromMs, toMs }: Window): string {
-  return fromMs === toMs ? 'backup' : `every moment until ${formatMoment(toMs)}`;
-}
-
 function gapText({ fromMs, toMs, kind }: Gap): string {
   return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
 }
@@ -91,7 +112,8 @@ function markText({ command, database, beforeMs }: Flush): string {
   return `${command}${database === null ? '' : ` ${database}`}${before}`;
 }
 
-function jsonOf({ windows, gaps, marks, snapshots, streamBytes }: Overview) {
+function jsonOf({ windows, gaps, marks, snapshots, manifests, streamBytes }: Overview) {
+  const emptyIds = suddenlyEmpty(manifests).map(({ id }) => id);
   const withTexts = <Span extends Window>(span: Span) => ({
     from: formatMoment(span.fromMs),
     to: formatMoment(span.toMs),
@@ -107,13 +129,16 @@ function jsonOf({ windows, gaps, marks, snapshots, streamBytes }: Overview) {
       atMs,
       before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
-    snapshots: snapshots.map(({ id, name, atMs, sizeBytes }) => ({
+    snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys }) => ({
       id,
       name,
       at: formatMoment(atMs),
       atMs,
       sizeBytes,
+      keys: keys ?? null,
+      suddenlyEmpty: emptyIds.includes(id),
     })),
+    sourceChanges: sourceChanges({ manifests }),
     streamBytes,
   };
 }

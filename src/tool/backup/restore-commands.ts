@@ -7,7 +7,7 @@ import { parseMoment } from './moments.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
 
 export interface RestoreFlags extends ServerFlags {
-  readonly from: string;
+  readonly from: readonly string[];
   readonly until?: number;
   readonly toFile?: string;
   readonly match?: string;
@@ -38,8 +38,14 @@ export function addRestoreCommands(
   const restoreCommand = program
     .command('restore')
     .description('bring a backup into running servers, or into a file')
-    .requiredOption('--from <place>', 'a folder, s3://bucket/prefix or an RDB file')
-    .option('--until <time>', 'the moment to go back to; else the newest one', parseMoment)
+    .requiredOption(
+      '--from <place>',
+      'a folder, s3://bucket/prefix, an RDB file, or - for standard input; may be repeated with files',
+      (text, earlier: readonly string[] = []) => [...earlier, text],
+    )
+    .option('--until <time>', 'the moment to go back to; else the newest one', (text) =>
+      parseMoment(text, platform.clock),
+    )
     .option('--match <pattern>', 'only the keys of this pattern')
     .option('--replace', "delete the target's data first")
     .option('--dry-run', 'check everything and change nothing')

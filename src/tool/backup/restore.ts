@@ -2,12 +2,12 @@
 import type { Command } from 'commander';
 import { BackupError } from '../../backup/errors.js';
 import { formatMoment } from '../../backup/listing/overview.js';
-import { openPlace } from '../../backup/places/open-place.js';
+import { openPlace } from '../../backup/place.js';
 import { archiveSource } from '../../backup/restoring/archive-source.js';
 import { MARKER_KEY, type Contents, type Source } from '../../backup/restoring/dataset.js';
 import { RestoreError } from '../../backup/restoring/errors.js';
 import { restoreToFile } from '../../backup/restoring/file-restore.js';
-import { plainFile } from '../../backup/restoring/plain-file.js';
+import { plainFiles } from '../../backup/restoring/plain-file.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from '../../backup/restoring/request.js';
 import { ServerRestore } from '../../backup/restoring/server-restore.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
@@ -33,10 +33,11 @@ export async function restore(
   const observer = observerFor(platform, screen);
   let intoServers: ServerRestore | null = null;
   try {
+    const pattern = flags.match === undefined ? null : bytesFromText(flags.match);
     const request: RestoreRequest = {
-      source: await sourceAt(platform, flags.from, observer),
+      source: await sourceAt(platform, flags.from, pattern, observer),
       untilMs: flags.until ?? null,
-      pattern: flags.match === undefined ? null : bytesFromText(flags.match),
+      pattern,
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
     };
@@ -68,10 +69,23 @@ export async function restore(
   }
 }
 
-async function sourceAt(platform: Platform, from: string, observer: RestoreObserver): Promise<Source> {
+async function sourceAt(
+  platform: Platform,
+  from: readonly string[],
+  pattern: string | null,
+  observer: RestoreObserver,
+): Promise<Source> {
   const { disk } = platform;
-  if (!from.includes('://') && disk.statusSync(from)?.isDirectory !== true) return plainFile(disk, from);
-  return archiveSource(platform, await openPlace(platform, from), (text) => observer.onWarning(text));
+  const place = from.find(
+    (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
+  );
+  if (place === undefined) return plainFiles(disk, from, pattern);
+  if (from.length > 1)
+    throw new RestoreError(
+      'SOURCE',
+      `only RDB files can be merged, and ${place} is a place. Write its data into a file with --to-file.`,
+    );
+  return archiveSource(platform, await openPlace(platform, place), (text) => observer.onWarning(text));
 }
 
 function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {

@@ -2,10 +2,10 @@
  * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
  * serves the clients of the proxy.
  */
-import { eventText, isWarning } from '../../backup/following/event-text.js';
+import { eventText, isWarning } from '../backup/event-text.js';
 import type { FollowerEvent, FollowerProgress } from '../../backup/following/notes.js';
 import { BackupError } from '../../backup/errors.js';
-import { openPlace } from '../../backup/places/open-place.js';
+import { openPlace } from '../../backup/place.js';
 import type { Logger } from '../../log/logger.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
 import type { Timer } from '../../platform/platform.js';

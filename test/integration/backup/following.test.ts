@@ -11,7 +11,7 @@ import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js'
 import { planRestore, readSteps } from '../../../src/backup/format/restore-plan.js';
 import { readSnapshot } from '../../../src/backup/format/snapshots.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';
-import { FolderPlace } from '../../../src/backup/places/folder.js';
+import { openPlace, type Place } from '../../../src/backup/place.js';
 import { findMasters, type Source } from '../../../src/backup/taking/masters.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import type { Member } from '../../../src/topologies/member.js';
@@ -30,20 +30,16 @@ const machine = createNodePlatform();
 const eventually = <Result>(check: () => Result | Promise<Result>) =>
   vi.waitFor(check, { timeout: 60_000, interval: 50 });
 
-class FailingPlace extends FolderPlace {
-  isDown = false;
-
-  override async create(name: string, bytes: Buffer): Promise<boolean> {
-    if (this.isDown) throw new BackupError('PLACE', 'the storage is down');
-    return await super.create(name, bytes);
-  }
-}
-
-let place: FailingPlace;
+let place: Place & { isDown: boolean };
 let servers: RealServers;
 let stops: (() => Promise<unknown>)[];
-beforeEach(() => {
-  place = new FailingPlace(mkdtempSync(join(tmpdir(), 'vedette-follow-')), machine.random);
+beforeEach(async () => {
+  const folder = await openPlace(machine, mkdtempSync(join(tmpdir(), 'vedette-follow-')));
+  const create = (name: string, bytes: Buffer): Promise<boolean> =>
+    place.isDown
+      ? Promise.reject(new BackupError('PLACE', 'the storage is down'))
+      : folder.create(name, bytes);
+  place = { ...folder, create, isDown: false };
   servers = new RealServers();
   stops = [];
 });

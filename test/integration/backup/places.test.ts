@@ -1,13 +1,14 @@
 /** Folders and a real S3 server keep the same promises. */
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inParallel } from '../../../src/backup/in-parallel.js';
-import { openPlace } from '../../../src/backup/places/open-place.js';
-import { readWhole, type Place } from '../../../src/backup/places/place.js';
-import { S3Client } from '../../../src/backup/places/s3-client.js';
+import { inParallel } from '../../../src/platform/in-parallel.js';
+import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import * as sdk from '../../../src/platform/node/storage/aws-sdk.js';
+import { clientsFor } from '../../../src/platform/node/storage/s3-settings.js';
 import { BUCKET, Minio } from '../../support/minio.js';
 import { needs } from '../../support/programs.js';
 
@@ -65,6 +66,15 @@ describe('a folder', () => {
     expect(statSync(join(directory, 'new/folder/private')).mode & 0o077).toBe(0);
   });
 
+  it('removes the unfinished file of a process that has ended, and keeps that of one that runs', async () => {
+    const place = await placeOf('left');
+    const { pid } = spawnSync(process.execPath, ['--version']);
+    const [ended, running] = [pid, process.pid].map((id) => `unfinished/ab-${id}-${hostname()}`);
+    for (const name of [ended, running]) await place.create(name, Buffer.from('half'));
+    await place.removeAbandoned('snapshots/', 0);
+    expect(await place.list('unfinished/')).toEqual([running]);
+  });
+
   it('names the path that cannot be written', async () => {
     writeFileSync(join(directory, 'file'), '');
     const creating = (await placeOf('file')).create('name', Buffer.from('data'));
@@ -93,16 +103,16 @@ describe('S3', () => {
   }, 120_000);
 
   it('aborts an abandoned upload only when it is old', async () => {
-    const [place, client] = [await placeOf(), new S3Client(minio.platform(), BUCKET)];
+    const [place, [client]] = [await placeOf(), await clientsFor(sdk, minio.environment, BUCKET)];
     const key = `${PREFIX}/left`;
     const uploads = async () =>
-      String((await client.send({ method: 'GET', key: '', query: { uploads: '', prefix: key } })).body);
-    await client.send({ method: 'POST', key, query: { uploads: '' } });
+      (await client.send(new sdk.ListMultipartUploadsCommand({ Bucket: BUCKET, Prefix: key }))).Uploads ?? [];
+    await client.send(new sdk.CreateMultipartUploadCommand({ Bucket: BUCKET, Key: key }));
     // MinIO lists uploads only for a whole key.
     await place.removeAbandoned('left', Date.now() - 600_000);
-    expect(await uploads()).toContain('<Upload>');
+    expect(await uploads()).toHaveLength(1);
     await place.removeAbandoned('left', Date.now() + 600_000);
-    expect(await uploads()).not.toContain('<Upload>');
+    expect(await uploads()).toEqual([]);
   });
 
   it('tells a wrong secret, a missing bucket and missing keys apart, and shows no secret', async () => {

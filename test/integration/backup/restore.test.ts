@@ -1,10 +1,13 @@
 /** `vedette restore` from plain RDB files into real servers. whole.test.ts restores from places. */
+import { execFile } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Source } from '../../../src/backup/restoring/dataset.js';
-import { plainFile } from '../../../src/backup/restoring/plain-file.js';
+import { plainFiles } from '../../../src/backup/restoring/plain-file.js';
 import { ServerRestore } from '../../../src/backup/restoring/server-restore.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import type { Member } from '../../../src/topologies/member.js';
@@ -15,7 +18,7 @@ import { oracleEngine } from '../../support/oracles.js';
 import { sendAll } from '../../support/procedures.js';
 import { RealCluster } from '../../support/real-cluster.js';
 import { digest, RealServers } from '../../support/real-servers.js';
-import { dataOf, differences, nameOf, vedette } from '../../support/restores.js';
+import { dataOf, differences, nameOf, VEDETTE, vedette } from '../../support/restores.js';
 import { LATER_MS, writeRound } from '../../support/varied-writer.js';
 
 const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
@@ -42,6 +45,34 @@ async function saved(server: Member): Promise<string> {
 
 function restore(file: string, target: Member, ...flags: string[]) {
   return vedette(['restore', '--from', file, '--server', nameOf(target), ...flags]);
+}
+
+/** Restores in this process, and runs a step once, after the first keys have been sent. Resolves to the warnings. */
+async function restoreWith(file: string, target: Member, step: () => Promise<unknown>): Promise<string[]> {
+  const plain = plainFiles(platform.disk, [file]);
+  const dataset = await plain.open(null);
+  let passes = 0;
+  async function* read(): AsyncIterable<Buffer> {
+    let isDue = ++passes === 2;
+    for await (const chunk of dataset.parts[0].read()) {
+      yield chunk;
+      if (isDue) await step();
+      isDue = false;
+    }
+  }
+  const source = {
+    ...plain,
+    open: () => Promise.resolve({ ...dataset, parts: [{ ...dataset.parts[0], read }] }),
+  };
+  const logins = { serverCredentials: {}, sentinelCredentials: {} };
+  const warnings: string[] = [];
+  await new ServerRestore(
+    platform,
+    { mode: 'server', seeds: [target.address], name: null, timeoutMs: 60_000, ...logins },
+    { source, untilMs: null, pattern: null, replaces: false, isDryRun: false },
+    { onProgress: () => undefined, onWarning: (text) => warnings.push(text) },
+  ).run();
+  return warnings;
 }
 
 async function fillEveryType(server: Member): Promise<void> {
@@ -174,9 +205,8 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
 
   test('an interrupted restore can be repeated, and its remains do not admit another one', async () => {
     const target = await start();
-    await sendAll(target, 'ACL SETUSER limited on >secret +@all ~key:* ~vedette:*');
-    const interrupted = await restore(file, target, '--user', 'limited', '--password', 'secret');
-    expect(interrupted).toMatchObject({ status: 1, errors: expect.stringMatching(/NOPERM[^]*incomplete/) });
+    const interrupting = restoreWith(file, target, () => Promise.reject(new Error('interrupted')));
+    await expect(interrupting).rejects.toThrow('interrupted');
     expect(await target.call('EXISTS', 'vedette:restore')).toBe(1);
     expect((await restore(await saved(source), target)).errors).toContain('With --replace');
     expect((await restore(file, target)).output).toContain('interrupted');
@@ -194,12 +224,74 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     expect(await target.call('FCALL', 'answer', '0')).toBe(42);
   });
 
-  test('a target that evicts the restored keys fails the restore', async () => {
-    const target = await start('stock', 'maxmemory 2mb', 'maxmemory-policy allkeys-random');
-    expect(await restore(file, target)).toMatchObject({
-      status: 1,
-      errors: expect.stringContaining('has evicted'),
-    });
+  test.each<[string, string[], RegExp]>([
+    ['too little memory', ['CONFIG SET maxmemory 2mb'], /need about 2\.\d+ MB.*maxmemory there is 2 MB/],
+    [
+      'a user with patterns',
+      ['ACL SETUSER default resetkeys ~key:* ~user:* ~vedette:* ~kept'],
+      /the key "queue": NOPERM/,
+    ],
+    ['a user without MSET', ['ACL SETUSER default -mset'], /refuses MSET/],
+    ['a user without MSET and MULTI', ['ACL SETUSER default -mset -multi'], /refuses MSET/],
+    ['a user without FUNCTION', ['ACL SETUSER default -function'], /refuses FUNCTION/],
+  ])('a target with %s keeps its keys, and a dry run tells it', async (_name, settings, message) => {
+    const target = await start('stock');
+    await sendAll(target, 'SET kept 1', ...settings);
+    for (const flags of [['--dry-run'], []])
+      expect(await restore(file, target, '--replace', ...flags)).toMatchObject({
+        status: 1,
+        errors: expect.stringMatching(message),
+      });
+    expect(await target.call('KEYS', '*')).toEqual(['kept']);
+  });
+
+  test('a target that is full is replaced', async () => {
+    const target = await start('stock');
+    await sendAll(target, 'DEBUG POPULATE 9000 old 1000', 'CONFIG SET maxmemory 4mb');
+    expect(await restore(file, target, '--replace')).toMatchObject({ status: 0, errors: '' });
+    expect(differences(await dataOf([target]), wanted)).toEqual([]);
+  });
+
+  test.each([
+    ['evicts keys', 'CONFIG SET maxmemory 2mb maxmemory-policy allkeys-random', 'has evicted'],
+    ['is emptied', 'FLUSHALL', 'another client has deleted'],
+  ])('a target that %s meanwhile fails the restore', async (_name, command, message) => {
+    const target = await start('stock');
+    await expect(restoreWith(file, target, () => sendAll(target, command))).rejects.toThrow(message);
+  });
+
+  test('a restore begins again when its connection outlasts the history of the master, as at a proxy', async () => {
+    const [target, other] = [await start('stock'), await start('stock')];
+    const { host, port } = other.address;
+    // One transaction, so that no write is refused. The other server is never reached.
+    const fork = () => sendAll(target, 'MULTI', `REPLICAOF ${host} ${port}`, 'REPLICAOF NO ONE', 'EXEC');
+    expect(await restoreWith(file, target, fork)).toEqual([
+      expect.stringContaining('has changed, and may lack writes'),
+    ]);
+    expect(differences(await dataOf([target]), wanted)).toEqual([]);
+  });
+
+  test('files are merged, also from gzip and from a pipe, unless they share a key', async () => {
+    const [other, target] = [await start('stock'), await start()];
+    await sendAll(other, 'SET extra 1', 'SELECT 1', 'SET queue 1');
+    const packed = join(shared.directory, 'piped.gz');
+    writeFileSync(
+      packed,
+      gzipSync(Buffer.concat([readFileSync(await saved(other)), Buffer.from('0a'.repeat(20))])),
+    );
+    const words = [VEDETTE, 'restore', '--from', file, '--from', '-', '--server', nameOf(target)];
+    const piping = promisify(execFile)(process.execPath, words);
+    piping.child.stdin?.end(readFileSync(packed));
+    expect((await piping).stdout).toMatch(/^Restored 4005 keys/);
+    await sendAll(other, 'SELECT 0', 'SET queue 1');
+    expect((await restore(file, target, '--from', await saved(other), '--replace')).errors).toMatch(
+      /"queue" of database 0 is in both[^]*unchanged/,
+    );
+    writeFileSync(packed, readFileSync(packed).subarray(0, -9));
+    expect((await restore(packed, target, '--replace')).errors).toMatch(/piped\.gz is damaged[^]*unchanged/);
+    expect((await restore(file, target, '--match', 'a', '--match', 'b')).errors).toContain(
+      '--match takes one value',
+    );
   });
 
   test('a cluster gets each key at its master and the functions everywhere, and refuses other databases', async () => {
@@ -228,7 +320,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       serverDirectives: ['enable-debug-command yes'],
     });
     onTestFinished(() => group.close());
-    const plain = plainFile(platform.disk, file);
+    const plain = plainFiles(platform.disk, [file]);
     const dataset = await plain.open(null);
     const [part] = dataset.parts;
     const first = await group.master();
@@ -278,6 +370,21 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     await expect.poll(async () => differences(await dataOf([loaded]), wanted), PATIENCE).toEqual([]);
   });
 });
+
+test.each([[[]], [['rename-command CONFIG ""']]])(
+  'a value that is too long for the target is found before its keys are deleted, with %j',
+  async (directives) => {
+    const [source, target] = [
+      await start('stock', 'rdbcompression no'),
+      await start('stock', 'proto-max-bulk-len 1mb', ...directives),
+    ];
+    await Promise.all([source.call('SETRANGE', 'long', '2000000', 'x'), target.call('SET', 'kept', '1')]);
+    expect((await restore(await saved(source), target, '--replace')).errors).toMatch(
+      /has a value of 1.9\d* MB[^]*unchanged/,
+    );
+    expect(await target.call('KEYS', '*')).toEqual(['kept']);
+  },
+);
 
 test('a value that is too large for one command arrives whole, and an expired key is left out', async () => {
   const [source, target] = [await start('vedette', 'rdbcompression no'), await start()];

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readCatalog } from '../../../src/backup/format/catalog.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';
-import { openPlace } from '../../../src/backup/places/open-place.js';
+import { openPlace } from '../../../src/backup/place.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
 import type { Member } from '../../../src/topologies/member.js';
@@ -258,6 +258,42 @@ test(
     for (const moment of [early, beforeFlush]) await site.expectRestore(moment, flags, [second]);
     await settle(second, first);
     expect(differences(await dataOf([first]), data)).toEqual([]);
+  },
+);
+
+test(
+  'types that a replay does not know are carried from a snapshot through the later writes',
+  { timeout: LIMIT_MS },
+  async () => {
+    const servers = closing(new RealServers());
+    const start = () => servers.start(oracleEngine('redis8'), ['repl-diskless-sync-delay 0']);
+    const [master, target] = [await start(), await start()];
+    const site = new Site(join(servers.directory, 'backups'), ['--server', nameOf(master)], [master]);
+    site.startFollower();
+    await site.archivedMs();
+    await sendAll(
+      master,
+      'SELECT 0',
+      'ARSET sparse 5 a',
+      'VADD vectors VALUES 2 1 2 point',
+      'ARSET deleted 1 b',
+    );
+    await site.archivedMs();
+    await sendAll(master, 'RENAME sparse renamed', 'DEL deleted', 'SET later 1');
+    await site.archivedMs();
+    expect(await site.run('backups', site.place, '--verify')).toMatchObject({
+      status: 0,
+      output: expect.stringMatching(/gap of[^]*snapshot: 3 keys, /),
+    });
+    expect(await site.run('restore', '--from', site.place, '--server', nameOf(target))).toMatchObject({
+      status: 0,
+      errors: '',
+    });
+    expect(((await target.call('KEYS', '*')) as string[]).sort()).toEqual(['later', 'renamed', 'vectors']);
+    expect([await target.call('ARGET', 'renamed', '5'), await target.call('VCARD', 'vectors')]).toEqual([
+      'a',
+      1,
+    ]);
   },
 );
 

@@ -11,8 +11,8 @@ import { encodeSegment } from '../../../src/backup/format/segments.js';
 import { writeManifest, writeSnapshot } from '../../../src/backup/format/snapshots.js';
 import { overviewOf } from '../../../src/backup/listing/overview.js';
 import { Verification } from '../../../src/backup/listing/verification.js';
-import { openPlace } from '../../../src/backup/places/open-place.js';
-import type { Place } from '../../../src/backup/places/place.js';
+import { openPlace } from '../../../src/backup/place.js';
+import type { Place } from '../../../src/backup/place.js';
 import { archiveSource } from '../../../src/backup/restoring/archive-source.js';
 import { slotMask, walk, type Dataset } from '../../../src/backup/restoring/dataset.js';
 import type { RawEntry } from '../../../src/persistence/rdb/entry-scanner.js';
@@ -22,7 +22,6 @@ import { RdbInput } from '../../../src/rdb/input.js';
 import { RdbOutput } from '../../../src/rdb/output.js';
 import { encodeCommands } from '../../../src/resp/command-writer.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
-import { parseMoment } from '../../../src/tool/backup/moments.js';
 
 const START_MS = Date.UTC(2020, 0, 1);
 const REPLID = 'a'.repeat(40);
@@ -230,12 +229,4 @@ it('a key of a moving slot counts once, from the earlier part, in chunks of any 
     '0 {t}both=source',
     `0 {t}moved=${long}`,
   ]);
-});
-
-it('--until takes dates with a time and Unix times, and nothing else', () => {
-  const texts = ['2020-01-01T00:00:00Z', '2020-01-01 01:00 +01:00', '1577836800', '1577836800000'];
-  expect(texts.map(parseMoment)).toEqual(texts.map(() => START_MS));
-  expect(parseMoment('2020-06-01 12:00:00.250')).toBe(new Date(2020, 5, 1, 12, 0, 0, 250).getTime());
-  for (const text of ['yesterday', '2020-01-01', '2020-04-31T00:00Z', '2020-13-01T00:00Z', '12', ''])
-    expect(() => parseMoment(text)).toThrow('It must be a time');
 });

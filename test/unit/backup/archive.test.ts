@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BackupError } from '../../../src/backup/errors.js';
 import { deleteExpired, writeIndexes } from '../../../src/backup/following/upkeep.js';
+import { archiveClock } from '../../../src/backup/format/archive-clock.js';
 import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
 import { encodeDocument, sha256Of } from '../../../src/backup/format/documents.js';
 import {
@@ -18,44 +19,8 @@ import { encodeSegment } from '../../../src/backup/format/segments.js';
 import { writeManifest, writeSnapshot } from '../../../src/backup/format/snapshots.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';
 import type { SegmentHeader, ShardState } from '../../../src/backup/format/types.js';
-import type { ByteRange, Place } from '../../../src/backup/places/place.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
-
-class MemoryPlace implements Place {
-  readonly description = 'memory';
-  readonly objects = new Map<string, Buffer>();
-
-  async list(folder: string, after = '', through = '~'): Promise<string[]> {
-    return [...this.objects.keys()]
-      .filter((name) => name.startsWith(folder) && name > after && name <= through)
-      .sort();
-  }
-
-  async *read(
-    name: string,
-    { start, length }: ByteRange = { start: 0, length: Infinity },
-  ): AsyncIterable<Buffer> {
-    const bytes = this.objects.get(name);
-    if (bytes === undefined) throw new BackupError('MISSING', name);
-    yield bytes.subarray(start, start + length);
-  }
-
-  async create(name: string, bytes: Buffer): Promise<boolean> {
-    return !this.objects.has(name) && Boolean(this.objects.set(name, bytes));
-  }
-
-  async upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void> {
-    const chunks: Buffer[] = [];
-    for await (const chunk of bytes) chunks.push(chunk);
-    this.objects.set(name, Buffer.concat(chunks));
-  }
-
-  async remove(name: string): Promise<void> {
-    this.objects.delete(name);
-  }
-
-  async removeAbandoned(): Promise<void> {}
-}
+import { MemoryPlace } from '../../support/memory-place.js';
 
 const machine = createNodePlatform();
 let place: MemoryPlace;
@@ -253,9 +218,63 @@ describe('a catalog', () => {
   });
 });
 
+describe('an object that cannot be read', () => {
+  async function without(unreadable: string, look: () => Promise<void>): Promise<void> {
+    const read = place.read.bind(place);
+    place.read = (name, range) => {
+      if (name === unreadable) throw new BackupError('PLACE', 'denied');
+      return read(name, range);
+    };
+    await look();
+    place.read = read;
+  }
+
+  it.each([0, 150])('is in no index, so segment %i counts again when it can be read', async (at) => {
+    await snapshot(0, 'a', 0);
+    await without(stream('a', 0, 300)[at], async () =>
+      writeIndexes(place, await readCatalog(place), 400 * SECOND),
+    );
+    expect(await place.list(INDEXES)).not.toEqual([]);
+    expect([await windows(), await restored(300)]).toEqual([['0-300'], [`0 ${'a'.repeat(3000)}`]]);
+  });
+
+  it('may be archive.json', async () => {
+    await snapshot(0, 'a', 0);
+    await without('archive.json', async () => {
+      expect(await readCatalog(place)).toMatchObject({
+        archive,
+        manifests: [{ atMs: 0 }],
+        problems: [{ name: 'archive.json' }],
+      });
+    });
+  });
+});
+
+it('a moment has the writes of earlier moments, although a checkpoint of a late replica lacks them', async () => {
+  await snapshot(0, 'a', 0);
+  stream('a', 0, 3);
+  segment(9, [shard('a', 12)], [shard('a', 12)]);
+  expect(await restored(Infinity)).toEqual([`0 ${'a'.repeat(30)}`]);
+});
+
+it('the times of an archive go on while the clock of the machine is behind them', async () => {
+  await snapshot(100, 'a', 0);
+  let nowMs = 90 * SECOND;
+  const clock = archiveClock(
+    { nowMs: () => nowMs, monotonicMs: () => nowMs, utcOffsetMs: () => 0 },
+    await readCatalog(place),
+  );
+  const times = [90, 100, 120].map((second) => ((nowMs = second * SECOND), clock.nowMs()));
+  expect(times).toEqual([100_001, 105_001, 120_000]);
+});
+
 describe('retention', () => {
   const keep = async (seconds: number, nowSecond: number) =>
-    deleteExpired(place, await readCatalog(place), nowSecond * SECOND, seconds * SECOND);
+    deleteExpired(place, await readCatalog(place), {
+      system: '',
+      nowMs: nowSecond * SECOND,
+      keepMs: seconds * SECOND,
+    });
 
   it('keeps the snapshot and the stream that the oldest kept moment needs', async () => {
     for (const second of [0, 120, 240]) await snapshot(second, 'a', 10 * second);
@@ -264,6 +283,20 @@ describe('retention', () => {
     expect(await keep(50, 250)).toMatchObject({ snapshots: 1, segments: 119 });
     expect([await windows(), await restored(200)]).toEqual([['120-250'], [`1200 ${'a'.repeat(800)}`]]);
     expect(await place.list(INDEXES)).toEqual([]);
+  });
+
+  it('goes on after a refused deletion, and keeps the stream of a snapshot that stays', async () => {
+    const ids = await Promise.all([0, 10, 20, 30].map((second) => snapshot(second, 'a', 10 * second)));
+    stream('a', 0, 40);
+    const remove = place.remove.bind(place);
+    place.remove = (name) =>
+      name === manifestName(ids[1]) ? Promise.reject(new BackupError('PLACE', 'denied')) : remove(name);
+    expect(await keep(5, 40)).toMatchObject({
+      snapshots: 2,
+      segments: 9,
+      refusal: expect.stringContaining('denied'),
+    });
+    expect([await windows(), await restored(12)]).toEqual([['10-40'], [`100 ${'a'.repeat(20)}`]]);
   });
 
   it('keeps the stream behind the snapshot of a replica that lagged', async () => {

@@ -2,13 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { CheckpointLog } from '../../../src/backup/following/checkpoint-log.js';
 import { shardStates } from '../../../src/backup/following/shard-states.js';
-import { bucketUrlOf } from '../../../src/backup/places/s3-client.js';
-import { partBytes } from '../../../src/backup/places/s3.js';
 import type { NodeState } from '../../../src/backup/taking/server-state.js';
-import { withoutSessions } from '../../../src/sessions/without-sessions.js';
+import { withoutSessions } from '../../../src/backup/taking/without-sessions.js';
 import { parseClusterNodes } from '../../../src/client/cluster-nodes.js';
 import type { BackupReport } from '../../../src/monitoring/model/backup.js';
 import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';
+import { partBytes } from '../../../src/platform/node/storage/s3.js';
+import { addressingsOf, isExcepted } from '../../../src/platform/node/storage/s3-settings.js';
 import { backupDuty } from '../../../src/serve/decisions/backup-duty.js';
 import { parseMemberName } from '../../../src/serve/member-list.js';
 
@@ -73,6 +73,18 @@ describe('the log of checkpoints', () => {
     expect(taken(log)).toEqual(['w-1 100', 'w-2 300']);
   });
 
+  it('leaves out the state of a replica that is behind what its master has told', () => {
+    const log = new CheckpointLog('w');
+    for (const [atMs, offset] of [
+      [0, 9],
+      [250, 5],
+      [500, 9],
+    ])
+      log.observe(atMs, [shard('a', offset)]);
+    log.settle(new Map([['a', stream(9)]]));
+    expect(taken(log)).toEqual(['w-1 0', 'w-1 500']);
+  });
+
   it('has a gap after a long silence, and none for a new shard', () => {
     const log = new CheckpointLog('w');
     for (const atMs of [0, 9000]) log.observe(atMs, [shard('a', 0)]);
@@ -102,17 +114,38 @@ describe('a stored snapshot', () => {
 });
 
 describe('S3', () => {
-  it('has parts of at least 5 MiB, of which 10 000 hold the largest object', () => {
-    const sizes = Array.from({ length: 10_000 }, (_, index) => partBytes(index));
-    expect([sizes[0] >= 5 * 2 ** 20, sizes[9999] <= 5 * 2 ** 30]).toEqual([true, true]);
-    expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(5 * 2 ** 40);
+  it.each([0, 2 ** 40])(
+    'has equal parts of at least 5 MiB for four times the expected %i bytes',
+    (expectedBytes) => {
+      const sizes = Array.from({ length: 10_000 }, (_, index) => partBytes(index, expectedBytes));
+      expect([sizes[0] >= 5 * 2 ** 20, sizes[9999] <= 5 * 2 ** 30]).toEqual([true, true]);
+      expect(sizes[0] * (sizes.lastIndexOf(sizes[0]) + 1)).toBeGreaterThanOrEqual(4 * expectedBytes);
+      expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(2 ** 39);
+    },
+  );
+
+  it('tries the bucket in the path first, and then in the name of the host', () => {
+    const ways = (endpoint: string) =>
+      addressingsOf(endpoint, 'shop').map((way) => `${way.endpoint} ${way.forcePathStyle}`);
+    expect(ways('http://127.0.0.1:9000')).toEqual(['http://127.0.0.1:9000 true']);
+    expect(ways('https://shop.s3.example')).toEqual([
+      'https://shop.s3.example true',
+      'https://s3.example false',
+    ]);
+    expect(() => ways('127.0.0.1:9000')).toThrow('AWS_ENDPOINT_URL must be');
   });
 
-  it('names a bucket of AWS in the host, and others in the path', () => {
-    expect(bucketUrlOf('plain', 'eu-west-1', undefined)).toBe('https://plain.s3.eu-west-1.amazonaws.com');
-    expect(bucketUrlOf('a.b', 'eu-west-1', undefined)).toBe('https://s3.eu-west-1.amazonaws.com/a.b');
-    expect(bucketUrlOf('plain', 'any', 'http://127.0.0.1:9000/')).toBe('http://127.0.0.1:9000/plain');
-    expect(() => bucketUrlOf('plain', 'any', '127.0.0.1:9000')).toThrow('AWS_ENDPOINT_URL must be');
+  it('goes around the proxy for the hosts of NO_PROXY', () => {
+    const lists = ['*', 'other, example', '.example', 's3.example:443', 's3.example:80', 'ample', ''];
+    expect(lists.map((list) => isExcepted(list, 's3.example', 443))).toEqual([
+      true,
+      true,
+      true,
+      true,
+      false,
+      false,
+      false,
+    ]);
   });
 });
 

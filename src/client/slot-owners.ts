@@ -1,7 +1,6 @@
 /** Tells from the masters' own lines of CLUSTER NODES where the keys of each slot are. Pure. */
-import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
-import type { SlotRanges } from '../format/types.js';
+import { rangesOf, type NodeView } from './cluster-nodes.js';
+import { SLOT_COUNT } from '../resp/key-slot.js';
 
 /** One byte for each slot; 1 for a member. */
 export type SlotMask = Uint8Array;
@@ -63,7 +62,7 @@ export function targetOf(masters: readonly SlotClaim[], owner: NodeView, slot: n
     : masters.findIndex(({ myself }) => myself.id !== owner.id && myself.importing.has(slot));
 }
 
-export function rangesIn(isMember: (slot: number) => boolean): SlotRanges {
+export function rangesIn(isMember: (slot: number) => boolean): [first: number, last: number][] {
   const ranges: [number, number][] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if (!isMember(slot)) continue;

@@ -1,18 +1,16 @@
 /** Decides in which form a value reaches a server, and converts the values that the server cannot take as they are. */
-import { DEFAULT_ENCODING_LIMITS } from '../../keyspace/encoding-limits.js';
-import { freePostponedBlocks } from '../../keyspace/store/blocks.js';
 import type { DetachedValue } from '../../keyspace/value.js';
-import { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
-import { cannotHold } from '../../persistence/snapshot/version-choice.js';
+import { DumpEncoder } from './dump-payload.js';
+import { withLoadedValue } from './value-extent.js';
+import { cannotHold } from '../snapshot/version-choice.js';
 import { holds, NEWEST_CLASSIC_VERSION, NEWEST_REDIS_VERSION, VALKEY_VERSION } from '../../rdb/dialect.js';
 import { corrupt } from '../../rdb/errors.js';
 import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
-import { beginLoad, extensionOf, typeOf } from '../../value-types/index.js';
+import { extensionOf, typeOf } from '../../value-types/index.js';
 import { STREAM } from '../../value-types/stream/type.js';
-import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
-import { RestoreError } from './errors.js';
+import type { RawEntry } from './entry-scanner.js';
 
 /** A server answers nobody while it decodes a payload. A larger value is sent as commands. */
 const LARGEST_PAYLOAD_BYTES = 16 * 1024 * 1024;
@@ -32,7 +30,7 @@ export function versionOf({ type, version }: RawEntry): number {
 }
 
 /** Whether Vedette cannot decode the value. Only a server that has its type takes it. */
-export function isForeign({ type }: RawEntry): boolean {
+export function isForeign(type: ValueTypeCode): boolean {
   return type === ValueTypeCode.Module || type === ValueTypeCode.Array;
 }
 
@@ -41,16 +39,11 @@ export function withValue<Result>(entry: RawEntry, use: (value: DetachedValue) =
   input.restart(entry.bytes, entry.end);
   input.rewind(entry.valueStart);
   input.version = entry.version;
-  const { value, step } = beginLoad(entry.type, DEFAULT_ENCODING_LIMITS);
   try {
-    while (!step(input));
-    return use(value);
+    return withLoadedValue(input, entry.type, use);
   } catch (problem) {
     if (problem === UNDERFLOW) corrupt('A value ends too early');
     throw problem;
-  } finally {
-    value.free();
-    while (freePostponedBlocks(Infinity));
   }
 }
 
@@ -63,8 +56,14 @@ export interface ConvertedSink {
 export class Conversion {
   private readonly encoder: DumpEncoder;
 
-  /** @param versions the versions of payloads that all masters accept */
-  constructor(private readonly versions: readonly number[]) {
+  /**
+   * @param versions the versions of payloads that all masters accept
+   * @param refuse called for a value that the masters cannot hold
+   */
+  constructor(
+    private readonly versions: readonly number[],
+    private readonly refuse: (reason: string) => never,
+  ) {
     const version = versions.includes(NEWEST_CLASSIC_VERSION) ? NEWEST_CLASSIC_VERSION : DEFAULT_RDB_VERSION;
     this.encoder = new DumpEncoder({ version, compression: false });
   }
@@ -72,8 +71,7 @@ export class Conversion {
   /** Whether the bytes of the value can be the payload of RESTORE. */
   isAcceptedAsItIs(entry: RawEntry): boolean {
     const { type } = entry;
-    if (type === ValueTypeCode.String) return entry.longestStringBytes <= LARGEST_PAYLOAD_BYTES;
-    if (isForeign(entry)) return true;
+    if (type === ValueTypeCode.String || isForeign(type)) return true;
     // Stock servers abort on a listpack with the other form of back lengths, which only long elements have.
     const mayHaveBorderElement =
       type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
@@ -81,21 +79,17 @@ export class Conversion {
     return this.versions.includes(versionOf(entry));
   }
 
-  /** @throws RestoreError if the masters cannot hold the value */
-  check(entry: RawEntry): void {
-    const extension = withValue(entry, extensionOf);
-    if (extension === null || this.versions.some((version) => holds(version, extension))) return;
-    const key = { databaseIndex: entry.database, key: entry.keyText, extension };
-    throw new RestoreError('UNFIT', cannotHold(key, 'the target'));
-  }
-
-  /** Converts a value that has passed {@link check}. */
   convert(entry: RawEntry, sink: ConvertedSink): void {
     withValue(entry, (value) => {
+      const extension = extensionOf(value);
+      if (extension !== null && !this.versions.some((version) => holds(version, extension))) {
+        const key = { databaseIndex: entry.database, key: entry.keyText, extension };
+        this.refuse(cannotHold(key, 'the target'));
+      }
       if (value.isEmptied) return;
       const type = typeOf(value);
       // Servers differ in how RESTORE treats fields that have expired, and agree on HPEXPIREAT.
-      if (isTooLarge(entry) || extensionOf(value) === 'field-expiry' || type.hasBorderElement(value))
+      if (isTooLarge(entry) || extension === 'field-expiry' || type.hasBorderElement(value))
         sink.onCommands(type.commands(entry.keyText, value));
       else sink.onPayload(this.encoder.whole(value));
     });

@@ -1,6 +1,6 @@
 /** The events of a follower as sentences. Pure. */
 import { counted, formatBytes } from '../../monitoring/format.js';
-import type { FollowerEvent } from './notes.js';
+import type { FollowerEvent } from '../../backup/following/notes.js';
 
 export function eventText(event: FollowerEvent): string {
   switch (event.event) {

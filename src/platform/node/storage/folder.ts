@@ -1,21 +1,23 @@
-/** A folder as a place. An object is written in `unfinished/`, synced, and then gets its name. */
+/** A folder as a storage. An object is written in `unfinished/`, synced, and then gets its name. */
+import { chown, link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from '../../platform/node/files.js';
-import type { Randomness } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
-import { BackupError } from '../errors.js';
-import type { ByteRange, Place } from './place.js';
+import type { Platform } from '../../platform.js';
+import { StorageError, UNLISTED, type ByteRange, type Storage } from '../../storage.js';
+import { systemErrorText } from '../../system-errors.js';
+import { machineName } from '../machine.js';
 
 const UNFINISHED = 'unfinished';
 const LAST_NAME = '\uffff';
 const READ_BYTES = 1024 * 1024;
 /** A backup has all data of the servers, so other users may not read it. */
 const FILE_MODE = 0o600;
+/** A writer gives up when its source has been silent for a minute. */
+const LONGEST_PAUSE_MS = 10 * 60_000;
 
-export class FolderPlace implements Place {
+export class FolderStorage implements Storage {
   constructor(
     readonly description: string,
-    private readonly random: Randomness,
+    private readonly platform: Pick<Platform, 'clock' | 'random' | 'processes'>,
   ) {}
 
   async list(folder: string, after = '', through = LAST_NAME): Promise<string[]> {
@@ -43,7 +45,7 @@ export class FolderPlace implements Place {
         await file.close();
       }
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') throw new BackupError('MISSING', `${this.pathOf(name)} is missing.`);
+      if (codeOf(error) === 'ENOENT') throw new StorageError('missing', `${this.pathOf(name)} is missing.`);
       throw this.failure(name, error);
     }
   }
@@ -53,7 +55,7 @@ export class FolderPlace implements Place {
   }
 
   async upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void> {
-    if (!(await this.store(name, bytes))) throw new BackupError('PLACE', `${this.pathOf(name)} exists.`);
+    if (!(await this.store(name, bytes))) throw new StorageError('failed', `${this.pathOf(name)} exists.`);
   }
 
   async remove(name: string): Promise<void> {
@@ -68,10 +70,17 @@ export class FolderPlace implements Place {
   }
 
   async removeAbandoned(_folder: string, beforeMs: number): Promise<void> {
+    const { clock, processes } = this.platform;
     for (const name of await this.list(`${UNFINISHED}/`)) {
+      const [, pid, machine] = /^\w+\/[0-9a-f]+-(\d+)-(.*)$/.exec(name) ?? [];
+      const hasEnded = machine === machineName() && !processes.isRunning(Number(pid));
       try {
         const status = await stat(this.pathOf(name)).catch(unless('ENOENT'));
-        if (status !== null && status.mtimeMs < beforeMs) await this.remove(name);
+        if (
+          status !== null &&
+          (hasEnded || status.mtimeMs < Math.max(beforeMs, clock.nowMs() - LONGEST_PAUSE_MS))
+        )
+          await this.remove(name);
       } catch (error) {
         throw this.failure(name, error);
       }
@@ -85,18 +94,24 @@ export class FolderPlace implements Place {
       const name = folder + entry.name;
       if (name > through) continue;
       if (!entry.isDirectory()) names.push(name > after ? [name] : []);
-      else if (`${name}/${LAST_NAME}` > after) names.push(await this.namesIn(`${name}/`, after, through));
+      else if (`${name}/${LAST_NAME}` > after)
+        names.push(
+          (await this.namesIn(`${name}/`, after, through).catch(unless('EACCES'))) ?? [`${name}/${UNLISTED}`],
+        );
     }
     return names.flat();
   }
 
   private async store(name: string, bytes: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<boolean> {
-    const [temporary, path] = [this.pathOf(`${UNFINISHED}/${this.random.hex(16)}`), this.pathOf(name)];
+    const { random, processes } = this.platform;
+    const temporary = this.pathOf(`${UNFINISHED}/${random.hex(16)}-${processes.pid}-${machineName()}`);
+    const path = this.pathOf(name);
     try {
-      await makeFolder(dirname(temporary));
+      await this.makeFolder(dirname(temporary));
       try {
         await writeDurably(temporary, bytes);
-        await makeFolder(dirname(path));
+        await this.makeFolder(dirname(path));
+        await this.giveToOwner(temporary);
         if (!(await publish(temporary, path))) return false;
       } finally {
         await unlink(temporary).catch(unless('ENOENT'));
@@ -108,6 +123,21 @@ export class FolderPlace implements Place {
     }
   }
 
+  private async makeFolder(path: string): Promise<void> {
+    const first = await mkdir(path, { recursive: true });
+    if (first === undefined) return;
+    for (let made = path; made.length >= first.length; made = dirname(made)) await this.giveToOwner(made);
+    await syncFolder(dirname(first));
+    await syncFolder(dirname(path));
+  }
+
+  /** A backup that root takes must not lock the folder's owner out. Some file systems have no owners, or do not trust root. */
+  private async giveToOwner(path: string): Promise<void> {
+    if (process.geteuid?.() !== 0) return;
+    const { uid, gid } = await stat(this.description);
+    if (uid !== 0) await chown(path, uid, gid).catch(unless('EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL'));
+  }
+
   private pathOf(name: string): string {
     return join(this.description, name);
   }
@@ -115,7 +145,10 @@ export class FolderPlace implements Place {
   /** Errors that are not the system's come from the source of an upload, and stay as they are. */
   private failure(name: string, error: unknown): unknown {
     if ((error as NodeJS.ErrnoException).syscall === undefined) return error;
-    return new BackupError('PLACE', `${this.pathOf(name)}: ${systemErrorText(error)}`);
+    return new StorageError(
+      ['ENOSPC', 'EDQUOT'].includes(codeOf(error)) ? 'full' : 'failed',
+      `${this.pathOf(name)}: ${systemErrorText(error)}`,
+    );
   }
 }
 
@@ -141,13 +174,6 @@ async function publish(temporary: string, path: string): Promise<boolean> {
   if ((await stat(path).catch(unless('ENOENT'))) !== null) return false;
   await rename(temporary, path);
   return true;
-}
-
-async function makeFolder(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true });
-  if (first === undefined) return;
-  await syncFolder(dirname(first));
-  await syncFolder(dirname(path));
 }
 
 /** Windows and some network file systems cannot sync a folder. */

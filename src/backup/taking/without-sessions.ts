@@ -1,9 +1,9 @@
 /** Removes the sessions of proxies from a snapshot. They are no data, and hold replies that clients got. */
-import { SESSIONS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
-import { Crc64 } from '../rdb/crc64.js';
-import { Opcode } from '../rdb/format.js';
-import { RdbInput, UNDERFLOW } from '../rdb/input.js';
-import { MAGIC_BYTES } from '../rdb/magic.js';
+import { SESSIONS_FIELD } from '../../persistence/snapshot/snapshot-frame.js';
+import { Crc64 } from '../../rdb/crc64.js';
+import { Opcode } from '../../rdb/format.js';
+import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
+import { MAGIC_BYTES } from '../../rdb/magic.js';
 
 const CHECKSUM_BYTES = 8;
 

@@ -1,0 +1,49 @@
+/** A place is a storage whose methods reject with a BackupError: `MISSING` for an object that is absent, otherwise `PLACE`. */
+import { FolderStorage } from '../platform/node/storage/folder.js';
+import { S3Storage } from '../platform/node/storage/s3.js';
+import type { Platform } from '../platform/platform.js';
+import { StorageError, type ByteRange, type Storage } from '../platform/storage.js';
+import { BackupError, PlaceFull } from './errors.js';
+
+export type Place = Storage;
+
+/** Does not touch the storage, and does not load AWS's SDK. @throws BackupError */
+export function openPlace(platform: Platform, text: string): Promise<Place> {
+  const open = (): Storage => {
+    if (text.startsWith('s3://')) return new S3Storage(platform, text);
+    if (text === '' || /^[a-z][a-z0-9+.-]*:\/\//i.test(text))
+      throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');
+    return new FolderStorage(platform.disk.absolutePath(text), platform);
+  };
+  return Promise.resolve().then(open).then(placeIn, explain);
+}
+
+function placeIn(storage: Storage): Place {
+  return {
+    description: storage.description,
+    list: (folder, after, through) => storage.list(folder, after, through).catch(explain),
+    create: (name, bytes, isOwnName) => storage.create(name, bytes, isOwnName).catch(explain),
+    upload: (name, bytes, expectedBytes) => storage.upload(name, bytes, expectedBytes).catch(explain),
+    remove: (name) => storage.remove(name).catch(explain),
+    removeAbandoned: (folder, beforeMs) => storage.removeAbandoned(folder, beforeMs).catch(explain),
+    async *read(name, range) {
+      try {
+        yield* storage.read(name, range);
+      } catch (error) {
+        explain(error);
+      }
+    },
+  };
+}
+
+function explain(error: unknown): never {
+  if (!(error instanceof StorageError)) throw error;
+  if (error.kind === 'full') throw new PlaceFull(error.message);
+  throw new BackupError(error.kind === 'missing' ? 'MISSING' : 'PLACE', error.message);
+}
+
+export async function readWhole(place: Place, name: string, range?: ByteRange): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of place.read(name, range)) chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
+}

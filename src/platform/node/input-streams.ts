@@ -1,0 +1,67 @@
+/** Input that is compressed, or that can be read only once. */
+import { createHash, randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, unlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+
+const BLOCK_BYTES = 256 * 1024;
+const GZIP_MAGIC = 0x1f8b;
+
+export interface Spool {
+  readonly sha256: string;
+  /** May be called several times. */
+  read(): AsyncIterable<Buffer>;
+}
+
+/**
+ * Copies a pipe into a temporary file. The file has no name, so it goes with this process, however that ends.
+ * @param path `-` for standard input
+ * @throws the system's error
+ */
+export async function spool(path: string): Promise<Spool> {
+  const temporary = join(tmpdir(), `vedette-input-${randomUUID()}`);
+  const file = await open(temporary, 'wx+', 0o600);
+  await unlink(temporary);
+  const hash = createHash('sha256');
+  for await (const chunk of (path === '-'
+    ? process.stdin
+    : createReadStream(path)) as AsyncIterable<Buffer>) {
+    hash.update(chunk);
+    await file.writeFile(chunk);
+  }
+  async function* read(): AsyncIterable<Buffer> {
+    for (let at = 0; ;) {
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(BLOCK_BYTES), 0, BLOCK_BYTES, at);
+      if (bytesRead === 0) return;
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+  }
+  return { sha256: hash.digest('hex'), read };
+}
+
+/** Expands gzip, and passes other bytes on. The code of an error of the compression begins with `Z_`. */
+export async function* uncompressed(blocks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  const rest = blocks[Symbol.asyncIterator]();
+  const first = await rest.next();
+  if (first.done === true) return;
+  const head = first.value;
+  async function* all(): AsyncIterable<Buffer> {
+    try {
+      yield head;
+      yield* { [Symbol.asyncIterator]: () => rest };
+    } finally {
+      await rest.return?.();
+    }
+  }
+  if (head.length < 2 || head.readUInt16BE(0) !== GZIP_MAGIC) return yield* all();
+  // The iteration throws the errors of the pipeline.
+  yield* pipeline(
+    Readable.from(all()),
+    createGunzip({ chunkSize: BLOCK_BYTES }),
+    () => undefined,
+  ) as AsyncIterable<Buffer>;
+}

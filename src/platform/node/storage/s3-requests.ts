@@ -1,0 +1,189 @@
+/** Sends requests to one bucket with AWS's SDK. It limits their time, and repeats them after faults that may pass. */
+import type { S3Client } from '@aws-sdk/client-s3';
+import { delay } from '../../delay.js';
+import type { Platform } from '../../platform.js';
+import { StorageError } from '../../storage.js';
+import { systemErrorText } from '../../system-errors.js';
+import { clientsFor, type Sdk } from './s3-settings.js';
+
+export type S3Platform = Pick<Platform, 'clock' | 'timers' | 'random' | 'processes'>;
+
+const FIRST_PAUSE_MS = 200;
+const LONGEST_PAUSE_MS = 5000;
+/** The sum of the pauses after which a request fails. A storage that throttles is there, so it gets more time. */
+const PATIENCE_MS = { throttled: 60_000, passing: 12_000, final: 0 } as const;
+const MOST_SILENCES = 4;
+const SILENCE_LIMIT_MS = 15_000;
+/** The progress of an upload does not show. So its limit grows with its bytes, at a speed that each timeout halves. */
+const FIRST_BYTES_PER_MS = 400;
+const LEAST_BYTES_PER_MS = 12;
+const THROTTLED = /SlowDown|Throttl|TooManyRequests|RequestLimitExceeded/;
+const PASSING =
+  /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|BadDigest|IncompleteBody|ExpiredToken)/;
+const FULL = /StorageFull|Quota|CapExceeded|cap exceeded|InsufficientStorage/i;
+
+export interface Call {
+  readonly sdk: Sdk;
+  readonly client: S3Client;
+  readonly options: { readonly abortSignal: AbortSignal };
+  /** Bytes of the answer have arrived, so the time limit begins again. */
+  readonly onProgress: () => void;
+}
+
+/** The storage has answered with an error, or not at all. */
+export class S3Failure extends StorageError {
+  /** @param status 0 without an answer */
+  constructor(
+    readonly status: number,
+    readonly code: string,
+    message: string,
+  ) {
+    super(status === 507 || FULL.test(`${code} ${message.split(': ').at(-1)}`) ? 'full' : 'failed', message);
+  }
+}
+
+interface SdkError extends NodeJS.ErrnoException {
+  readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
+}
+
+export class S3Requests {
+  private loading: Promise<{ sdk: Sdk; clients: S3Client[] }> | null = null;
+  private chosen: S3Client | null = null;
+  private bytesPerMs = FIRST_BYTES_PER_MS;
+  private sendingBytes = 0;
+
+  /** @param prefix the user may list it */
+  constructor(
+    private readonly platform: S3Platform,
+    private readonly bucket: string,
+    private readonly prefix: string,
+  ) {}
+
+  /**
+   * @param key for errors
+   * @param bodyBytes the bytes that the request sends, or that the server has to work on
+   * @throws StorageError
+   */
+  async send<Result>(key: string, request: (call: Call) => Promise<Result>, bodyBytes = 0): Promise<Result> {
+    const { sdk, clients } = await (this.loading ??= this.load());
+    const client = this.chosen ?? (await this.choose(sdk, clients));
+    this.sendingBytes += bodyBytes;
+    try {
+      return await this.repeat(sdk, client, key, request);
+    } finally {
+      this.sendingBytes -= bodyBytes;
+    }
+  }
+
+  private async load(): Promise<{ sdk: Sdk; clients: S3Client[] }> {
+    const sdk = await import('./aws-sdk.js');
+    return { sdk, clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket) };
+  }
+
+  /** Only a listing shows a wrong way for sure: the endpoint of a bucket takes the bucket in a path for a folder. */
+  private async choose(sdk: Sdk, clients: readonly S3Client[]): Promise<S3Client> {
+    const listing = new sdk.ListObjectsV2Command({ Bucket: this.bucket, Prefix: this.prefix, MaxKeys: 1 });
+    const failures: S3Failure[] = [];
+    for (const client of clients.length > 1 ? clients : []) {
+      try {
+        const ask = ({ options }: Call) => client.send(listing, options);
+        const { Name, KeyCount } = await this.repeat(sdk, client, this.prefix, ask, failures.length > 0);
+        if (Name !== undefined || KeyCount !== undefined) return (this.chosen = client);
+      } catch (error) {
+        if (!(error instanceof S3Failure)) throw error;
+        failures.push(error);
+      }
+    }
+    // A user may be allowed to write and not to list.
+    const failure =
+      failures.at(0)?.code === 'AccessDenied'
+        ? undefined
+        : (failures.findLast(({ status }) => status > 0) ?? failures.at(0));
+    if (failure !== undefined) throw failure;
+    return (this.chosen = clients[0]);
+  }
+
+  /** @param isGuess the name of the host may not exist */
+  private async repeat<Result>(
+    sdk: Sdk,
+    client: S3Client,
+    key: string,
+    request: (call: Call) => Promise<Result>,
+    isGuess = false,
+  ): Promise<Result> {
+    const { timers, random } = this.platform;
+    let [pausedMs, silences] = [0, 0];
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+      const abort = new AbortController();
+      const limitMs = SILENCE_LIMIT_MS + this.sendingBytes / this.bytesPerMs;
+      let limit = timers.after(limitMs, () => abort.abort());
+      const onProgress = (): void => {
+        limit.cancel();
+        limit = timers.after(SILENCE_LIMIT_MS, () => abort.abort());
+      };
+      // The SDK does not pass the signal on to its search for credentials.
+      const silence = new Promise<never>((_, reject) =>
+        abort.signal.addEventListener('abort', () => reject(new Error('silent'))),
+      );
+      try {
+        return await Promise.race([
+          request({ sdk, client, options: { abortSignal: abort.signal }, onProgress }),
+          silence,
+        ]);
+      } catch (thrown) {
+        const error = thrown as SdkError;
+        const isSilent = abort.signal.aborted;
+        if (isSilent) this.bytesPerMs = Math.max(LEAST_BYTES_PER_MS, this.bytesPerMs / 2);
+        const status = isSilent ? 0 : (error.$metadata?.httpStatusCode ?? 0);
+        const isOver = isSilent
+          ? ++silences === MOST_SILENCES
+          : pausedMs >= PATIENCE_MS[kindOf(error, status)];
+        const reason = isSilent
+          ? `the storage did not answer in ${Math.round(limitMs / 1000)} s`
+          : reasonOf(error, status);
+        const failure = new S3Failure(status, error.name, `s3://${this.bucket}/${key}: ${reason}`);
+        if (isOver || failure.kind === 'full' || (isGuess && status === 0)) throw failure;
+      } finally {
+        limit.cancel();
+      }
+      pausedMs += pauseMs;
+      await delay(timers, pauseMs + random.integer(pauseMs / 2));
+    }
+  }
+}
+
+function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof typeof PATIENCE_MS {
+  if (status === 429 || status === 503 || THROTTLED.test(name)) return 'throttled';
+  if (
+    (status >= 500 && status !== 501) ||
+    status === 408 ||
+    PASSING.test(name) ||
+    $metadata?.clockSkewCorrected
+  )
+    return 'passing';
+  // The codes of the system have no underscore, unlike those of Node and of certificates.
+  return /^(E[A-Z]+|EAI_AGAIN|ERR_STREAM_PREMATURE_CLOSE|HPE_\w+)$/.test(code) || name === 'TimeoutError'
+    ? 'passing'
+    : 'final';
+}
+
+function reasonOf(error: SdkError, status: number): string {
+  const { name, code = '' } = error;
+  const [message] = systemErrorText(error).split('\n', 1);
+  if (status >= 300) return `${message === 'UnknownError' ? `status ${status}` : message} (${name})`;
+  if (name === 'CredentialsProviderError')
+    return `${message}. S3 needs the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role`;
+  if (code === 'ERR_INVALID_CHAR') return 'an AWS variable has an invalid character';
+  return /CERT|SIGNATURE/.test(code)
+    ? `${message}. AWS_CA_BUNDLE can name the file of a private authority`
+    : message;
+}
+
+/** A handler of rejections that turns the expected answers into null. */
+export function unlessAnswer(...expected: readonly (string | number)[]): (error: unknown) => null {
+  return (error) => {
+    if (error instanceof S3Failure && (expected.includes(error.code) || expected.includes(error.status)))
+      return null;
+    throw error;
+  };
+}

@@ -1,0 +1,262 @@
+/** A prefix in a bucket of an S3 server as a storage. It keeps to what AWS, R2, B2, GCS and MinIO have in common. */
+import { createHash } from 'node:crypto';
+import { StorageError, type ByteRange, type Storage } from '../../storage.js';
+import { S3Failure, S3Requests, unlessAnswer, type S3Platform } from './s3-requests.js';
+
+const MB = 1024 * 1024;
+/** An object is read in blocks, so a broken connection costs one block. */
+const BLOCK_BYTES = 8 * MB;
+const PARTS_AT_ONCE = 3;
+/** On a slower link, parts go one by one. Side by side they would end together, and the source would wait long for that. */
+const QUICK_PART_MS = 4000;
+const EQUAL_PARTS = 9000;
+
+/**
+ * R2 wants all parts but the last of one size, and an upload has at most 10 000 parts. Equal parts hold four times the expected
+ * size. Only beyond that do they grow.
+ */
+export function partBytes(index: number, expectedBytes: number): number {
+  const equalBytes = Math.max(BLOCK_BYTES, Math.ceil((4 * expectedBytes) / EQUAL_PARTS / MB) * MB);
+  return index < EQUAL_PARTS
+    ? equalBytes
+    : Math.min(2048 * MB, equalBytes * 2 ** Math.ceil((index + 1 - EQUAL_PARTS) / 100));
+}
+
+export class S3Storage implements Storage {
+  readonly description: string;
+  private readonly requests: S3Requests;
+  private readonly bucket: string;
+  private readonly prefix: string;
+  /** B2 and older servers have no conditional writes. */
+  private hasConditions = true;
+
+  /** @throws StorageError */
+  constructor(
+    private readonly platform: S3Platform,
+    text: string,
+  ) {
+    const [bucket, ...folders] = text.slice('s3://'.length).split('/');
+    if (!/^\w[\w.-]*$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder)))
+      throw new StorageError('failed', 'A place in S3 is s3://BUCKET/PREFIX.');
+    this.bucket = bucket;
+    this.prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
+    this.description = `s3://${bucket}/${this.prefix}`.slice(0, -1);
+    this.requests = new S3Requests(platform, bucket, this.prefix);
+  }
+
+  async list(folder: string, after = '', through?: string): Promise<string[]> {
+    const { prefix } = this;
+    const names: string[] = [];
+    let page: object = after === '' ? {} : { StartAfter: prefix + after };
+    for (;;) {
+      const input = { Bucket: this.bucket, Prefix: prefix + folder, ...page };
+      const answer = await this.requests.send(input.Prefix, ({ sdk, client, options }) =>
+        client.send(new sdk.ListObjectsV2Command(input), options),
+      );
+      if ((answer.Name ?? answer.KeyCount ?? answer.IsTruncated) === undefined)
+        throw new StorageError('failed', `${this.description}: the server does not answer like S3.`);
+      for (const { Key = '' } of answer.Contents ?? []) {
+        const name = Key.slice(prefix.length);
+        if (through !== undefined && name > through) return names;
+        if (name > after) names.push(name);
+      }
+      if (answer.IsTruncated !== true) return names;
+      if (answer.NextContinuationToken === undefined)
+        throw new StorageError('failed', `${this.description}: the server cuts its listing off.`);
+      page = { ContinuationToken: answer.NextContinuationToken };
+    }
+  }
+
+  async *read(name: string, range?: ByteRange): AsyncIterable<Buffer> {
+    let at = range?.start ?? 0;
+    const end = at + (range?.length ?? Infinity);
+    while (at < end) {
+      const length = Math.min(BLOCK_BYTES, end - at);
+      const block = await this.readBlock(name, at, length).catch((error: unknown) => {
+        if (error instanceof S3Failure && error.code === 'NoSuchKey')
+          throw new StorageError('missing', `${this.description}/${name} is missing.`);
+        return unlessAnswer(416)(error);
+      });
+      if (block === null) return;
+      yield block.isWhole ? block.bytes.subarray(at, end) : block.bytes;
+      if (block.isWhole || block.bytes.length < length) return;
+      at += length;
+    }
+  }
+
+  async create(name: string, bytes: Buffer, isOwnName = false): Promise<boolean> {
+    if (this.hasConditions) {
+      try {
+        await this.put(name, bytes, '*');
+        return true;
+      } catch (error) {
+        if (error instanceof S3Failure && error.status === 412) return false;
+        // Providers refuse the condition with various codes. A success without it shows that it was the reason.
+        unlessAnswer(400, 501)(error);
+      }
+    }
+    if (!isOwnName && (await this.sizeOf(name)) !== null) return false;
+    await this.put(name, bytes);
+    this.hasConditions = false;
+    return true;
+  }
+
+  async upload(name: string, bytes: AsyncIterable<Buffer>, expectedBytes = 0): Promise<void> {
+    const { clock } = this.platform;
+    const tags: Promise<string | undefined>[] = [];
+    let uploadId: string | undefined;
+    let [sizeBytes, atOnce] = [0, 1];
+    try {
+      for await (const body of partsOf(bytes, expectedBytes)) {
+        if (tags.length === 0 && body.length < partBytes(0, expectedBytes)) return await this.put(name, body);
+        uploadId ??= await this.beginUpload(name);
+        sizeBytes += body.length;
+        const startMs = clock.monotonicMs();
+        const tag = this.uploadPart(name, uploadId, tags.length + 1, body);
+        // The failure is thrown when the part is awaited.
+        tag.then(
+          () => (atOnce = clock.monotonicMs() - startMs < QUICK_PART_MS ? PARTS_AT_ONCE : 1),
+          () => undefined,
+        );
+        tags.push(tag);
+        await Promise.all(tags.slice(-PARTS_AT_ONCE, tags.length - atOnce + 1));
+      }
+      await this.completeUpload(name, uploadId, await Promise.all(tags), sizeBytes);
+    } catch (error) {
+      await Promise.allSettled(tags);
+      // If this fails too, removeAbandoned frees the parts later.
+      if (uploadId !== undefined) await Promise.allSettled([this.abortUpload(this.prefix + name, uploadId)]);
+      throw error;
+    }
+  }
+
+  async remove(name: string): Promise<void> {
+    const input = this.objectOf(name);
+    await this.requests
+      .send(input.Key, ({ sdk, client, options }) => client.send(new sdk.DeleteObjectCommand(input), options))
+      .catch(unlessAnswer('NoSuchKey'));
+  }
+
+  async removeAbandoned(folder: string, beforeMs: number): Promise<void> {
+    const input = { Bucket: this.bucket, Prefix: this.prefix + folder };
+    // Without the right to list uploads, a lifecycle rule of the bucket has to remove them.
+    const answer = await this.requests
+      .send(input.Prefix, ({ sdk, client, options }) =>
+        client.send(new sdk.ListMultipartUploadsCommand(input), options),
+      )
+      .catch(unlessAnswer(403, 501));
+    for (const { Key = '', UploadId, Initiated } of answer?.Uploads ?? [])
+      if (Key.startsWith(input.Prefix) && Number(Initiated) < beforeMs) await this.abortUpload(Key, UploadId);
+  }
+
+  private objectOf(name: string): { Bucket: string; Key: string } {
+    return { Bucket: this.bucket, Key: this.prefix + name };
+  }
+
+  private readBlock(name: string, at: number, length: number): Promise<{ bytes: Buffer; isWhole: boolean }> {
+    const input = { ...this.objectOf(name), Range: `bytes=${at}-${at + length - 1}` };
+    return this.requests.send(input.Key, async ({ sdk, client, options, onProgress }) => {
+      const { Body, $metadata } = await client.send(new sdk.GetObjectCommand(input), options);
+      const chunks: Buffer[] = [];
+      for await (const chunk of Body as AsyncIterable<Buffer>) {
+        chunks.push(chunk);
+        onProgress();
+      }
+      return { bytes: Buffer.concat(chunks), isWhole: $metadata.httpStatusCode === 200 };
+    });
+  }
+
+  /** Null if the object is absent. */
+  private async sizeOf(name: string): Promise<number | null> {
+    const input = this.objectOf(name);
+    const answer = await this.requests
+      .send(input.Key, ({ sdk, client, options }) => client.send(new sdk.HeadObjectCommand(input), options))
+      .catch(unlessAnswer(404));
+    return answer === null ? null : (answer.ContentLength ?? 0);
+  }
+
+  private async put(name: string, body: Buffer, condition?: '*'): Promise<void> {
+    const input = { ...this.objectOf(name), ...checked(body), IfNoneMatch: condition };
+    await this.requests.send(
+      input.Key,
+      ({ sdk, client, options }) => client.send(new sdk.PutObjectCommand(input), options),
+      body.length,
+    );
+  }
+
+  private async beginUpload(name: string): Promise<string | undefined> {
+    const input = this.objectOf(name);
+    const answer = await this.requests.send(input.Key, ({ sdk, client, options }) =>
+      client.send(new sdk.CreateMultipartUploadCommand(input), options),
+    );
+    return answer.UploadId;
+  }
+
+  private async uploadPart(
+    name: string,
+    uploadId: string | undefined,
+    number: number,
+    body: Buffer,
+  ): Promise<string | undefined> {
+    const input = { ...this.objectOf(name), ...checked(body), UploadId: uploadId, PartNumber: number };
+    const answer = await this.requests.send(
+      input.Key,
+      ({ sdk, client, options }) => client.send(new sdk.UploadPartCommand(input), options),
+      body.length,
+    );
+    return answer.ETag;
+  }
+
+  private async completeUpload(
+    name: string,
+    uploadId: string | undefined,
+    tags: readonly (string | undefined)[],
+    sizeBytes: number,
+  ): Promise<void> {
+    const parts = tags.map((tag, at) => ({ ETag: tag, PartNumber: at + 1 }));
+    const input = { ...this.objectOf(name), UploadId: uploadId, MultipartUpload: { Parts: parts } };
+    const workBytes = Math.min(sizeBytes / 16, 16 * BLOCK_BYTES);
+    try {
+      await this.requests.send(
+        input.Key,
+        ({ sdk, client, options }) => client.send(new sdk.CompleteMultipartUploadCommand(input), options),
+        workBytes,
+      );
+    } catch (error) {
+      // After an attempt whose reply was lost, the upload is gone and the object is there.
+      if (!(error instanceof S3Failure) || error.status === 0 || (await this.sizeOf(name)) !== sizeBytes)
+        throw error;
+    }
+  }
+
+  private async abortUpload(key: string, uploadId: string | undefined): Promise<void> {
+    const input = { Bucket: this.bucket, Key: key, UploadId: uploadId };
+    await this.requests
+      .send(key, ({ sdk, client, options }) =>
+        client.send(new sdk.AbortMultipartUploadCommand(input), options),
+      )
+      .catch(unlessAnswer('NoSuchUpload'));
+  }
+}
+
+function checked(body: Buffer): { Body: Buffer; ContentMD5: string } {
+  return { Body: body, ContentMD5: createHash('md5').update(body).digest('base64') };
+}
+
+/** Yields at least one part. Only the last one is shorter than {@link partBytes}. */
+async function* partsOf(bytes: AsyncIterable<Buffer>, expectedBytes: number): AsyncIterable<Buffer> {
+  let [index, filled] = [0, 0];
+  let part = Buffer.allocUnsafe(partBytes(index, expectedBytes));
+  for await (const chunk of bytes) {
+    for (let at = 0; at < chunk.length;) {
+      const copied = chunk.copy(part, filled, at);
+      at += copied;
+      filled += copied;
+      if (filled < part.length) break;
+      yield part;
+      part = Buffer.allocUnsafe(partBytes(++index, expectedBytes));
+      filled = 0;
+    }
+  }
+  if (filled > 0 || index === 0) yield part.subarray(0, filled);
+}

@@ -1,0 +1,51 @@
+/** A storage for backups: a folder or a bucket. Servers never load one. */
+
+/** An object appears whole or not at all, and never changes. Names are paths with `/`. Methods reject with a {@link StorageError}. */
+export interface Storage {
+  /** The storage as the user names it. It has no secret. */
+  readonly description: string;
+  /**
+   * The names below a folder at any depth, in ascending order. A subfolder that may not be read shows as one object
+   * {@link UNLISTED}.
+   * @param folder ends with `/`
+   * @param after only greater names
+   * @param through no greater names
+   */
+  list(folder: string, after?: string, through?: string): Promise<string[]>;
+  /** The caller may keep the buffers. A range ends early at the end of the object. */
+  read(name: string, range?: ByteRange): AsyncIterable<Buffer>;
+  /**
+   * Stores a small object durably. Resolves to false, and changes nothing, if the name exists.
+   * @param isOwnName no other writer has other bytes for the name, so a storage without conditional writes need not look first
+   */
+  create(name: string, bytes: Buffer, isOwnName?: boolean): Promise<boolean>;
+  /**
+   * Stores an object of any size durably, with bounded memory. If `bytes` throws, nothing is stored.
+   * @param expectedBytes a rough size
+   */
+  upload(name: string, bytes: AsyncIterable<Buffer>, expectedBytes?: number): Promise<void>;
+  /** Does nothing if the object is absent. */
+  remove(name: string): Promise<void>;
+  /** Frees the space of unfinished uploads into a folder that are older than a time, or whose writer is known to have ended. */
+  removeAbandoned(folder: string, beforeMs: number): Promise<void>;
+}
+
+export const UNLISTED = '*';
+
+export interface ByteRange {
+  readonly start: number;
+  /** At least 1. */
+  readonly length: number;
+}
+
+export class StorageError extends Error {
+  override readonly name = 'StorageError';
+
+  /** @param kind `missing`: the object is absent. `full`: there is no space. `failed`: any other refusal or fault. */
+  constructor(
+    readonly kind: 'missing' | 'full' | 'failed',
+    message: string,
+  ) {
+    super(message);
+  }
+}

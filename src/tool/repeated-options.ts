@@ -1,0 +1,20 @@
+/** Commander keeps the last value of a repeated option. For an option that names data, that would silently leave some out. */
+import type { Command } from 'commander';
+
+const NAMING_DATA: ReadonlySet<string> = new Set([
+  ...['from', 'to', 'to-file', 'until', 'match', 'server', 'name', 'key', 'slot', 'keep', 'out'],
+  ...['backup', 'backup-keep', 'dir', 'config', 'members', 'witness', 'replicate-from'],
+]);
+
+/** Makes a command and its subcommands refuse two different values of such an option, unless it collects its values. */
+export function refuseRepeatedOptions(command: Command): void {
+  for (const option of command.options) {
+    if (!NAMING_DATA.has(option.name()) || option.description.includes('may be repeated')) continue;
+    let first: string | undefined;
+    command.on(`option:${option.name()}`, (value: string) => {
+      if ((first ??= value) !== value)
+        command.error(`error: ${option.long} takes one value, and was given '${first}' and '${value}'`);
+    });
+  }
+  for (const subcommand of command.commands) refuseRepeatedOptions(subcommand);
+}

@@ -1,0 +1,75 @@
+/** The archives of backups that released versions wrote are read, continued and pruned. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { readCatalog } from '../../src/backup/format/catalog.js';
+import { timelineOf, type Window } from '../../src/backup/format/timeline.js';
+import { openPlace } from '../../src/backup/place.js';
+import { createNodePlatform } from '../../src/platform/node/index.js';
+import { MemoryPlace } from '../support/memory-place.js';
+import { digest, RealServers } from '../support/real-servers.js';
+import { nameOf, vedette } from '../support/restores.js';
+import { SentinelWorld, SERVER_PORT } from '../support/sentinel-world.js';
+import { SimulatedBackups } from '../support/simulated-backups.js';
+import { contentsOf, filesOf, RELEASES } from './releases.js';
+
+interface RecordedArchive {
+  readonly moments: readonly { readonly name: string; readonly untilMs: number; readonly digest: string }[];
+  readonly listing: { readonly windows: readonly Window[]; readonly marks: readonly unknown[] };
+}
+
+describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'archive'))))(
+  'the archive of %s',
+  (release) => {
+    const folder = join(filesOf(release), 'archive');
+    const { moments, listing } = contentsOf<{ archive: RecordedArchive }>(release).archive;
+
+    test('has the same moments, with the same data', async () => {
+      const { windows, marks } = listing;
+      const listed = JSON.parse((await vedette(['backups', folder, '--verify', '--json'])).output) as unknown;
+      expect(listed).toMatchObject({ verified: true, windows, marks, snapshots: [{ keys: 4 }, { keys: 8 }] });
+      const servers = new RealServers();
+      onTestFinished(() => servers.close());
+      const target = await servers.start('vedette');
+      for (const { name, untilMs, digest: recorded } of moments) {
+        const words = ['--from', folder, '--until', String(untilMs), '--server', nameOf(target), '--replace'];
+        expect([(await vedette(['restore', ...words])).status, await digest(target)], name).toEqual([
+          0,
+          recorded,
+        ]);
+      }
+    });
+
+    // The recorded addresses may be those of other programs by now, so this network is a virtual one.
+    test('is continued by a server that has restarted, and pruned', async () => {
+      const [stored, place] = [await openPlace(createNodePlatform(), folder), new MemoryPlace()];
+      for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
+      const recorded = [...place.objects.keys()];
+      const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });
+      const backups = new SimulatedBackups(world.virtualWorld, place);
+      world.startServer('server', null);
+      await backups.pass(100);
+      const source = {
+        mode: 'server',
+        seeds: [{ host: world.address('server'), port: SERVER_PORT }],
+      } as const;
+      const before = await backups.stringsAt(moments[2].untilMs);
+      world.call('server', 'SET', 'first', 'write');
+      const follower = backups.follow(source);
+      await follower.untilCurrent();
+      world.call('server', 'SET', 'second', 'write');
+      await follower.untilCurrent();
+      await follower.stop();
+      const { windows } = timelineOf(await readCatalog(place));
+      expect(listing.windows).toMatchObject(windows.slice(0, listing.windows.length));
+      expect(await backups.stringsAt(moments[2].untilMs)).toEqual(before);
+
+      await backups.backUp(source, 0);
+      expect(recorded.filter((name) => place.objects.has(name))).toEqual(['archive.json']);
+      expect([await backups.stringsAt(null), backups.warnings]).toEqual([
+        { first: 'write', second: 'write' },
+        [],
+      ]);
+    });
+  },
+);

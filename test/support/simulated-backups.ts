@@ -1,0 +1,118 @@
+/** Runs the code of backups on a virtual machine of a simulated world. */
+import { setImmediate } from 'node:timers/promises';
+import { Follower, followerSettings, Notes } from '../../src/backup/following/index.js';
+import type { FollowerSettings } from '../../src/backup/following/context.js';
+import { openArchive } from '../../src/backup/format/catalog.js';
+import type { Place } from '../../src/backup/place.js';
+import { archiveSource } from '../../src/backup/restoring/archive-source.js';
+import { walk } from '../../src/backup/restoring/dataset.js';
+import { findMasters, type Masters, type Source } from '../../src/backup/taking/masters.js';
+import { takeBackup } from '../../src/backup/taking/take-backup.js';
+import type { RawEntry } from '../../src/persistence/rdb/entry-scanner.js';
+import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
+import { ValueTypeCode } from '../../src/rdb/format.js';
+import { RdbInput } from '../../src/rdb/input.js';
+
+const STEP_MS = 5;
+const LIMIT_MS = 300_000;
+
+export type Named = Pick<Source, 'mode' | 'seeds'>;
+
+export class SimulatedBackups {
+  readonly machine: VirtualProcess;
+  readonly warnings: string[] = [];
+
+  constructor(
+    private readonly world: VirtualWorld,
+    readonly place: Place,
+  ) {
+    this.machine = world.createProcess('backups');
+  }
+
+  /** The code of backups has promises, which must get their turn between the steps of the world. */
+  async until(condition: () => boolean): Promise<void> {
+    for (const endMs = this.world.nowMs + LIMIT_MS; !condition(); await setImmediate()) {
+      if (this.world.nowMs > endMs)
+        throw new Error(`not in time: ${String(condition)}\n${this.warnings.join('\n')}`);
+      this.world.advance(STEP_MS);
+    }
+  }
+
+  pass(ms: number): Promise<void> {
+    const endMs = this.world.nowMs + ms;
+    return this.until(() => this.world.nowMs >= endMs);
+  }
+
+  async finish<Result>(work: Promise<Result>): Promise<Result> {
+    let isDone = false;
+    void Promise.allSettled([work]).then(() => (isDone = true));
+    await this.until(() => isDone);
+    return await work;
+  }
+
+  backUp(source: Named, keepMs: number | null = null, machineName = 'one') {
+    const listener = { onProgress: () => undefined, onWarning: (text: string) => this.warnings.push(text) };
+    const { machine, place } = this;
+    return this.finish(
+      this.withMasters(source, (masters) =>
+        takeBackup(
+          { machine, masters: Object.assign(masters, { machineName }), place },
+          keepMs,
+          listener,
+          new AbortController().signal,
+        ),
+      ),
+    );
+  }
+
+  follow(source: Named, settings: Partial<FollowerSettings> = {}) {
+    const { machine, place } = this;
+    const ending = new AbortController();
+    const notes = new Notes((event) => event.event === 'problem' && this.warnings.push(event.text));
+    const running = this.withMasters(source, async (masters) => {
+      const { archive } = await openArchive(machine, place, masters.description);
+      return await new Follower({
+        ...followerSettings(128),
+        ...settings,
+        machine,
+        masters,
+        place,
+        archive,
+        notes,
+      }).run(ending.signal);
+    });
+    void Promise.allSettled([running]);
+    return {
+      running,
+      stop: () => (ending.abort(), this.finish(running)),
+      untilCurrent: (): Promise<void> => {
+        const nowMs = machine.clock.nowMs();
+        return this.until(() => (notes.newestMs ?? 0) > nowMs + 300);
+      },
+    };
+  }
+
+  /** The strings of a moment. A key that is restored twice has both values. */
+  async stringsAt(atMs: number | null): Promise<Record<string, string>> {
+    const strings: Record<string, string> = {};
+    const onEntry = ({ type, keyText, bytes, valueStart, end }: RawEntry): void => {
+      const input = new RdbInput();
+      input.append(bytes.subarray(valueStart, end));
+      if (type === ValueTypeCode.String) strings[keyText] = (strings[keyText] ?? '') + input.string();
+    };
+    const source = archiveSource(this.machine, this.place, (text) => this.warnings.push(text));
+    await this.finish(
+      source.open(atMs).then((dataset) => walk(dataset, { pattern: null, nowMs: 0 }, { onEntry })),
+    );
+    return strings;
+  }
+
+  private async withMasters<Result>(
+    source: Named,
+    use: (masters: Masters) => Promise<Result>,
+  ): Promise<Result> {
+    const logins = { serverCredentials: {}, sentinelCredentials: {} };
+    const masters = await findMasters(this.machine, { ...source, ...logins, name: null, timeoutMs: 1000 });
+    return await use(masters).finally(() => masters.close());
+  }
+}
