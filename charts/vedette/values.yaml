@@ -48,8 +48,15 @@ backup:
   # s3://BUCKET/PREFIX, in which the members archive every write. Empty: no backups.
   place: ''
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and with AWS_REGION or AWS_ENDPOINT_URL if the storage needs them.
-  # Members read it at their start.
+  # Members read it at their start. Empty: they use the role of their service account, or of their node.
   existingSecret: ''
+
+# Of the members. The chart makes one with the Service's name if it has annotations, or if `backup` has no Secret.
+serviceAccount:
+  # For example eks.amazonaws.com/role-arn.
+  annotations: {}
+  # An account to use instead.
+  existingName: ''
 
 # Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''

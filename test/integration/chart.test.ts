@@ -216,6 +216,23 @@ describe('the chart', () => {
     });
   });
 
+  test('gives the members a service account for the role of their backups', () => {
+    const annotations = { 'eks.amazonaws.com/role-arn': 'role' };
+    const backup = { place: 's3://bucket/shop' };
+    const made = render({ backup, serviceAccount: { annotations } });
+    expect(ofKind(made, 'ServiceAccount')).toMatchObject([
+      { metadata: { name: 'shop-vedette', annotations } },
+    ]);
+    expect(podsIn(ofKind(made, 'StatefulSet'))).toMatchObject([
+      { spec: { serviceAccountName: 'shop-vedette' } },
+    ]);
+    expect(JSON.stringify(made)).not.toContain('secretRef');
+    const given = render({ backup, serviceAccount: { existingName: 'own' } });
+    expect(ofKind(given, 'ServiceAccount')).toEqual([]);
+    expect(podsIn(ofKind(given, 'StatefulSet'))).toMatchObject([{ spec: { serviceAccountName: 'own' } }]);
+    expect(JSON.stringify(render({ serviceAccount: null }))).not.toContain('serviceAccountName');
+  });
+
   test('reads the age of the backup from the members, because proxies lack it', () => {
     const manifests = render(EVERYTHING);
     const [, { spec }] = ofKind(manifests, 'ServiceMonitor');
@@ -299,7 +316,7 @@ describe('the chart', () => {
     [{ image: { repository: 'host:5000/vedette:1' } }, '/image/repository'],
     [{ storage: { size: '8GB' } }, '/storage/size'],
     [{ backup: { place: '/backups', existingSecret: 'storage' } }, '/backup/place'],
-    [{ backup: { place: 's3://bucket' } }, '/backup/existingSecret'],
+    [{ serviceAccount: { name: 'own' } }, '/serviceAccount'],
     [{ tls: { enabled: true } }, '/tls'],
     [{ resources: { limits: { memory: '128Mi' } } }, '/resources/limits/memory'],
     [{ resources: { limits: { memory: null } } }, '/resources/limits'],

@@ -67,3 +67,13 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
+
+{{/* Members that need no role keep the namespace's default account, which may have secrets for images. */}}
+{{- define "vedette.makesServiceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if and (not $account.existingName) (or $account.annotations (and .Values.backup.place (not .Values.backup.existingSecret))) }}yes{{ end -}}
+{{- end -}}
+
+{{- define "vedette.serviceAccount" -}}
+{{- if include "vedette.makesServiceAccount" . }}{{ include "vedette.name" . }}{{ else }}{{ with (.Values.serviceAccount | default dict).existingName }}{{ . }}{{ end }}{{ end -}}
+{{- end -}}

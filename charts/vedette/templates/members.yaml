@@ -40,6 +40,9 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- with include "vedette.serviceAccount" $ }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       {{- include "vedette.pod" $ | nindent 6 }}
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints: {{- include "vedette.spread" $selector | nindent 8 }}
@@ -48,7 +51,7 @@ spec:
           {{- include "vedette.container" $ | nindent 10 }}
           command: [vedette, serve]
           env: {{- include "vedette.env" (list $ $env) | nindent 12 }}
-          {{- if $.Values.backup.place }}
+          {{- if and $.Values.backup.place $.Values.backup.existingSecret }}
           envFrom: [{ secretRef: { name: {{ quote $.Values.backup.existingSecret }} } }]
           {{- end }}
           ports:
