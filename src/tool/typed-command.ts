@@ -1,15 +1,16 @@
 /** Finds out how a user types a command of this package in the current directory. */
 import type { Platform } from '../platform/platform.js';
+import { hasProgram, searchPath } from '../platform/search-path.js';
 import { executablePath } from '../topologies/programs.js';
 
 type CommandContext = Pick<Platform, 'disk'> & {
-  readonly processes: Pick<Platform['processes'], 'environment'>;
+  readonly processes: Pick<Platform['processes'], 'environment' | 'operatingSystem'>;
 };
 
 /** `vedette-cli` after a global installation, `npx vedette-cli` in a project, and the path in a checkout. */
 export function typedCommand({ disk, processes }: CommandContext, name: string): string {
-  const { PATH = '', npm_command: npmCommand } = processes.environment;
-  const isOnPath = PATH.split(':').some((folder) => disk.statusSync(`${folder}/${name}`) !== null);
+  const { npm_command: npmCommand } = processes.environment;
+  const isOnPath = searchPath(processes).some((folder) => hasProgram(disk, folder, name));
   // npm adds a project's commands to the path of the processes that it starts, but not to the path of the user's shell.
   if (isOnPath) return npmCommand === undefined ? name : `npx ${name}`;
   const path = executablePath(name);

@@ -1,5 +1,6 @@
 /** Finds the programs of Redis and Valkey, in a directory or on the path, and asks them what they are. */
 import type { Platform } from '../platform/platform.js';
+import { hasProgram, searchPath } from '../platform/search-path.js';
 import { LabError } from './errors.js';
 import { programOf, type Engine } from './programs.js';
 
@@ -24,13 +25,11 @@ export function findStockEngine(
   name: StockName,
   directories: readonly string[],
 ): Engine {
-  const has = (place: string, prefix: string): boolean =>
-    ['', '.exe'].some((suffix) => disk.statusSync(`${place}/${prefix}-server${suffix}`)?.isFile === true);
+  const has = (place: string, prefix: string): boolean => hasProgram(disk, place, `${prefix}-server`);
   const empty = directories.find((place) => !has(place, 'redis') && !has(place, 'valkey'));
   if (empty !== undefined)
     throw new LabError('NOT_STARTED', `There is no redis-server or valkey-server in ${empty}`);
-  const separator = processes.operatingSystem.startsWith('Windows') ? ';' : ':';
-  const path = (processes.environment.PATH ?? '').split(separator).filter((place) => place !== '');
+  const path = searchPath(processes);
   const places = name === 'stock' && directories.length > 0 ? directories : [...directories, ...path];
   const prefixes = name === 'stock' ? ['redis', 'valkey'] : [name];
   for (const prefix of prefixes) {

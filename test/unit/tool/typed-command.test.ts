@@ -1,5 +1,5 @@
 /** How a user types the commands that `vedette up` shows. */
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -10,6 +10,9 @@ const { disk } = createNodePlatform();
 const directory = mkdtempSync(join(tmpdir(), 'vedette-path-'));
 writeFileSync(join(directory, 'vedette-cli'), '');
 chmodSync(join(directory, 'vedette-cli'), 0o755);
+// Unlike a folder without permissions, a loop of links stops root too.
+const unreadable = join(directory, 'loop');
+symlinkSync(unreadable, unreadable);
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -20,7 +23,11 @@ test.each([
     { PATH: directory, npm_command: 'exec' },
     'npx vedette-cli',
   ],
+  ['a folder that cannot be read is skipped', { PATH: `${unreadable}:${directory}` }, 'vedette-cli'],
+  ['a file in place of a folder is skipped', { PATH: `${process.execPath}:${directory}` }, 'vedette-cli'],
   ['a command of a checkout is typed by its path', { PATH: '/bin', npm_command: 'start' }, 'bin/vedette-cli'],
 ])('%s', (_, environment, typed) => {
-  expect(typedCommand({ disk, processes: { environment } }, 'vedette-cli')).toBe(typed);
+  expect(typedCommand({ disk, processes: { environment, operatingSystem: 'Linux' } }, 'vedette-cli')).toBe(
+    typed,
+  );
 });
