@@ -7,6 +7,7 @@ import { Notes } from './notes.js';
 import { startGroupProxy, tellStalls } from './parts/proxy.js';
 import { Passwords } from './passwords.js';
 import { Peers } from './peers/peers.js';
+import type { Report } from './report.js';
 import type { AccessSettings, Machine } from './settings.js';
 import { Users } from './users.js';
 
@@ -44,6 +45,10 @@ export class Front {
 
   get proxy(): Proxy | null {
     return this.running?.proxy ?? null;
+  }
+
+  get otherReports(): Report[] {
+    return this.peers.reports;
   }
 
   get acceptedPasswordHashes(): readonly string[] {

@@ -49,6 +49,8 @@ const FAILOVER_REST_MS = 1000;
 
 export class Member {
   isReady = false;
+  /** Set while the member waits for its turn to stop, for the report. */
+  isLeaving = false;
   /** Set by the part that runs the backup, for the report. */
   backup: Report['backup'];
   private readonly log: Logger;
@@ -135,6 +137,7 @@ export class Member {
       trouble: this.trouble,
       hasFailingDisk: this.repair.hasFailingDisk,
       zone: settings.zone,
+      machine: settings.machineName,
       shardLabel: settings.shardLabel,
       group: state.group,
       roster: folder.pending === null ? this.roster : null,
@@ -143,6 +146,7 @@ export class Member {
       phase:
         this.phase === 'running' && state.group !== null && this.keeper === null ? 'retired' : this.phase,
       isReady: this.isReady,
+      isLeaving: this.isLeaving,
       notes: this.notes.texts,
       knowsWitnesses: true,
       backup: this.backup,
@@ -154,9 +158,7 @@ export class Member {
 
   /** The reports of the other members that answer. */
   get otherReports(): Report[] {
-    return [...this.peers.contacts.values()].flatMap((contact) =>
-      contact.kind === 'answered' ? [contact.report] : [],
-    );
+    return this.peers.reports;
   }
 
   get proxy(): Proxy | null {

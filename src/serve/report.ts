@@ -89,6 +89,8 @@ export interface Report {
   readonly trouble?: Trouble;
   readonly hasFailingDisk?: boolean;
   readonly zone: string;
+  /** The text of `--machine`. */
+  readonly machine?: string;
   readonly shardLabel: string;
   readonly group: Group | null;
   /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
@@ -102,6 +104,8 @@ export interface Report {
   /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
   readonly phase: 'running' | 'retired' | 'stopping';
   readonly isReady: boolean;
+  /** The member was asked to stop, and waits for its turn (decisions/stop-turn.ts). */
+  readonly isLeaving?: boolean;
   readonly server: ServerView | null;
   readonly sentinel: SentinelView | null;
   /** Sentences about all that the member waits for or objects to. */
@@ -155,6 +159,7 @@ export const isReport = objectOf<Report>({
   trouble: optional(objectOf<Trouble>({ title: isText, text: isText, command: orNull(isText) })),
   hasFailingDisk: optional(isFlag),
   zone: isText,
+  machine: (value) => value === undefined || isText(value),
   shardLabel: isText,
   group: orNull(isGroup),
   roster: orNull(isHex),
@@ -163,6 +168,7 @@ export const isReport = objectOf<Report>({
   passwordHashes: listOf(isHex),
   phase: oneOf(['running', 'retired', 'stopping']),
   isReady: isFlag,
+  isLeaving: (value) => value === undefined || isFlag(value),
   server: orNull(
     objectOf<ServerView>({
       master: orNull(isMemberName),

@@ -31,6 +31,8 @@ export interface MemberSettings extends AccessSettings {
   /** An absolute path. */
   readonly directory: string;
   readonly zone: string;
+  /** The text of `--machine`. */
+  readonly machineName?: string;
   /** The text of `--shard`; empty without it. */
   readonly shardLabel: string;
   readonly downAfterMs: number;

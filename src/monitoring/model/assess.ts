@@ -44,6 +44,7 @@ function summaryOf(health: Health, groups: readonly GroupStatus[], findings: rea
         ? 'A failover would work now.'
         : `A failover would work now for each of the ${counted(groups.length, 'master')}.`;
     case 'at-risk': {
+      if (affected.length === 0) return `${findings[0].title}.`;
       const verdicts = groups.map(({ verdict }) => verdict).filter((verdict) => verdict.health === health);
       const masters = listed(affected, 2);
       if (verdicts.some(({ obstacle }) => obstacle !== null))

@@ -110,6 +110,7 @@ export const FINDING_CODES = [
   'no-replica',
   'no-successor',
   'shared-host',
+  'majority-on-one-machine',
   'unchecked',
   'stalled-command',
   'too-many-clients',
@@ -130,6 +131,7 @@ export const FINDING_CODES = [
   'settings-differ',
   'even-voters',
   'one-host',
+  'shared-machine',
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];

@@ -123,6 +123,7 @@ export interface Readings {
   readonly backups?: readonly BackupReport[];
   /** The commands that have stalled their servers lately, by the addresses of the servers. */
   readonly stalls?: ReadonlyMap<string, StallReport>;
+  readonly placements?: readonly Placement[];
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The addresses that the user has given. */
@@ -145,4 +146,11 @@ export interface Served {
   readonly troubles?: () => readonly MemberTrouble[];
   /** The directives that a member sets itself, each with the flag or other means that decides it. */
   readonly reservedDirectives: Readonly<Record<string, string>>;
+}
+
+/** The machines of a group or shard of `vedette serve`. */
+export interface Placement {
+  readonly size: number;
+  /** Those that answer and have `--machine`. */
+  readonly members: readonly { readonly name: string; readonly machine: string }[];
 }

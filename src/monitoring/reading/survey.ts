@@ -7,7 +7,7 @@ import type { BackupReport } from '../model/backup.js';
 import { describeStall, type StallReport } from '../model/stall.js';
 import { addressIn, listedReplicas, printable } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type { Answer, MemberKind, Mode, Reading, Readings, Served } from './reading.js';
+import type { Answer, MemberKind, Mode, Placement, Reading, Readings, Served } from './reading.js';
 
 /** A topology, and how to get into its members. */
 export interface Target {
@@ -25,6 +25,7 @@ export interface Target {
   /** The latest reports of those members about their backup. */
   readonly backups?: () => readonly BackupReport[];
   readonly stalls?: () => ReadonlyMap<string, StallReport>;
+  readonly placements?: () => readonly Placement[];
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -62,7 +63,18 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const { seeds, names } = this;
     const { mode, served } = this.target;
     const backups = this.target.backups?.();
-    return { mode, served, backups, stalls, timeMs: this.platform.clock.nowMs(), seeds, names, byAddress };
+    const placements = this.target.placements?.();
+    return {
+      mode,
+      served,
+      backups,
+      stalls,
+      placements,
+      timeMs: this.platform.clock.nowMs(),
+      seeds,
+      names,
+      byAddress,
+    };
   }
 
   /**

@@ -44,6 +44,13 @@ export class Peers {
     return new Map([...this.links].map(([name, { contact }]) => [name, contact]));
   }
 
+  /** The reports of the members that answer. */
+  get reports(): Report[] {
+    return [...this.links.values()].flatMap(({ contact }) =>
+      contact.kind === 'answered' ? [contact.report] : [],
+    );
+  }
+
   /** Asks exactly these members from now on. */
   watch(names: Iterable<MemberName>): void {
     const wanted = new Set(names);

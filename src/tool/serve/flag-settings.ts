@@ -121,6 +121,7 @@ export function memberSettings(
     machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),
     zone: flags.zone ?? flags.machine ?? '',
+    machineName: flags.machine,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter,
     maxMemoryBytes: Math.max(

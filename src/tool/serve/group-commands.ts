@@ -14,6 +14,7 @@ interface GroupFlags extends LoginFlags, TlsFlags {
   readonly writersStopped?: true;
   readonly members?: string;
   readonly only?: Moment;
+  readonly formerMembersFile?: string;
 }
 
 export function addGroupCommands(
@@ -27,44 +28,53 @@ export function addGroupCommands(
   const add = (
     name: string,
     description: string,
-    run: (access: MemberAccess, member: MemberName, flags: GroupFlags) => Promise<void>,
+    run: (connect: () => MemberAccess, member: MemberName, flags: GroupFlags) => Promise<void>,
   ): Command =>
     addTlsOptions(
       addLoginOptions(group.command(name).description(description).argument('<member>', 'HOST or HOST:PORT')),
     ).action(async (member: string, flags: GroupFlags) => {
       const { MemberAccess } = await import('./member-access.js');
-      await run(new MemberAccess(platform, flags), parseMemberName(member), flags);
+      await run(() => new MemberAccess(platform, flags), parseMemberName(member), flags);
     });
 
   add(
     'take-over',
     'end --replicate-from: the source refuses writes, and the group forms from its data',
-    async (access, member, flags) => {
+    async (connect, member, flags) => {
       const { takeOver } = await import('./orders.js');
-      await takeOver(access, screen, member, flags.writersStopped === true);
+      await takeOver(connect(), screen, member, flags.writersStopped === true);
     },
   ).option('--writers-stopped', 'leave the source as it is, because no client writes to it any more');
 
   add(
     'accept-loss',
     "go on with this member's data, although the last writes may be missing",
-    async (access, member) => {
+    async (connect, member) => {
       const { acceptLoss } = await import('./orders.js');
-      await acceptLoss(access, screen, member);
+      await acceptLoss(connect(), screen, member);
     },
   );
 
-  add('separate', 'make members with copied folders a group of their own', async (access, member) => {
+  add('separate', 'make members with copied folders a group of their own', async (connect, member) => {
     const { separate } = await import('./orders.js');
-    await separate(access, screen, member);
+    await separate(connect(), screen, member);
   });
 
   add(
     'rebalance',
     'move slots to the new shards of a cluster, and away from those that leave',
-    async (access, member, flags) => {
-      const { rebalance } = await import('./rebalance.js');
-      onStatus(await rebalance(access, terminal, member, flags));
+    async (connect, member, flags) => {
+      const { rebalance, removesMembers } = await import('./rebalance.js');
+      const { only, members, formerMembersFile: file } = flags;
+      // Before the first installation not even the password exists.
+      if (
+        only === 'before' &&
+        members !== undefined &&
+        file !== undefined &&
+        !removesMembers(platform.disk, file, members)
+      )
+        return screen.line('No member leaves, so no slot has to move.');
+      onStatus(await rebalance(connect(), terminal, member, flags));
     },
   )
     .option('--members <names>', 'the list that the members are going to get (default: that of this member)')
@@ -73,5 +83,11 @@ export function addGroupCommands(
         '--only <moment>',
         'for a rollout of that list: before it, only empty the shards that leave; after it, wait for the list first',
       ).choices(['before', 'after']),
+    )
+    .addOption(
+      new Option(
+        '--former-members-file <file>',
+        'with --only before: ask no member if this file is missing, or if all in its list stay',
+      ).env('VEDETTE_FORMER_MEMBERS_FILE'),
     );
 }

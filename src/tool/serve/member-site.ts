@@ -14,7 +14,7 @@ export interface Service {
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
   readonly report?: Report;
-  readonly otherReports?: readonly Report[];
+  readonly otherReports: readonly Report[];
 }
 
 export async function openMemberSite(
@@ -69,8 +69,10 @@ async function watch(
     import('../proxy-site.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
-  const reports = (): Report[] =>
-    service.report === undefined ? [] : [service.report, ...(service.otherReports ?? [])];
+  const reports = (): Report[] => [
+    ...(service.report === undefined ? [] : [service.report]),
+    ...service.otherReports,
+  ];
   const monitor = new Monitor({ ...platform, network }, targetOfMembers(access.list, credentials, reports), [
     'vedette-cli',
   ]);

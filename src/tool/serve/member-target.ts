@@ -1,7 +1,7 @@
 /** The topology of the members of `vedette serve`, for the observer. */
 import { formatAddress } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
-import type { MemberTrouble } from '../../monitoring/reading/reading.js';
+import type { MemberTrouble, Placement } from '../../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
@@ -29,6 +29,7 @@ export function targetOfMembers(
             : [[formatAddress(addressOf(name, isCluster ? 'clients' : 'server')), stall]],
         ),
       ),
+    placements: () => placementsOf(reports()),
   };
 }
 
@@ -37,4 +38,17 @@ function troubleIn({ name, list, trouble }: Report): MemberTrouble[] {
   return trouble === undefined
     ? []
     : [{ ...trouble, addresses: kinds.map((kind) => formatAddress(addressOf(name, kind))) }];
+}
+
+function placementsOf(reports: readonly Report[]): Placement[] {
+  if (reports.length === 0) return [];
+  const [{ list, group }] = reports;
+  const sets = list.isCluster ? (group?.layout?.shards.map(({ members }) => members) ?? []) : [list.names];
+  return sets.map((names) => ({
+    size: names.length,
+    members: names.flatMap((name) => {
+      const machine = reports.find((report) => report.name === name)?.machine;
+      return machine === undefined ? [] : [{ name, machine }];
+    }),
+  }));
 }

@@ -3,8 +3,10 @@ import { ClusterCommandLine } from '../../cli/cluster/command-line.js';
 import { runClusterManager } from '../../cli/cluster/program.js';
 import { formatAddress } from '../../client/address.js';
 import { delay } from '../../platform/delay.js';
+import type { Disk } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import { ServeError } from '../../serve/errors.js';
+import { Lasting } from '../../serve/keepers/lasting.js';
 import { addressOf, checkedList, parseMemberName, type MemberName } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
 import type { MemberAccess } from './member-access.js';
@@ -15,6 +17,19 @@ const CHECK_MS = 500;
 const LIMIT_MS = 120_000;
 /** A rollout restarts each member, which then loads its data. */
 const ROLLOUT_LIMIT_MS = 3_600_000;
+/** The job of an earlier rollout may still move slots to the shards that leave. That shows within this time. */
+const QUIET_MS = 5000;
+
+/**
+ * Whether the list in a file has members that `future` lacks. A missing file means that there is no cluster yet.
+ * @throws ServeError
+ */
+export function removesMembers(disk: Disk, formerFile: string, future: string): boolean {
+  if (disk.statusSync(formerFile) === null) return false;
+  const namesIn = (text: string): MemberName[] => text.split(',').map((word) => parseMemberName(word));
+  const kept = namesIn(future);
+  return namesIn(disk.readFileSync(formerFile).toString()).some((name) => !kept.includes(name));
+}
 
 /** Resolves to the exit status. @throws ServeError */
 export async function rebalance(
@@ -58,10 +73,13 @@ export async function rebalance(
   line.words = [formatAddress(addressOf(plan.entry, 'clients'))];
   Object.assign(line.options, { weights: plan.weights, usesEmptyMasters: true, alwaysYes: true });
   const status = await runClusterManager(machine, terminal, line, { ...credentials }, null);
+  const lasting = new Lasting<'emptied'>(machine.clock);
   // The caller stops the leaving members if the status is 0.
   if (status === 0 && plan.leaving.length > 0)
     await waitFor('keep all members running', (reports) =>
-      areEmptied(reports, plan.leaving) ? null : 'the shards that stay do not report all slots',
+      lasting.hasHeld('emptied', areEmptied(reports, plan.leaving), only === 'before' ? QUIET_MS : 0)
+        ? null
+        : 'the shards that stay have yet to confirm all slots',
     );
   return status;
 }

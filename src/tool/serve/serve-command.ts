@@ -21,6 +21,7 @@ export interface ServeFlags {
   readonly shard?: string;
   readonly proxyOnly?: true;
   readonly downAfter: number;
+  readonly stopWait?: number;
   readonly password?: string;
   readonly passwordFile?: string;
   readonly cert?: string;
@@ -73,13 +74,20 @@ export function addServeCommand(
     new Option('--witness <names>', 'members with a sentinel only'),
     new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
     new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
-    new Option('--machine <name>', "the machine of this member's container; it stands in for a missing zone"),
+    new Option(
+      '--machine <name>',
+      "the machine of this member's container, for status and as a missing zone",
+    ),
     new Option('--shard <label>', 'make a shard only with members that have the same label'),
     new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
     new Option('--config <file>', 'further directives of redis.conf'),
     new Option('--down-after <ms>', 'the time after which a silent master is replaced')
       .argParser(countFrom(LEAST_DOWN_AFTER_MS))
       .default(DEFAULT_DOWN_AFTER_MS),
+    new Option(
+      '--stop-wait <duration>',
+      'at SIGTERM, go on for at most this time while the group needs this member',
+    ).argParser(parseDuration),
     new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
     new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
     new Option('--cert-key <file>', 'its private key'),

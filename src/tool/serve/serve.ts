@@ -21,6 +21,7 @@ import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberSite } from './member-site.js';
 import { findPlace, listeningError } from './own-place.js';
+import { patientStop } from './patient-stop.js';
 import type { ServeFlags } from './serve-command.js';
 
 /** The processes of a member that was killed a moment ago may still have its ports and its folder. */
@@ -53,6 +54,8 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
   const site = await openMemberSite(machine, access, self, service);
   stop = () => (backup === null ? service.stop() : backup.stop(() => service.stop()));
+  if (service instanceof Member && flags.stopWait !== undefined)
+    stop = patientStop(platform, service, log, flags.stopWait, stop);
   service.start();
   backup?.start();
   announce(log, access, self, flags);

@@ -4,6 +4,7 @@ import { BACKUP_RULES } from './backup-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
+import { MACHINE_RULES } from './machine-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
 import { withMemberTroubles } from './member-troubles.js';
 import type { Scene } from './rule.js';
@@ -15,6 +16,7 @@ const RULES = [
   ...EVIDENCE_RULES,
   ...VOTER_RULES,
   ...CLIENT_RULES,
+  ...MACHINE_RULES,
   ...MEMBER_RULES,
   ...SETTING_RULES,
   ...BACKUP_RULES,

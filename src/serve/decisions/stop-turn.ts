@@ -1,0 +1,56 @@
+/**
+ * Decides when a member that was asked to stop may do so (`--stop-wait`). Pure.
+ *
+ * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
+ * and the last kept one together. So the members take turns themselves.
+ */
+import { majorityOf, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
+
+/** Members that are asked at the same moment hear of each other within this time. */
+const NEWS_MS = 1000;
+/** In a group that can shrink, the requests of one rollout reach their members within this time. */
+const ROLLOUT_MS = 10_000;
+/** A member that is not ready, or alone, helps nobody. On a busy machine that may last only for a moment. */
+const USELESS_MS = 15_000;
+/** A rollout that has not stopped its next member after this time has been given up. */
+const ABANDONED_MS = 60_000;
+
+export type StopTurn =
+  | { readonly kind: 'wait'; readonly reason: string }
+  /** The member stops if this has been the decision for `afterMs`. */
+  | { readonly kind: 'stop'; readonly afterMs: number };
+
+/** @param others the reports of the other members that answer */
+export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
+  const names = matesOf(own);
+  const answering = others.filter(({ name }) => names.includes(name));
+  const running = answering.filter(({ phase }) => phase === 'running');
+  const endsWithAll = answering.length > 0 && running.every(({ isLeaving }) => isLeaving === true);
+  // Fewer than three can never spare a member.
+  if (own.phase !== 'running' || names.length < 3 || endsWithAll) return { kind: 'stop', afterMs: 0 };
+  if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: USELESS_MS };
+
+  const stays = (name: MemberName): boolean =>
+    running.some((other) => other.name === name && other.isReady && other.isLeaving !== true);
+  const place = names.indexOf(own.name);
+  const earlier = names.slice(0, place).find((name) => !stays(name));
+  // Later members that are asked to stop wait for this one, so they count.
+  const unready = names
+    .slice(place + 1)
+    .filter((name) => !running.some((other) => other.name === name && other.isReady));
+  const lacksMajority = names.length - 1 - unready.length < majorityOf(names.length);
+  const awaited = earlier ?? (lacksMajority ? unready[0] : undefined);
+  if (awaited !== undefined) return { kind: 'wait', reason: `Waiting to stop until ${awaited} is ready.` };
+
+  // A removed member counts for those with the former list. It retires when all have the new one.
+  const isRemoved = running.some(({ list }) => !list.names.includes(own.name));
+  return { kind: 'stop', afterMs: isRemoved ? ABANDONED_MS : names.length > 3 ? ROLLOUT_MS : NEWS_MS };
+}
+
+/** The members of the group, or of this member's shard, in the order of the list. */
+function matesOf({ name, list, group }: Report): readonly MemberName[] {
+  if (!list.isCluster) return list.names;
+  const shard = group?.layout?.shards.find(({ members }) => members.includes(name));
+  return list.names.filter((other) => shard?.members.includes(other));
+}

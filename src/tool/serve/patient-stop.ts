@@ -1,0 +1,46 @@
+/** `--stop-wait`: keeps a member running after the request to stop, until its group can spare it. */
+import type { Logger } from '../../log/logger.js';
+import type { Platform } from '../../platform/platform.js';
+import { decideStopTurn } from '../../serve/decisions/stop-turn.js';
+import { Lasting } from '../../serve/keepers/lasting.js';
+import type { Member } from '../../serve/member.js';
+import { Notes } from '../../serve/notes.js';
+
+const LOOK_MS = 100;
+
+/** Returns the function for each request to stop. The second request does not wait. */
+export function patientStop(
+  { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
+  member: Member,
+  log: Logger,
+  limitMs: number,
+  stop: () => void,
+): () => void {
+  const lasting = new Lasting<'asked' | 'decided'>(clock);
+  const notes = new Notes(clock, log);
+  let hasStopped = false;
+  let formerDelayMs: number | null = null;
+  const stopOnce = (): void => {
+    if (!hasStopped) stop();
+    hasStopped = true;
+  };
+  const look = (): void => {
+    if (hasStopped) return;
+    const turn = decideStopTurn(member.report, member.otherReports);
+    notes.replace(turn.kind === 'wait' ? [`${turn.reason} A second signal stops this member at once.`] : []);
+    const delayMs = turn.kind === 'stop' ? turn.afterMs : null;
+    const isSame = delayMs !== null && delayMs === formerDelayMs;
+    formerDelayMs = delayMs;
+    if (lasting.hasHeld('decided', isSame, delayMs ?? 0)) return stopOnce();
+    if (lasting.hasHeld('asked', true, limitMs)) {
+      log.warning('The time of --stop-wait is over. Stopping, although the group may need this member.');
+      return stopOnce();
+    }
+    timers.after(LOOK_MS, look);
+  };
+  return () => {
+    if (member.isLeaving) return stopOnce();
+    member.isLeaving = true;
+    look();
+  };
+}

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
+import type { Report } from '../../../src/serve/report.js';
+
+/**
+ * Decides for the member `*` of a group with a letter for each member: `r` ready, `u` unready, `l` leaving, `-` silent, and `n`
+ * ready with a list of the first three. The result is the awaited member, or the delay of the stop.
+ */
+function turnIn(letters: string, own: object = {}): string | number {
+  const names = letters.split('').map((_, index) => `m${index}`);
+  const reports = letters.split('').map((letter, index) => ({
+    name: names[index],
+    list: { names: letter === 'n' ? names.slice(0, 3) : names, witnesses: [], isCluster: false },
+    phase: 'running',
+    isReady: letter !== 'u',
+    isLeaving: 'l*'.includes(letter),
+  })) as unknown as Report[];
+  const others = reports.filter((_, index) => !'*-'.includes(letters[index]));
+  const turn = decideStopTurn({ ...reports[letters.indexOf('*')], ...own }, others);
+  return turn.kind === 'stop' ? turn.afterMs : /m\d+/.exec(turn.reason)![0];
+}
+
+test.each([
+  ['a whole group spares a member', 'rr*', 1000],
+  ['a member waits for an earlier one that is down', '-r*', 'm0'],
+  ['a member waits for a later one that the majority needs', '*ru', 'm2'],
+  ['five spare a member while a later one is down', 'rr*r-', 10_000],
+  ['five do not spare a third member', 'rr*--', 'm3'],
+  ['of two that leave, the earlier one goes', 'r*l', 1000],
+  ['of two that leave, the later one waits', 'rl*', 'm1'],
+  ['members that all leave do not wait', '-l*', 0],
+  ['a member that is alone stops', '--*', 15_000],
+  ['two members cannot spare one, so waiting is useless', '*r', 0],
+  ['a removed member waits for the restart of a kept one', 'r-n*l', 'm1'],
+  ['a removed member stays between two restarts', 'rrn*l', 60_000],
+])('%s', (_, letters, turn) => {
+  expect(turnIn(letters)).toBe(turn);
+});
+
+test('a member that is unready or has retired waits for nobody', () => {
+  expect(turnIn('-r*', { isReady: false })).toBe(15_000);
+  expect(turnIn('-r*', { isReady: false, phase: 'retired' })).toBe(0);
+});
+
+test('a member of a cluster waits only for its shard', () => {
+  const shards = [{ members: ['m0', 'm1', 'm2'] }, { members: ['m3', 'm4', 'm5'] }];
+  const own = {
+    list: { names: shards.flatMap(({ members }) => members), isCluster: true },
+    group: { layout: { shards } },
+  };
+  expect([turnIn('-rrrr*', own), turnIn('rrr-r*', own)]).toEqual([1000, 'm3']);
+});
