@@ -1,10 +1,16 @@
 # Alert rules for Prometheus, on the metrics of `vedette watch` (docs/monitoring.md). Name this file in `rule_files`.
+# Give each topology a job or a namespace of its own. Several targets may report on it, and a cause still gives one alert.
+# A target is matched by its pod too, because Kubernetes gives an address to another pod within seconds.
 groups:
   - name: vedette
     rules:
       - alert: VedetteDown
         # The last value counts while `vedette watch` is down, so that its end resolves no alert.
-        expr: vedette_health == 2 or (last_over_time(vedette_health[1d]) == 2 and on (job, instance) up == 0)
+        expr: >-
+          max without (instance, pod, container, endpoint) (
+          vedette_health == 2
+          or (last_over_time(vedette_health[1d]) == 2 and on (namespace, job, instance, pod) up == 0
+          unless on (namespace, job) vedette_health))
         for: 30s
         labels:
           severity: critical
@@ -12,8 +18,10 @@ groups:
           summary: 'A master takes no writes, or no member answers.'
       - alert: VedetteCannotFailOver
         expr: >-
+          max without (instance, pod, container, endpoint) (
           vedette_survives_one_failure == 0
-          or (last_over_time(vedette_survives_one_failure[1d]) == 0 and on (job, instance) up == 0)
+          or (last_over_time(vedette_survives_one_failure[1d]) == 0 and on (namespace, job, instance, pod) up == 0
+          unless on (namespace, job) vedette_health))
         for: 2m
         labels:
           severity: critical
@@ -22,8 +30,11 @@ groups:
       - alert: VedetteWatchDown
         # A target that Prometheus has dropped does not count while another one of its job works, as after a move.
         expr: >-
-          ((last_over_time(vedette_health[1d]) unless vedette_health) and on (job, instance) up)
-          or (last_over_time(vedette_health[1d]) unless on (job) vedette_health)
+          ((last_over_time(vedette_health[1d]) unless on (namespace, job, instance, pod) vedette_health)
+          and on (namespace, job, instance, pod) up)
+          or (max without (instance, pod, container, endpoint) (last_over_time(vedette_health[1d]))
+          unless on (namespace, job) vedette_health
+          unless on (namespace, job) (last_over_time(vedette_health[1d]) and on (namespace, job, instance, pod) up))
           or (absent(vedette_health) unless on () last_over_time(vedette_health[1d]))
         for: 1m
         labels:
@@ -38,16 +49,24 @@ groups:
         annotations:
           summary: 'The proxy {{ $labels.instance }} has no master.'
       - alert: VedetteMemberDown
-        expr: redis_up == 0
+        expr: max without (instance, pod, container, endpoint) (redis_up == 0)
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.addr }} does not answer.'
+      - alert: VedetteMembersShareMachine
+        expr: max without (instance, pod, container, endpoint) (vedette_findings{code="majority-on-one-machine"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The failure of one machine would stop the writes. vedette status names it.'
       - alert: VedetteReplicaUnlinked
         expr: >-
+          max without (instance, pod, container, endpoint) (
           redis_master_link_up == 0
-          or (vedette_findings{code="broken-replication"} > 0 unless on (job, instance) redis_master_link_up == 0)
+          or (vedette_findings{code="broken-replication"} > 0 unless on (namespace, job) redis_master_link_up == 0))
         for: 5m
         labels:
           severity: warning
@@ -55,37 +74,38 @@ groups:
           summary: '{{ or $labels.addr "A replica" }} gets no writes from its master.'
       - alert: VedetteMemoryFull
         expr: >-
-          (redis_memory_used_bytes > 0.9 * redis_memory_max_bytes and redis_memory_max_bytes > 0)
-          unless increase(redis_evicted_keys_total[1h]) > 0
-          unless on (addr) redis_instance_info{role="slave"}
+          max without (instance, pod, container, endpoint) (
+          redis_memory_used_bytes > 0.9 * redis_memory_max_bytes and redis_memory_max_bytes > 0
+          unless on (namespace, job, addr) increase(redis_evicted_keys_total[1h]) > 0
+          unless on (namespace, job, addr) redis_instance_info{role="slave"})
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.addr }} uses over 90% of maxmemory and evicts nothing. At 100% it refuses writes.'
       - alert: VedetteReplicaLags
-        expr: vedette_replica_lag_bytes > 10 * 1024 * 1024
+        expr: max without (instance, pod, container, endpoint) (vedette_replica_lag_bytes) > 10 * 1024 * 1024
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.addr }} lags by more than 10 MB.'
       - alert: VedetteFailedOver
-        expr: increase(vedette_failovers_total[10m]) > 0
+        expr: max without (instance, pod, container, endpoint) (increase(vedette_failovers_total[10m])) > 0
         for: 0m
         labels:
           severity: info
         annotations:
           summary: 'A master was replaced. vedette history tells why.'
       - alert: VedetteCertificateEnds
-        expr: vedette_certificate_expires_in_seconds < 14 * 86400
+        expr: max without (instance, pod, container, endpoint) (vedette_certificate_expires_in_seconds < 14 * 86400)
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: 'A certificate of {{ $labels.addr }} ends within 14 days.'
       - alert: VedetteBackupOld
-        expr: vedette_backup_age_seconds > 60
+        expr: max without (instance, pod, container, endpoint) (vedette_backup_age_seconds) > 60
         for: 5m
         labels:
           severity: warning

@@ -2,7 +2,7 @@
 # A release keeps its mode.
 mode: group
 
-# The copies of the data in a group. With three one may fail, and with five two. A group can grow, but not shrink.
+# The copies of the data in a group. With three one may fail, and with five two.
 members: 3
 # The proxies of a group.
 proxies: 2
@@ -76,6 +76,14 @@ metrics:
   enabled: false
   # The labels by which your Prometheus selects them.
   labels: {}
+
+# Whether a node may hold so many members of a group or shard that its failure stops the writes.
+# `auto`: only if the cluster has fewer than three nodes. Drained and tainted nodes count, so a member waits for its drained node.
+# `never`: not even then. Choose it if nodes are removed before their replacements join.
+# `allowed`: whenever fewer than three nodes take pods.
+sharedNodes: auto
+# How long a member goes on after its pod is deleted, while its group cannot spare it. 0: it stops at once.
+stopWaitSeconds: 86400
 
 # Placement of all pods. Members and proxies are spread over nodes and zones in any case.
 nodeSelector: {}

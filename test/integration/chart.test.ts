@@ -1,6 +1,6 @@
 /** The chart as Helm renders it. test/kubernetes/ runs it on a cluster. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -164,12 +164,104 @@ describe('the chart', () => {
 
   test('uses only flags and variables that the programs have', () => {
     const manifests = [...render(EVERYTHING), ...render({ ...EVERYTHING, ...CLUSTER })];
-    const serveHelp = helpOf('vedette', 'serve');
+    const help = helpOf('vedette', 'serve') + helpOf('vedette', 'group', 'rebalance');
     for (const name of new Set(podsIn(manifests).flatMap((pod) => Object.keys(variablesOf(pod)))))
-      if (name.startsWith('VEDETTE_')) expect(serveHelp).toMatch(new RegExp(`\\b${name}\\b`));
+      if (name.startsWith('VEDETTE_')) expect(help).toMatch(new RegExp(`\\b${name}\\b`));
     const [{ command, args }] = podsIn(ofKind(manifests, 'Job'))[0].spec.containers;
     const jobHelp = helpOf(...command);
     for (const flag of args!.slice(1)) expect(jobHelp).toContain(`  ${flag.split('=')[0]} `);
+  });
+
+  test('can be copied, and has the alerts and the dashboard of conf/', () => {
+    for (const path of readdirSync(CHART, { recursive: true, encoding: 'utf8' }))
+      expect(lstatSync(join(CHART, path)).isSymbolicLink(), path).toBe(false);
+    for (const name of ['alerts.yml', 'grafana-dashboard.json'])
+      expect(readFileSync(join(CHART, 'files', name), 'utf8'), `cp conf/${name} charts/vedette/files/`).toBe(
+        readFileSync(join(ROOT, 'conf', name), 'utf8'),
+      );
+  });
+
+  test.each([
+    [{}, { maxSkew: 1, nodeTaintsPolicy: 'Ignore' }],
+    [CLUSTER, { maxSkew: 1, nodeTaintsPolicy: 'Ignore' }],
+    [{ members: 5 }, { maxSkew: 2, nodeTaintsPolicy: 'Ignore' }],
+    [{ sharedNodes: 'never' }, { maxSkew: 1, nodeTaintsPolicy: 'Ignore', minDomains: 3 }],
+    [{ sharedNodes: 'allowed' }, { maxSkew: 1, nodeTaintsPolicy: 'Honor' }],
+  ])('limits the members of a node with %j', (values, rule) => {
+    const [{ spec }] = podsIn(ofKind(render(values), 'StatefulSet'));
+    expect(spec.topologySpreadConstraints![0]).toEqual({
+      topologyKey: 'kubernetes.io/hostname',
+      whenUnsatisfiable: 'DoNotSchedule',
+      labelSelector: expect.anything() as unknown,
+      ...rule,
+    });
+  });
+
+  test('lets a member wait for its turn to stop, but not a member that hangs', () => {
+    const memberWith = (values: object): Pod => podsIn(ofKind(render(values), 'StatefulSet'))[0];
+    expect(variablesOf(memberWith({})).VEDETTE_STOP_WAIT).toBe('86400s');
+    expect(memberWith({}).spec).toMatchObject({
+      terminationGracePeriodSeconds: 86_460,
+      containers: [{ livenessProbe: { terminationGracePeriodSeconds: 30 } }],
+    });
+    expect(variablesOf(memberWith({ stopWaitSeconds: 0 }))).not.toHaveProperty('VEDETTE_STOP_WAIT');
+  });
+
+  test('takes the values of a release that lacks the newer ones', () => {
+    const [older, newer] = [{ sharedNodes: null, stopWaitSeconds: null }, {}].map((values) => render(values));
+    expect(ofKind(older, 'StatefulSet')).toEqual(ofKind(newer, 'StatefulSet'));
+  });
+
+  test('gives each release its own alerts and dashboard', () => {
+    const dashboards = ['shop', 'blog'].map((release) => {
+      const manifests = render({ metrics: { enabled: true } }, release);
+      const { groups } = ofKind(manifests, 'PrometheusRule')[0].spec as { groups: { rules: Labels[] }[] };
+      const [text] = Object.values(ofKind(manifests, 'ConfigMap')[1].data!);
+      const { uid, panels } = JSON.parse(text) as { uid: string; panels: { targets: Labels[] }[] };
+      for (const { expr } of [...groups[0].rules, ...panels.flatMap(({ targets }) => targets)]) {
+        const selectors = expr.match(/\b((vedette|redis)_\w+|up)\b({.*?})?/g)!;
+        for (const selector of selectors)
+          expect(selector).toMatch(new RegExp(`{namespace=~?"data",job=~?"${release}-vedette"[,}]`));
+      }
+      return uid;
+    });
+    expect(dashboards[0]).not.toBe(dashboards[1]);
+  });
+
+  describe('as Argo CD renders it', () => {
+    const ARGO = ['--api-versions', 'argoproj.io/v1alpha1/Application'];
+
+    test.each(FORMS.slice(2))('%s is the same each time, and has one object for a name', (_title, values) => {
+      const manifests = render(values, 'shop', ...ARGO);
+      expect(render(values, 'shop', ...ARGO)).toEqual(manifests);
+      expect(new Set(manifests.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).size).toBe(
+        manifests.length,
+      );
+    });
+
+    test('asks for a Secret with the password', () => {
+      expect(helm({}, 'template', 'shop', CHART, ...ARGO).stderr).toContain('password.existingSecret');
+    });
+
+    test('empties shards before a sync, with a job that needs nothing of the first sync', () => {
+      const manifests = render({ ...EVERYTHING, ...CLUSTER }, 'shop', ...ARGO);
+      const jobs = ofKind(manifests, 'Job');
+      expect(jobs.map(({ metadata }) => metadata.annotations!['argocd.argoproj.io/hook'])).toEqual([
+        'PostSync',
+        'PreSync',
+      ]);
+      const optional = { optional: true };
+      expect(jobs[1].spec.template!.spec).toMatchObject({
+        volumes: [
+          { configMap: { name: 'shop-vedette-members', ...optional } },
+          { projected: { sources: [{ secret: optional }, { secret: optional }] } },
+        ],
+      });
+      expect(manifests.find(({ data }) => data?.members !== undefined)).toMatchObject({
+        metadata: { name: 'shop-vedette-members' },
+        data: { members: variablesOf(podsIn(ofKind(manifests, 'StatefulSet'))[0]).VEDETTE_MEMBERS },
+      });
+    });
   });
 
   test('passes the values on', () => {
@@ -198,14 +290,10 @@ describe('the chart', () => {
     ).toEqual(podsIn(ofKind(manifests, 'StatefulSet')));
     expect(ofKind(manifests, 'Secret')).toEqual([]);
     expect(ofKind(manifests, 'NetworkPolicy')).toHaveLength(1);
-    const conf = (name: string): string => readFileSync(join(ROOT, 'conf', name), 'utf8');
     expect(ofKind(manifests, 'ConfigMap').map(({ data }) => data)).toEqual([
       { 'redis.conf': EVERYTHING.config },
-      { 'vedette.json': conf('grafana-dashboard.json') },
+      { 'shop-vedette.data.json': expect.any(String) as unknown },
     ]);
-    expect(ofKind(manifests, 'PrometheusRule').map(({ spec }) => spec)).toEqual(
-      yaml.safeLoadAll(conf('alerts.yml')),
-    );
     expect(ofKind(manifests, 'ServiceMonitor')[0]).toMatchObject({
       metadata: { labels: { release: 'prometheus' } },
       spec: {
@@ -233,7 +321,7 @@ describe('the chart', () => {
     expect(JSON.stringify(render({ serviceAccount: null }))).not.toContain('serviceAccountName');
   });
 
-  test('reads the age of the backup from the members, because proxies lack it', () => {
+  test('reads the age of the backup from the members, because older proxies lack it', () => {
     const manifests = render(EVERYTHING);
     const [, { spec }] = ofKind(manifests, 'ServiceMonitor');
     expect(spec).toMatchObject({
@@ -312,6 +400,7 @@ describe('the chart', () => {
     [{ mode: 'sentinel' }, '/mode'],
     [{ members: 2 }, '/members'],
     [{ mode: 'cluster', shards: 2 }, '/shards'],
+    [{ sharedNodes: true }, '/sharedNodes'],
     [{ proxies: 0 }, '/proxies'],
     [{ image: { repository: 'host:5000/vedette:1' } }, '/image/repository'],
     [{ storage: { size: '8GB' } }, '/storage/size'],

@@ -67,6 +67,11 @@ const CASES: readonly [title: string, series: Record<string, string>, firing: st
     { 'vedette_findings{code="broken-replication"}': '1x60' },
     ['ReplicaUnlinked'],
   ],
+  [
+    'a majority on one machine',
+    { 'vedette_findings{code="majority-on-one-machine"}': '1x60' },
+    ['MembersShareMachine'],
+  ],
   ['a lagging replica', { 'vedette_replica_lag_bytes{addr="b"}': '20000000x60' }, ['ReplicaLags']],
   ['full memory', { 'redis_memory_max_bytes{addr="a"}': '1000x60' }, ['MemoryFull']],
   [
@@ -102,6 +107,86 @@ const CASES: readonly [title: string, series: Record<string, string>, firing: st
   ],
 ];
 
+/** The series of a target with these labels. */
+function target(labels: string, series: Record<string, string>): { series: string; values: string }[] {
+  return Object.entries(series).map(([key, values]) => ({
+    series: key.replace('{', `{${JOB},${labels},`),
+    values,
+  }));
+}
+
+function expectToPass(tests: readonly object[]): void {
+  const file = join(newDirectory(), 'tests.yml');
+  writeFileSync(file, JSON.stringify({ rule_files: [RULES], tests }));
+  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
+  expect(status, stdout + stderr).toBe(0);
+}
+
+/** @param namespace that of the alerts; no other one may have any */
+function firingIn(namespace: string, firing: readonly string[], ...targets: object[][]): object {
+  const samples = firing.map((alert) => ({
+    labels: `{alertname="Vedette${alert}",namespace="${namespace}"}`,
+    value: 1,
+  }));
+  const expr = 'count by (alertname, namespace) (ALERTS{alertstate="firing"})';
+  return {
+    interval: '1m',
+    input_series: targets.flat(),
+    promql_expr_test: [{ expr, eval_time: '60m', exp_samples: samples }],
+  };
+}
+
+test('a cause gives one alert with two proxies, beside a healthy release with the same names', () => {
+  const ofGroup = CASES.filter(([title]) => !/watch|proxy/.test(title));
+  const other = target('namespace="b",instance="3",pod="r"', {
+    ...HEALTHY,
+    'redis_instance_info{addr="a",role="master"}': '_',
+    'redis_instance_info{addr="a",role="slave"}': '1x60',
+  });
+  expectToPass(
+    ofGroup.map(([name, series, firing]) => ({
+      name,
+      ...firingIn(
+        'a',
+        firing,
+        target('namespace="a",instance="1",pod="p"', { ...HEALTHY, ...series }),
+        target('namespace="a",instance="2",pod="q"', { ...HEALTHY, ...series }),
+        other,
+      ),
+    })),
+  );
+});
+
+test('a pod that is gone raises an alert only if its release has no other one, whoever has its address now', () => {
+  const gone = target('namespace="a",instance="1",pod="p"', {
+    'up{}': '1x5 stale',
+    'vedette_health{}': '2x5 stale',
+  });
+  const working = target('namespace="a",instance="2",pod="r"', HEALTHY);
+  expectToPass([
+    firingIn('a', [], gone, target('namespace="a",instance="1",pod="q"', HEALTHY)),
+    firingIn('a', [], gone, working, target('namespace="b",instance="1",pod="q"', { 'up{}': '0x60' })),
+    firingIn('a', ['WatchDown'], gone, target('namespace="b",instance="1",pod="p"', HEALTHY)),
+  ]);
+});
+
+test('the dashboard counts the keys once with two proxies, and keeps releases apart', () => {
+  const { panels } = JSON.parse(readFileSync(join(ROOT, 'conf/grafana-dashboard.json'), 'utf8')) as Dashboard;
+  const { expr } = panels
+    .flatMap(({ targets }) => targets)
+    .find(({ expr }) => expr.includes('redis_db_keys'))!;
+  const keys = { 'redis_db_keys{addr="m",db="db0"}': '100x5', 'redis_db_keys{addr="m",db="db1"}': '5x5' };
+  const targets = ['namespace="a",instance="1"', 'namespace="a",instance="2"', 'namespace="b",instance="3"'];
+  const samples = ['a', 'b'].map((name) => ({ labels: `{${JOB},namespace="${name}",addr="m"}`, value: 105 }));
+  expectToPass([
+    {
+      interval: '1m',
+      input_series: targets.flatMap((labels) => target(labels, keys)),
+      promql_expr_test: [{ expr: expr.replaceAll(/\$\w+/g, '.*'), eval_time: '3m', exp_samples: samples }],
+    },
+  ]);
+});
+
 test('each alert fires in its case and in no other one', () => {
   const tests = CASES.map(([name, series, firing]) => ({
     name,
@@ -118,10 +203,7 @@ test('each alert fires in its case and in no other one', () => {
       },
     ],
   }));
-  const file = join(newDirectory(), 'tests.yml');
-  writeFileSync(file, JSON.stringify({ rule_files: [RULES], tests }));
-  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
-  expect(status, stdout + stderr).toBe(0);
+  expectToPass(tests);
   const alerts = [...readFileSync(RULES, 'utf8').matchAll(/alert: Vedette(\w+)/g)].map(([, name]) => name);
   expect(new Set(CASES.flatMap(([, , firing]) => firing))).toEqual(new Set(alerts));
 });
@@ -161,7 +243,10 @@ test('each query of the dashboard has data with the labels of its legend, and a 
 
   const { panels } = JSON.parse(readFileSync(join(ROOT, 'conf/grafana-dashboard.json'), 'utf8')) as Dashboard;
   for (const { expr, legendFormat } of panels.flatMap(({ targets }) => targets)) {
-    const query = expr.replaceAll('$instance', '127.0.0.1:.*').replaceAll('$__rate_interval', '1m');
+    const query = expr
+      .replaceAll('$instance', '127.0.0.1:.*')
+      .replaceAll('$__rate_interval', '1m')
+      .replaceAll(/\$\w+/g, '.*');
     const names = [...legendFormat.matchAll(/{{(\w+)}}/g)].map(([, name]) => name);
     const labels = async () => Object.keys((await labelsOf(query))[0]);
     await expect.poll(labels, { ...WAIT, message: query }).toEqual(expect.arrayContaining(names));

@@ -13,16 +13,17 @@ const RECONNECT_MS = 20;
 
 const { host, mode, counters } = JSON.parse(process.argv[2]);
 const password = process.env.PASSWORD;
+const tls = process.env.CA === undefined ? undefined : { ca: process.env.CA, servername: host };
 const result = { counters, writes: 0, pauses: [], errors: [], lost: 0, twice: 0, disconnections: 0 };
 
 /** The client of a group never repeats a command. That of a cluster has to, because redirections and failovers reach it. */
 async function connect() {
   const client =
     mode === 'group'
-      ? new Redis({ host, password, lazyConnect: true, retryStrategy: null, enableReadyCheck: false })
+      ? new Redis({ host, password, tls, lazyConnect: true, retryStrategy: null, enableReadyCheck: false })
       : new Cluster([{ host }], {
           lazyConnect: true,
-          redisOptions: { password, commandTimeout: 2000, connectTimeout: 2000 },
+          redisOptions: { password, tls, commandTimeout: 2000, connectTimeout: 2000 },
         });
   // A failure also rejects the connection or the command, and is counted there.
   client.on('error', () => undefined);

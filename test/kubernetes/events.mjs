@@ -10,31 +10,49 @@ import { LIMIT_SECONDS, run, until } from './namespace.mjs';
 const CUT_MS = 15_000;
 /** The kubelet needs this time to notice that a member is not ready. */
 const PROBE_MS = 6000;
+/** A member that does not wait for its turn has stopped after this time. */
+const STOP_MS = 20_000;
 
 const nameOf = (pod) => pod.metadata.name;
 const nodeOf = (pod) => pod.spec.nodeName;
 
-/** Runs `action` under writes, until the release is whole again. */
-function disturb(release, copies, action) {
-  return release.whileWriting(nodeOf(copies.master), async () => {
-    await action();
+/** Runs `action` under writes, until the release is whole again. The action may fill in a `remark` or a `fault`. */
+async function disturb(release, copies, action) {
+  const notes = {};
+  const result = await release.whileWriting(nodeOf(copies.master), async () => {
+    await action(notes);
     await release.untilWhole();
+  });
+  return { ...result, ...notes };
+}
+
+function deletePods({ namespace }, pods, ...flags) {
+  return namespace.kubectl('delete', 'pods', ...pods.map(nameOf), ...flags);
+}
+
+async function podNow(release, pod) {
+  return (await release.pods('member')).find((each) => nameOf(each) === nameOf(pod));
+}
+
+/** Resolves to the pod that replaces this one, when the scheduler has placed or refused it. */
+function successorOf(release, pod) {
+  return until(`the scheduler's decision on ${nameOf(pod)}`, async () => {
+    const next = await podNow(release, pod);
+    const isNew = next !== undefined && next.metadata.uid !== pod.metadata.uid;
+    const isRefused = next?.status.conditions?.some(({ reason }) => reason === 'Unschedulable');
+    return isNew && (nodeOf(next) !== undefined || isRefused) && next;
   });
 }
 
-function deletePods({ namespace }, pods) {
-  return namespace.kubectl('delete', 'pods', ...pods.map(nameOf));
-}
-
 /** A claim goes when its pod has gone, and the StatefulSet then makes both anew. */
-async function deleteVolumes(release, pods) {
+async function deleteVolumes(release, pods, ...flags) {
   await release.namespace.kubectl(
     'delete',
     'pvc',
     '--wait=false',
     ...pods.map((pod) => `data-${nameOf(pod)}`),
   );
-  await deletePods(release, pods);
+  await deletePods(release, pods, ...flags);
 }
 
 async function whileCordoned({ namespace }, node, action) {
@@ -56,6 +74,11 @@ async function expectShards(release, count) {
 }
 
 export const EVENTS = {
+  released: {
+    title: 'helm upgrade from the released chart',
+    replacesProxies: true,
+    run: (release, copies) => disturb(release, copies, () => release.upgradeToCurrent()),
+  },
   kill: {
     title: "the master's process is killed",
     target: '0.5 s',
@@ -82,6 +105,52 @@ export const EVENTS = {
         release.namespace.kubectl('drain', node, '--pod-selector', selector, `--timeout=${LIMIT_SECONDS}s`);
       return disturb(release, copies, () => whileCordoned(release, node, drain));
     },
+  },
+  apart: {
+    title: 'a member that could move is evicted',
+    target: 'no shared node',
+    run: (release, { master, replicas: [evicted, third] }) =>
+      disturb(release, { master }, async (notes) => {
+        // Without its claim the pod may go to any node, as it may with a volume on the network.
+        const next = await whileCordoned(release, nodeOf(evicted), async () => {
+          await deleteVolumes(release, [evicted]);
+          return await successorOf(release, evicted);
+        });
+        if (![master, third].map(nodeOf).includes(nodeOf(next))) return;
+        notes.fault = `two members are on ${nodeOf(next)}`;
+        await release.untilWhole();
+        await deleteVolumes(release, [next]);
+      }),
+  },
+  down: {
+    title: 'helm upgrade while a member is down',
+    target: '0.3 s each',
+    replacesProxies: true,
+    run: (release, copies) =>
+      disturb(release, copies, async (notes) => {
+        const pods = [copies.master, ...copies.replicas].sort((a, b) => nameOf(a).localeCompare(nameOf(b)));
+        const [first, last] = [pods[0], pods.at(-1)];
+        const upgrading = await whileCordoned(release, nodeOf(first), async () => {
+          await deletePods(release, [first]);
+          if (nodeOf(await successorOf(release, first)) !== undefined) {
+            notes.remark = 'not tried, because the member started on another node';
+            return [];
+          }
+          // In a cluster Helm waits for the whole rollout.
+          const upgrade = release.upgrade('--set-string', `podAnnotations.restarted=${Date.now()}`);
+          const hasStopped = (pod) => pod?.metadata.uid !== last.metadata.uid;
+          const asked = until(`the rollout to reach ${nameOf(last)}`, async () => {
+            const pod = await podNow(release, last);
+            return hasStopped(pod) || pod.metadata.deletionTimestamp !== undefined;
+          });
+          await Promise.race([asked, upgrade.then(() => asked)]);
+          await sleep(STOP_MS);
+          if (hasStopped(await podNow(release, last)))
+            notes.fault = `${nameOf(last)} stopped while ${nameOf(first)} was down`;
+          return [upgrade];
+        });
+        await Promise.all(upgrading);
+      }),
   },
   upgrade: {
     title: 'helm upgrade restarts every pod',
@@ -143,7 +212,8 @@ export const EVENTS = {
     title: 'two pods return with empty volumes',
     target: 'the data are kept',
     async run(release, { master, replicas: [other, third] }) {
-      await deleteVolumes(release, [master, other]);
+      // Otherwise they would stop in turn.
+      await deleteVolumes(release, [master, other], '--now');
       const remark = await until('the new pods, or the advice to accept the loss', async () => {
         if (await release.isWhole()) return 'without an operator';
         // The status of this command is 2 while no writes are possible.
@@ -170,36 +240,37 @@ export const EVENTS = {
   },
   refusal: {
     title: 'an upgrade that cannot shrink safely fails',
+    onlyMode: 'cluster',
     run: (release, copies) =>
       disturb(release, copies, async () => {
         const before = await release.pods('member');
-        if (release.mode === 'group') {
-          await assert.rejects(release.upgrade('--set', 'members=3'), /A group cannot shrink/);
-        } else {
-          // The job that moves the slots is refused by the members.
-          const stringData = { password: 'wrong' };
-          await release.namespace.create({
-            apiVersion: 'v1',
-            kind: 'Secret',
-            metadata: { name: 'wrong' },
-            stringData,
-          });
-          await assert.rejects(
-            release.upgrade('--set', 'shards=3,password.existingSecret=wrong'),
-            /pre-upgrade hooks failed/,
-          );
-          await expectShards(release, 4);
-        }
+        // The job that moves the slots is refused by the members.
+        const stringData = { password: 'wrong' };
+        await release.namespace.create({
+          apiVersion: 'v1',
+          kind: 'Secret',
+          metadata: { name: `${release.name}-wrong` },
+          stringData,
+        });
+        await assert.rejects(
+          release.upgrade('--set', `shards=3,password.existingSecret=${release.name}-wrong`),
+          /pre-upgrade hooks failed/,
+        );
+        await expectShards(release, 4);
         const ids = (pods) => pods.map(({ metadata }) => metadata.uid);
         assert.deepEqual(ids(await release.pods('member')), ids(before));
       }),
   },
   shrink: {
-    title: 'helm upgrade removes a shard',
-    onlyMode: 'cluster',
+    title: 'helm upgrade removes a shard, or two members',
+    replacesProxies: true,
     async run(release, copies) {
-      const result = await disturb(release, copies, () => release.upgrade('--set', 'shards=3'));
-      await expectShards(release, 3);
+      const isCluster = release.mode === 'cluster';
+      const result = await disturb(release, copies, () =>
+        release.upgrade('--set', isCluster ? 'shards=3' : 'members=3'),
+      );
+      if (isCluster) await expectShards(release, 3);
+      else assert.equal((await release.pods('member')).length, 3);
       return result;
     },
   },

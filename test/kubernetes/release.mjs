@@ -3,32 +3,70 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { isReady, LIMIT_SECONDS, until } from './namespace.mjs';
+import { certificateFor, CHART } from './preparations.mjs';
 
-const CHART = fileURLToPath(new URL('../../charts/vedette', import.meta.url));
+const DOMAIN = 'svc.cluster.local';
 /** Enough for each shard to have some. */
 const CLUSTER_COUNTERS = 64;
 
+function imageFlags(image) {
+  const [, repository, tag] = /^(.+):([^:/]+)$/.exec(image);
+  return ['--set-string', `image.repository=${repository},image.tag=${tag}`];
+}
+
 export class Release {
-  /** @param values as for `helm --set` */
-  constructor(namespace, mode, image, values) {
-    const [, repository, tag] = /^(.+):([^:/]+)$/.exec(image);
-    Object.assign(this, { namespace, mode, image, name: `vedette-${mode}` });
-    this.values = [`mode=${mode}`, `image.repository=${repository}`, ...values].flatMap((value) => [
-      '--set',
-      value,
-    ]);
-    this.values.push('--set-string', `image.tag=${tag}`);
+  chart = CHART;
+
+  /**
+   * @param form `group` or `cluster`, perhaps with `-tls`
+   * @param values as for `helm --set`
+   */
+  constructor(namespace, form, image, values) {
+    const [mode, tls] = form.split('-');
+    Object.assign(this, { namespace, form, mode, image, name: `vedette-${form}`, hasTls: tls !== undefined });
+    this.host = `${this.name}.${namespace.name}.${DOMAIN}`;
+    this.membersDomain = `${this.name}-members.${namespace.name}.${DOMAIN}`;
+    this.tlsFlags = this.hasTls ? ['--tls', '--cacert', '/secrets/ca.crt'] : [];
+    this.values = [
+      `mode=${mode}`,
+      ...(this.hasTls ? [`tls.existingSecret=${this.name}-tls`] : []),
+      ...values,
+    ].flatMap((value) => ['--set', value]);
     this.selector = `app.kubernetes.io/instance=${this.name}`;
     this.counters = new Array(mode === 'group' ? 1 : CLUSTER_COUNTERS).fill(0);
   }
 
+  async createCertificate(folder) {
+    const stringData = await certificateFor([this.host, `*.${this.membersDomain}`], folder);
+    const metadata = { name: `${this.name}-tls` };
+    await this.namespace.create({ apiVersion: 'v1', kind: 'Secret', metadata, stringData });
+  }
+
+  /** The release keeps this chart until {@link upgradeToCurrent}. */
+  installFormer(chart, image) {
+    this.chart = chart;
+    return this.install(...imageFlags(image));
+  }
+
+  upgradeToCurrent() {
+    this.chart = CHART;
+    return this.upgrade(...imageFlags(this.image));
+  }
+
   async install(...flags) {
-    await this.namespace.helm('install', this.name, CHART, ...this.values, ...flags);
+    await this.namespace.helm(
+      'install',
+      this.name,
+      this.chart,
+      ...this.values,
+      ...imageFlags(this.image),
+      ...flags,
+    );
     await this.untilWhole();
   }
 
   upgrade(...flags) {
-    return this.namespace.helm('upgrade', this.name, CHART, '--reuse-values', ...flags);
+    return this.namespace.helm('upgrade', this.name, this.chart, '--reuse-values', ...flags);
   }
 
   async uninstall() {
@@ -81,13 +119,16 @@ export class Release {
 
   /** Sends a command to the server of a member. */
   ask(pod, ...command) {
-    const script = 'REDISCLI_AUTH=$(cat /secrets/password) exec vedette-cli -e -t 30 -h "$VEDETTE_BIND" "$@"';
+    const script = 'REDISCLI_AUTH=$(cat /secrets/password) exec vedette-cli -e -t 30 "$@"';
     return this.exec(
       pod,
       'sh',
       '-c',
       script,
       'sh',
+      ...this.tlsFlags,
+      '-h',
+      this.hostOf(pod),
       '-p',
       this.mode === 'group' ? '16379' : '6379',
       ...command,
@@ -96,9 +137,19 @@ export class Release {
 
   /** Runs a command of `vedette` whose last argument is this member. */
   order(pod, ...words) {
-    const { name, namespace } = pod.metadata;
-    const host = `${name}.${pod.spec.subdomain}.${namespace}.svc`;
-    return this.exec(pod, 'vedette', ...words, host, '--password-file', '/secrets/password');
+    return this.exec(
+      pod,
+      'vedette',
+      ...words,
+      this.hostOf(pod),
+      '--password-file',
+      '/secrets/password',
+      ...this.tlsFlags,
+    );
+  }
+
+  hostOf(pod) {
+    return `${pod.metadata.name}.${this.membersDomain}`;
   }
 
   /** The master of the group or of the first shard, with its process id and its replicas. */
@@ -136,7 +187,12 @@ export class Release {
       image: this.image,
       imagePullPolicy: 'IfNotPresent',
       command: ['sleep', '86400'],
-      env: [{ name: 'PASSWORD', valueFrom: { secretKeyRef: { name: this.name, key: 'password' } } }],
+      env: [
+        { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: this.name, key: 'password' } } },
+        ...(this.hasTls
+          ? [{ name: 'CA', valueFrom: { secretKeyRef: { name: `${this.name}-tls`, key: 'ca.crt' } } }]
+          : []),
+      ],
       volumeMounts: [{ name: 'client', mountPath: '/client' }],
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
       // The share of the CPU follows the request, and a starved client would measure itself.
@@ -176,7 +232,7 @@ export class Release {
         (each) => isReady(each) && each.spec.nodeName !== avoidedNode,
       ),
     );
-    const task = JSON.stringify({ host: this.name, mode: this.mode, counters: this.counters });
+    const task = JSON.stringify({ host: this.host, mode: this.mode, counters: this.counters });
     const child = this.namespace.startKubectl(
       'exec',
       '--stdin',

@@ -1,27 +1,32 @@
 /**
  * Installs the chart in a namespace of its own, and writes through its Service while pods, nodes and volumes fail. It needs
- * kubectl, Helm, and a cluster of three nodes that has the image. It cordons one node at a time, and evicts only its own pods.
+ * kubectl, Helm, git, OpenSSL 3, and a cluster of three nodes that has the image. It cordons one node at a time, and evicts only its own pods.
  *
- *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,cluster]
+ *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,cluster,group-tls,cluster-tls]
+ *     [--from COMMIT] [--from-image REPOSITORY:TAG]
  *     [--events kill,delete,...] [--set VALUE=TEXT,...] [--cut COMMAND --mend COMMAND] [--logs FOLDER]
  *
+ * With the event `released`, each mode begins with the chart of `--from` and the image of `--from-image`, and keeps them until that event.
  * The commands of `--cut` and `--mend` get a node's name in $NODE. On kind: --cut 'docker pause $NODE' --mend 'docker unpause $NODE'.
  * The run fails at a lost write. In a group it also fails at an error, a command that ran twice, and a needless disconnection.
  * Pauses are only reported, because they depend on the machine.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { loadavg } from 'node:os';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { printTable, readOptions } from '../bench/support/harness.mjs';
 import { EVENTS } from './events.mjs';
 import { Namespace } from './namespace.mjs';
+import { chartOf } from './preparations.mjs';
 import { Release } from './release.mjs';
 
-const MODES = ['group', 'cluster'];
+const MODES = ['group', 'cluster', 'group-tls', 'cluster-tls'];
 const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
+  from: 'efb056b3',
+  'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),
   set: '',
@@ -33,13 +38,15 @@ const options = readOptions({
 function mistakeIn({ context, image, modes, events, cut, mend }) {
   if (context === '') return 'Name the cluster with --context. The current context is never used.';
   if (!/^.+:[^:/]+$/.test(image)) return 'Name the image with --image REPOSITORY:TAG.';
+  if (!/^(.+:[^:/]+)?$/.test(options['from-image'])) return '--from-image needs REPOSITORY:TAG.';
   if (modes.some((mode) => !MODES.includes(mode))) return `The modes are ${MODES.join()}.`;
   if (events.some((name) => !Object.hasOwn(EVENTS, name)))
     return `The events are ${Object.keys(EVENTS).join()}.`;
   return (cut === '') === (mend === '') ? null : '--cut and --mend need each other.';
 }
 
-function hasFailed(mode, event, { lost, twice, errors, disconnections }) {
+function hasFailed(mode, event, { lost, twice, errors, disconnections, fault }) {
+  if (fault !== undefined) return true;
   if (mode === 'cluster') return lost > 0;
   return lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true);
 }
@@ -49,7 +56,7 @@ async function saveLogs(release, label) {
   mkdirSync(options.logs, { recursive: true });
   const flags = ['--selector', release.selector, '--prefix', '--tail=-1', '--ignore-errors'];
   writeFileSync(
-    join(options.logs, `${release.mode}-${label}.log`),
+    join(options.logs, `${release.form}-${label}.log`),
     await release.namespace.kubectl('logs', ...flags),
   );
 }
@@ -71,20 +78,26 @@ async function rowOf(release, event) {
     twice: result.twice,
     disconnections: result.disconnections,
     load: loadavg()[0],
-    remark: result.remark ?? result.errors[0],
+    remark: result.fault ?? result.remark ?? result.errors[0],
   };
 }
 
-async function testMode(namespace, mode) {
+async function testMode(namespace, mode, folder) {
   const values = [`labels.test-run=${namespace.name}`, ...(options.set === '' ? [] : [options.set])];
   const release = new Release(namespace, mode, options.image, values);
   const rows = [];
   try {
-    await release.install();
+    if (release.hasTls) await release.createCertificate(folder);
+    if (options.events.includes('released'))
+      await release.installFormer(
+        await chartOf(options.from, folder),
+        options['from-image'] || options.image,
+      );
+    else await release.install();
     await namespace.helm('test', release.name);
     await release.createClientPods();
     for (const name of options.events) {
-      if ((EVENTS[name].onlyMode ?? mode) !== mode) continue;
+      if ((EVENTS[name].onlyMode ?? release.mode) !== release.mode) continue;
       if (isInterrupted) throw new Error('Interrupted.');
       rows.push(await rowOf(release, EVENTS[name]));
       console.log(`${mode}: ${Object.values(rows.at(-1)).join(' | ')}`);
@@ -117,8 +130,10 @@ for (const signal of ['SIGINT', 'SIGTERM'])
 const namespace = new Namespace(options);
 await namespace.open();
 console.log(`Namespace: ${namespace.name}`);
+const folder = mkdtempSync(join(tmpdir(), 'vedette-chart-'));
 try {
-  for (const mode of options.modes) await testMode(namespace, mode);
+  for (const mode of options.modes) await testMode(namespace, mode, folder);
 } finally {
+  rmSync(folder, { recursive: true });
   await namespace.close();
 }

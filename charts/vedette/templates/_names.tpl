@@ -65,7 +65,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "vedette.labels" -}}
 {{ include "vedette.podLabels" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}
 {{- end -}}
 
 {{/* Members that need no role keep the namespace's default account, which may have secrets for images. */}}

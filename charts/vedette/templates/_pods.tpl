@@ -72,6 +72,7 @@ securityContext:
 {{- toYaml $variables -}}
 {{- end -}}
 
+{{/* A container that hangs does not get the long grace period of a member's pod. */}}
 {{- define "vedette.probes" -}}
 {{- $scheme := empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS" -}}
 startupProbe:
@@ -79,11 +80,13 @@ startupProbe:
   periodSeconds: 1
   timeoutSeconds: 5
   failureThreshold: 300
+  terminationGracePeriodSeconds: 30
 livenessProbe:
   httpGet: { path: /live, port: http, scheme: {{ $scheme }} }
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 6
+  terminationGracePeriodSeconds: 30
 readinessProbe:
   httpGet: { path: /ready, port: http, scheme: {{ $scheme }} }
   periodSeconds: 2
@@ -91,19 +94,9 @@ readinessProbe:
   failureThreshold: 2
 {{- end -}}
 
-{{/* Takes the labels of the pods. Zones are only preferred, because a strict rule excludes all nodes without a zone. */}}
-{{- define "vedette.spread" -}}
-- topologyKey: kubernetes.io/hostname
-  maxSkew: 1
-  whenUnsatisfiable: DoNotSchedule
-  nodeTaintsPolicy: Honor
-  labelSelector:
-    matchLabels: {{- . | nindent 6 }}
-- topologyKey: topology.kubernetes.io/zone
-  maxSkew: 1
-  whenUnsatisfiable: ScheduleAnyway
-  labelSelector:
-    matchLabels: {{- . | nindent 6 }}
+{{/* Older releases lack the value, and `--reuse-values` does not add it. */}}
+{{- define "vedette.stopWaitSeconds" -}}
+{{ kindIs "invalid" .Values.stopWaitSeconds | ternary 86400 .Values.stopWaitSeconds | int }}
 {{- end -}}
 
 {{/* Takes the root, the name, and the labels of the pods. */}}

@@ -1,18 +1,22 @@
 {{- $name := include "vedette.name" . }}
 {{- $isCluster := eq .Values.mode "cluster" }}
+{{- $stopWait := include "vedette.stopWaitSeconds" . | int }}
 {{- range $shard, $set := include "vedette.sets" . | splitList "," }}
 {{- $own := "app.kubernetes.io/component: member" }}
 {{- $env := dict
   "VEDETTE_DIR" (dict "value" "/data")
   "VEDETTE_CONFIG" (dict "value" "/config/redis.conf")
   "VEDETTE_BIND" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.podIP")))
+  "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))
   "VEDETTE_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
 {{- if $isCluster }}
 {{- $own = printf "%s\nvedette/shard: \"%d\"" $own $shard }}
 {{- $env = merge $env (dict
   "VEDETTE_CLUSTER" (dict "value" "yes")
-  "VEDETTE_SHARD" (dict "value" (toString $shard))
-  "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))) }}
+  "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
+{{- end }}
+{{- with $stopWait }}
+{{- $env = set $env "VEDETTE_STOP_WAIT" (dict "value" (printf "%ds" .)) }}
 {{- end }}
 {{- with $.Values.backup.place }}
 {{- $env = set $env "VEDETTE_BACKUP" (dict "value" .) }}
@@ -27,7 +31,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-members
   replicas: {{ include "vedette.setSize" $ }}
-  # No member becomes ready alone. Updates still go one by one.
+  # No member becomes ready alone. Updates go one by one, but do not wait for a member that is down: VEDETTE_STOP_WAIT does.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- $selector | nindent 6 }}
@@ -44,8 +48,8 @@ spec:
       serviceAccountName: {{ quote . }}
       {{- end }}
       {{- include "vedette.pod" $ | nindent 6 }}
-      terminationGracePeriodSeconds: 60
-      topologySpreadConstraints: {{- include "vedette.spread" $selector | nindent 8 }}
+      terminationGracePeriodSeconds: {{ add $stopWait 60 }}
+      topologySpreadConstraints: {{- include "vedette.memberSpread" (list $ $set $selector) | nindent 8 }}
       containers:
         - name: vedette
           {{- include "vedette.container" $ | nindent 10 }}

@@ -16,7 +16,8 @@ metadata:
 spec:
   selector:
     matchLabels:
-      {{- include "vedette.selector" . | nindent 6 }}
+      {{- /* Not the label `instance`, which Argo CD may replace on a Service by the name of its application. */}}
+      vedette/name: {{ $name }}
       app.kubernetes.io/component: {{ $component }}
   endpoints:
     - port: http
@@ -46,7 +47,18 @@ kind: PrometheusRule
 metadata:
   name: {{ $name }}
   labels: {{- toYaml $labels | nindent 4 }}
-spec: {{- .Files.Get "files/alerts.yml" | fromYaml | toYaml | nindent 2 }}
+{{- /* Each release has its own rules, which see only its own series. A job has the name of its Service. */}}
+{{- $scope := printf "namespace=%q,job=%q" .Release.Namespace $name }}
+{{- $backupScope := printf "namespace=%q,job=%q" .Release.Namespace ($services.members | default $name) }}
+{{- $alerts := .Files.Get "files/alerts.yml" | fromYaml }}
+{{- range $alerts.groups }}
+{{- range $rule := .rules }}
+{{- $ownScope := contains "vedette_backup_" .expr | ternary $backupScope $scope }}
+{{- $scoped := regexReplaceAll `\b((?:vedette|redis)_\w+|up)\b(?:\{([^}]*)\})?` .expr (printf "${1}{%s,${2}}" $ownScope) }}
+{{- $_ := set $rule "expr" (replace ",}" "}" $scoped) }}
+{{- end }}
+{{- end }}
+spec: {{- toYaml $alerts | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -54,5 +66,13 @@ metadata:
   name: {{ $name }}-dashboard
   labels: {{- merge $labels (dict "grafana_dashboard" "1") | toYaml | nindent 4 }}
 data:
-  vedette.json: {{ .Files.Get "files/grafana-dashboard.json" | quote }}
+  {{- /* Grafana's sidecar puts the dashboards of all releases into one folder, so each has its own file, uid and title. */}}
+  {{- $place := printf "%s.%s" $name .Release.Namespace }}
+  {{- $dashboard := .Files.Get "files/grafana-dashboard.json" | replace "$namespace" .Release.Namespace | replace "$job" $name | fromJson }}
+  {{- $variables := list }}
+  {{- range $dashboard.templating.list }}
+  {{- if not (has .name (list "namespace" "job")) }}{{ $variables = append $variables . }}{{ end }}
+  {{- end }}
+  {{- $own := dict "uid" (printf "vedette-%s" (sha256sum $place | trunc 16)) "title" (printf "Vedette %s" $place) "templating" (dict "list" $variables) }}
+  {{ $place }}.json: {{ mergeOverwrite $dashboard $own | toJson | quote }}
 {{- end }}

@@ -3,6 +3,10 @@
 {{- $name := include "vedette.name" . }}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- if not $kept }}
+{{- /* Argo CD names its cluster's APIs, but gives no access to it. With access, even an empty list is an object. */}}
+{{- if and (.Capabilities.APIVersions.Has "argoproj.io/v1alpha1/Application") (not (lookup "v1" "Service" .Release.Namespace "")) }}
+{{- fail "Argo CD would generate another password at each sync. Name a Secret in password.existingSecret." }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:

@@ -26,7 +26,7 @@ spec:
       {{- include "vedette.pod" . | nindent 6 }}
       topologySpreadConstraints:
         {{- /* The pods of the former revision do not count, because they are about to go. */}}
-        {{- range include "vedette.spread" $selector | fromYamlArray }}
+        {{- range include "vedette.evenSpread" $selector | fromYamlArray }}
         - {{ set . "matchLabelKeys" (list "pod-template-hash") | toYaml | indent 10 | trim }}
         {{- end }}
       containers:

@@ -5,9 +5,33 @@
 {{- if eq .Values.mode "group" | ternary $cluster $group }}
 {{- fail "mode cannot be changed. Install another release, and move the data to it." }}
 {{- end }}
-{{- /* A StatefulSet removes its last pods and restarts the next one together, before the group has let them go. */}}
-{{- if and $group (lt (int .Values.members) (int $group.spec.replicas)) }}
-{{- fail (printf "A group cannot shrink, because it could lose its majority. Keep members at %d or more." (int $group.spec.replicas)) }}
+{{- /* Members without VEDETTE_STOP_WAIT stop at once, so these checks stand in for their own. */}}
+{{- range $set := include "vedette.sets" . | splitList "," }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
+{{- $size := int .spec.replicas }}
+{{- $hasty := list }}
+{{- $unready := list }}
+{{- range $index := until $size }}
+{{- $podName := printf "%s-%d" $set $index }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+{{- end }}
+{{- if $isReady }}
+{{- if not (toJson $pod.spec.containers | contains "VEDETTE_STOP_WAIT") }}{{ $hasty = append $hasty $podName }}{{ end }}
+{{- else if lt (add1 $index) $size }}
+{{- /* The last member restarts first, and the rollout then waits for it. */}}
+{{- $unready = append $unready $podName }}
+{{- end }}
+{{- end }}
+{{- if and $hasty (lt (include "vedette.setSize" $ | int) $size) }}
+{{- fail (printf "These members stop without waiting, so the group could lose its majority. First upgrade with members=%d, a current image and stopWaitSeconds above 0." $size) }}
+{{- end }}
+{{- if and $hasty $unready (include "vedette.stopWaitSeconds" $ | int) }}
+{{- fail (printf "%s is not ready, and the upgrade would stop another member. Mend it first, or set stopWaitSeconds=0 to accept an outage." (first $unready)) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- with or $group $cluster }}
 {{- $hasTls := eq (first .spec.template.spec.containers).readinessProbe.httpGet.scheme "HTTPS" }}

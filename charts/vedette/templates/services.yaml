@@ -6,6 +6,7 @@ metadata:
   labels:
     {{- include "vedette.labels" . | nindent 4 }}
     app.kubernetes.io/component: clients
+    vedette/name: {{ include "vedette.name" . }}
 spec:
   selector:
     {{- include "vedette.selector" . | nindent 4 }}
@@ -21,6 +22,7 @@ metadata:
   labels:
     {{- include "vedette.labels" . | nindent 4 }}
     app.kubernetes.io/component: members
+    vedette/name: {{ include "vedette.name" . }}
 spec:
   clusterIP: None
   # Members need each other's names to become ready, and to hand over while they stop.

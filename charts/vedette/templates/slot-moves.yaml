@@ -1,9 +1,12 @@
 {{- /*
-One job empties the shards that an upgrade removes, and the other fills those that it adds. They have the same name, so that
-Helm removes a job that still runs for an earlier upgrade.
+One job empties the shards that an upgrade removes, and the other fills those that it adds. Their names differ, because Argo CD
+and Kustomize keep one object for a name.
 
 The first job needs an answer from the cluster. So an upgrade that is known to remove no shard goes without it, and can mend a
 cluster that is down. A rollback always needs it, because it uses the hooks as they were rendered for its revision.
+
+Argo CD renders each sync as an installation, and runs the first job each time. That job learns from the ConfigMap, which the sync
+has not changed yet, whether there is a cluster and whether it shrinks.
 */}}
 {{- if eq .Values.mode "cluster" }}
 {{- $name := include "vedette.name" . }}
@@ -12,16 +15,27 @@ cluster that is down. A rollback always needs it, because it uses the hooks as t
 {{- $surplus := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-shard%d" $name (int .Values.shards)) }}
 {{- $mayShrink := and .Release.IsUpgrade (or (empty $first) (not (empty $surplus))) }}
 {{- $hooks := dict "before" (ternary "pre-upgrade,pre-rollback" "pre-rollback" $mayShrink) "after" "post-upgrade,post-rollback" }}
+{{- $readsList := not .Release.IsUpgrade }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-members
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+data:
+  members: {{ quote $members }}
 {{- range $moment, $hook := $hooks }}
+{{- $isBefore := eq $moment "before" }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-slots
+  name: {{ $name }}-slots{{ if $isBefore }}-before{{ end }}
   labels: {{- include "vedette.labels" $ | nindent 4 }}
   annotations:
     helm.sh/hook: {{ $hook }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    argocd.argoproj.io/hook: {{ ternary "PreSync" "PostSync" $isBefore }}
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
 spec:
   backoffLimit: 2
   template:
@@ -49,7 +63,20 @@ spec:
             - --cacert=/secrets/ca.crt
             {{- end }}
           resources: {{- toYaml $.Values.proxyResources | nindent 12 }}
+          {{- if and $isBefore $readsList }}
+          env: [{ name: VEDETTE_FORMER_MEMBERS_FILE, value: /former/members }]
+          volumeMounts:
+            - { name: former, mountPath: /former, readOnly: true }
+            {{- include "vedette.secretsMount" $ | nindent 12 }}
+      volumes:
+        - { name: former, configMap: { name: {{ $name }}-members, optional: true } }
+        {{- /* The first sync may make the Secrets after this job. */}}
+        {{- $secrets := include "vedette.secretsVolume" $ | fromYamlArray }}
+        {{- range (first $secrets).projected.sources }}{{ $_ := set .secret "optional" true }}{{ end }}
+        {{- toYaml $secrets | nindent 8 }}
+          {{- else }}
           volumeMounts: {{- include "vedette.secretsMount" $ | nindent 12 }}
       volumes: {{- include "vedette.secretsVolume" $ | nindent 8 }}
+          {{- end }}
 {{- end }}
 {{- end }}
