@@ -8,3 +8,6 @@ export const HELM: string;
 export function isHelmInstalled(): boolean;
 export const MINIO: string;
 export function isMinioInstalled(): boolean;
+export const ACTIONLINT: string;
+export function isActionlintInstalled(): boolean;
+export const WINDOWS_NODE: string;

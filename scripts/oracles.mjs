@@ -1,8 +1,10 @@
 /**
  * `npm run fetch-oracles`: installs the versions of Redis and Valkey that tests compare with, beside the Redis 7.0 of the
- * PATH, the Helm that checks the chart, and MinIO for backups. They come from conda-forge, so micromamba must be on the PATH.
+ * PATH, the Helm that checks the chart, MinIO for backups, actionlint, and Node for Windows.
+ * They come from conda-forge, so micromamba must be on the PATH.
  */
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -41,6 +43,16 @@ export function isMinioInstalled() {
   return spawnSync(MINIO, ['--version']).status === 0;
 }
 
+export const ACTIONLINT = join(DOWNLOADS, 'actionlint', 'bin', 'actionlint');
+const ACTIONLINT_VERSION = '1.7.12';
+
+export function isActionlintInstalled() {
+  return spawnSync(ACTIONLINT, ['-version']).status === 0;
+}
+
+export const WINDOWS_NODE = join(DOWNLOADS, 'windows-node', 'node.exe');
+const WINDOWS_NODE_VERSION = '20.20.0';
+
 /** Returns why the oracle could not be installed, or null. */
 function install(oracle) {
   const { title, prefix, version, variable } = CURRENT_ORACLES[oracle];
@@ -57,9 +69,24 @@ function installMinio() {
   return isMinioInstalled() ? null : installPackage('MinIO', 'minio', `minio-server=${MINIO_VERSION}`);
 }
 
-function installPackage(title, folder, specification) {
+function installActionlint() {
+  return isActionlintInstalled()
+    ? null
+    : installPackage('actionlint', 'actionlint', `actionlint=${ACTIONLINT_VERSION}`);
+}
+
+/** For Wine, which the tests use only on Linux. */
+function installWindowsNode() {
+  if (existsSync(WINDOWS_NODE) || process.platform !== 'linux') return null;
+  return installPackage('Node for Windows', 'windows-node', `nodejs=${WINDOWS_NODE_VERSION}`, [
+    '--platform',
+    'win-64',
+  ]);
+}
+
+function installPackage(title, folder, specification, flags = []) {
   const place = ['--prefix', join(DOWNLOADS, folder), '--override-channels', '--channel', 'conda-forge'];
-  const words = ['create', '--yes', '--quiet', ...place, specification];
+  const words = ['create', '--yes', '--quiet', ...place, ...flags, specification];
   const { error, status } = spawnSync('micromamba', words, { stdio: 'inherit' });
   if (error !== undefined)
     return `${title} is installed with micromamba, which does not start: ${error.message}`;
@@ -67,7 +94,8 @@ function installPackage(title, folder, specification) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), installHelm(), installMinio()]) {
+  const tools = [installHelm, installMinio, installActionlint, installWindowsNode];
+  for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), ...tools.map((each) => each())]) {
     if (problem === null) continue;
     console.error(problem);
     process.exitCode = 1;

@@ -9,9 +9,11 @@ import { TestRunner } from 'vitest';
 import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
 import {
   CURRENT_ORACLES,
+  isActionlintInstalled,
   isHelmInstalled,
   isMinioInstalled,
   isOracleInstalled,
+  WINDOWS_NODE,
   type CurrentOracle,
 } from '../../scripts/oracles.mjs';
 import { oracleOf } from './oracles.js';
@@ -78,6 +80,24 @@ const PROGRAMS = {
       const commands = 'ip link set lo up && mount --bind /etc/hosts /etc/hosts';
       return spawnSync('unshare', ['--map-root-user', '--net', '--mount', 'sh', '-c', commands]).status === 0;
     },
+  },
+  'loopback-addresses': {
+    name: 'the address 127.0.0.2',
+    howToGet: 'sudo ifconfig lo0 alias 127.0.0.2 (macOS)',
+    isInstalled: () => {
+      const program = "net.createServer().listen(0, '127.0.0.2', () => process.exit())";
+      return spawnSync(process.execPath, ['-e', program]).status === 0;
+    },
+  },
+  actionlint: {
+    name: 'actionlint',
+    howToGet: 'npm run fetch-oracles (needs micromamba)',
+    isInstalled: isActionlintInstalled,
+  },
+  wine: {
+    name: 'Wine and Node for Windows',
+    howToGet: 'apt-get install wine wine64, and npm run fetch-oracles (needs micromamba)',
+    isInstalled: () => isOnPath('wine') && existsSync(WINDOWS_NODE),
   },
   'node-releases': {
     name: 'other releases of Node',

@@ -6,7 +6,9 @@
 
 const BLANK = ' ';
 /** Incomplete sequences are kept until the rest arrives. */
-const SEQUENCE_START = /^\x1b(\[[0-9;?]*)?$/;
+const SEQUENCE_START = /^\x1b(\[[0-9;?]*|\][^\x07]*)?$/;
+/** The title of the window is not on the screen. */
+const TITLE = /^\x1b\]0;[^\x07]*\x07/;
 const CONTROL_SEQUENCE = /^\x1b\[(\??)([0-9;]*)([A-Za-z])/;
 
 export class Screen {
@@ -86,6 +88,8 @@ export class Screen {
       ({ row: this.row, column: this.column } = this.saved);
       return 2;
     }
+    const title = TITLE.exec(this.unread);
+    if (title !== null) return title[0].length;
     const match = CONTROL_SEQUENCE.exec(this.unread);
     if (match === null) throw new Error(`the screen does not know ${JSON.stringify(this.unread)}`);
     const [whole, , parameters, kind] = match as unknown as [string, string, string, string];

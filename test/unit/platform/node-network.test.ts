@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { silenceBeforeProbes } from '../../../src/platform/node/connection.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import type { Address, Listener, ListenOptions } from '../../../src/platform/platform.js';
+import { needs } from '../../support/programs.js';
 import { clientSettings, serverSettings } from '../../support/tls-settings.js';
 import { RecordingHandler, until } from './recording-handler.js';
 
@@ -278,7 +279,11 @@ describe('a TCP connection', () => {
   test('the reason is reported when a name has several addresses and all refuse', async () => {
     const { address } = await listen(ANY_PORT);
     listeners.pop()?.close();
-    const addresses = ['127.0.0.1', '127.0.0.2'].map((host) => ({ address: host, family: 4 }));
+    // The second one is the first in the form of IPv6, because macOS has no other loopback address of IPv4.
+    const addresses = [
+      { address: '127.0.0.1', family: 4 },
+      { address: '::ffff:127.0.0.1', family: 6 },
+    ];
     const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((...args: unknown[]) => {
       setImmediate(args.at(-1) as (error: null, found: typeof addresses) => void, null, addresses);
     }) as unknown as typeof dns.lookup);
@@ -286,9 +291,7 @@ describe('a TCP connection', () => {
     await until(() => client.closed);
     lookup.mockRestore();
     expect(client.closeError).toMatchObject({ code: 'ECONNREFUSED' });
-    expect(client.closeError?.message).toMatch(
-      /ECONNREFUSED 127\.0\.0\.1:\d+, .*ECONNREFUSED 127\.0\.0\.2:\d+$/,
-    );
+    expect(client.closeError?.message).toMatch(/ECONNREFUSED 127\.0\.0\.1:\d+, .*::ffff:127\.0\.0\.1:\d+/);
   });
 
   test.each<Address>([{ host: '127.0.0.1', port: 70000 }, { path: '' }])(
@@ -302,6 +305,7 @@ describe('a TCP connection', () => {
   );
 
   test('a connection uses the requested source address', async () => {
+    needs('loopback-addresses');
     const { address, accepted } = await listen(ANY_PORT);
     const handler = new RecordingHandler();
     handler.connection = network.connect(address, { sourceAddress: '127.0.0.2' }, handler);
