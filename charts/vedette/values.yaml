@@ -2,7 +2,7 @@
 # A release keeps its mode.
 mode: group
 
-# The copies of the data in a group. With three one may fail, and with five two. A group can grow, but not shrink.
+# The copies of the data in a group. With three one may fail, and with five two.
 members: 3
 # The proxies of a group.
 proxies: 2
@@ -48,8 +48,15 @@ backup:
   # s3://BUCKET/PREFIX, in which the members archive every write. Empty: no backups.
   place: ''
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and with AWS_REGION or AWS_ENDPOINT_URL if the storage needs them.
-  # Members read it at their start.
+  # Members read it at their start. Empty: they use the role of their service account, or of their node.
   existingSecret: ''
+
+# Of the members. The chart makes one with the Service's name if it has annotations, or if `backup` has no Secret.
+serviceAccount:
+  # For example eks.amazonaws.com/role-arn.
+  annotations: {}
+  # An account to use instead.
+  existingName: ''
 
 # Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''
@@ -69,6 +76,14 @@ metrics:
   enabled: false
   # The labels by which your Prometheus selects them.
   labels: {}
+
+# Whether a node may hold so many members of a group or shard that its failure stops the writes.
+# `auto`: only if the cluster has fewer than three nodes. Drained and tainted nodes count, so a member waits for its drained node.
+# `never`: not even then. Choose it if nodes are removed before their replacements join.
+# `allowed`: whenever fewer than three nodes take pods.
+sharedNodes: auto
+# How long a member goes on after its pod is deleted, while its group cannot spare it. 0: it stops at once.
+stopWaitSeconds: 86400
 
 # Placement of all pods. Members and proxies are spread over nodes and zones in any case.
 nodeSelector: {}

@@ -23,6 +23,7 @@ import { HeldReplies } from './clients/held-replies.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
+import { SharedLinks } from './clients/shared-links.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { Gates } from './dispatch/gates.js';
 import { LongArguments } from './dispatch/long-arguments.js';
@@ -128,6 +129,7 @@ export class Server {
   readonly longArguments: LongArguments;
   readonly shutdown: Shutdown;
   readonly clients: Clients;
+  readonly sharedLinks = new SharedLinks(this);
   readonly dispatcher: Dispatcher;
   readonly tracking: Tracking;
   readonly watching: Watching;
@@ -316,6 +318,7 @@ export class Server {
     for (const listener of this.listeners) listener.close();
     this.listeners.length = 0;
     this.clients.closeAll();
+    this.sharedLinks.closeAll();
     for (const listener of this.closeListeners) listener();
   }
 
@@ -354,6 +357,7 @@ export class Server {
       this.clients.checkOutputLimit(client);
       return;
     }
+    this.propagation.endSharedUnit();
     this.beforeReplies.run();
     client.flush();
     client.flushScheduled = false;
@@ -412,6 +416,7 @@ export class Server {
 
   private readonly endTurn = (): void => {
     this.turnEndScheduled = false;
+    this.sharedLinks.beginTurnEnd();
     if (this.resumeList.length > 0) {
       const resuming = this.resumeList;
       this.resumeList = [];
@@ -431,6 +436,7 @@ export class Server {
       if (this.clients.measuresMemory) this.clients.remeasure(client);
     }
     if (this.clients.measuresMemory) this.clients.evictSurplus();
+    this.sharedLinks.endTurn();
     if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
     this.evictedBeforeTurn = this.statistics.evictedKeys;
     this.accountTurn();

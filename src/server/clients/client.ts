@@ -345,7 +345,7 @@ export class Client implements ConnectionHandler {
   endInput(): void {
     this.server.dispatcher.timing.endRun();
     this.server.stalls.endInput();
-    this.session?.endUnit();
+    this.session?.endInput();
     if (this.blocked === null) this.request = NO_REQUEST;
   }
 
@@ -470,6 +470,14 @@ export class Client implements ConnectionHandler {
     this.leaveServer();
     if (canReply) connection?.write(Buffer.from(`-${text}\r\n`, 'latin1'));
     connection?.end();
+  }
+
+  /** Ends this client and leaves its connection open for a shared link. Returns false if the client still has work or output. */
+  giveUpConnection(): boolean {
+    const unfinishedBytes = this.reply.pendingBytes + this.heldBytes + this.decoder.unreturnedBytes;
+    if (!this.mayProceed() || unfinishedBytes > 0) return false;
+    this.leaveServer();
+    return true;
   }
 
   private leaveServer(): void {

@@ -2,6 +2,7 @@
 import type { OutputBufferLimit } from '../../config/special-types.js';
 import type { Connection } from '../../platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../resp/request-decoder.js';
+import { VirtualConnection } from '../../sharing/virtual-connection.js';
 import { Admission } from './admission.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
@@ -78,7 +79,10 @@ export class Clients {
   /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
-    const verdict = this.admission.judge(connection.descriptor);
+    // A virtual connection takes no descriptor of its own.
+    const verdict = this.admission.judge(
+      connection instanceof VirtualConnection ? -1 : connection.descriptor,
+    );
     if (verdict === 'refuse') {
       server.statistics.rejectedConnections++;
       this.refuse(connection, `-${this.admission.refusalText}\r\n`);
@@ -401,6 +405,12 @@ const REFUSED = {
 /** `host:port`, with IPv6 in brackets; the path form for Unix sockets. */
 export function addressOf(connection: Connection | null, side: 'remote' | 'local'): string {
   if (connection === null) return '';
+  if (side === 'remote' && connection.shownAddress !== undefined) return connection.shownAddress;
+  return socketAddressOf(connection, side);
+}
+
+/** As {@link addressOf}, but never the address that a proxy has named. */
+export function socketAddressOf(connection: Connection, side: 'remote' | 'local'): string {
   if (connection.isLocalSocket)
     return side === 'remote' ? `${connection.remoteAddress}:0` : `${connection.localAddress}:0`;
   const host = side === 'remote' ? connection.remoteAddress : connection.localAddress;

@@ -9,7 +9,7 @@ import { STALL_FILE } from '../../failover/stalled-command.js';
 import type { Watchdog } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { Client } from '../clients/client.js';
-import { addressOf } from '../clients/clients.js';
+import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
@@ -108,8 +108,8 @@ export class StallWatch {
 
 /** The address of a client for the log. A proxy's word about its own client is not checked, so both addresses are shown. */
 export function describeOrigin({ connection, proxiedAddress }: Client): string {
-  const address = addressOf(connection, 'remote');
-  return proxiedAddress === null ? address : `${proxiedAddress} (through the proxy at ${address})`;
+  if (proxiedAddress === null || connection === null) return addressOf(connection, 'remote');
+  return `${proxiedAddress} (through the proxy at ${socketAddressOf(connection, 'remote')})`;
 }
 
 function send(client: Client, notice: string): void {
@@ -117,4 +117,5 @@ function send(client: Client, notice: string): void {
   const isInsideReply = client.mayHaveHalfReply && client.reply.pendingBytes + client.heldBytes > 0;
   if (client.closed || isInsideReply || client.kind !== 'normal') return;
   client.connection?.write(Buffer.from(`@${notice}\r\n`, 'latin1'));
+  client.connection?.sendNow?.();
 }
