@@ -2,7 +2,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
 import { drawPlan } from '../../src/simulator/plan/draw-plan.js';
-import { FAMILY_NAMES, withOperator } from '../../src/simulator/plan/families/index.js';
+import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
+import { FAMILIES, withOperator, withServedOperator } from '../../src/simulator/plan/families/index.js';
+import { SERVED_FAMILIES } from '../../src/simulator/plan/families/served.js';
 import { RUN_KINDS, type Plan } from '../../src/simulator/plan/plan.js';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { shrink } from '../../src/simulator/report/shrink.js';
@@ -96,7 +98,12 @@ describe('the families', () => {
     ['1', '2', '3'].flatMap((seed) => [drawPlan(kind, seed), drawDurablePlan(kind, seed, 'promised')]),
   );
 
-  it.each(FAMILY_NAMES)('%s adds to a plan and keeps its faults', (name) => {
+  it.each(SERVED_FAMILIES)('$name changes the plans of vedette serve', ({ name }) => {
+    const served = ['1', '2', '3'].map(drawServedPlan);
+    expect(served.map((plan) => withServedOperator(plan, [name]))).not.toEqual(served);
+  });
+
+  it.each(FAMILIES.map(({ name }) => name))('%s adds to a plan and keeps its faults', (name) => {
     const changed = plans.map((plan) => withOperator(plan, [name]));
     expect(changed).not.toEqual(plans);
     changed.forEach(({ faults }, index) => {

@@ -90,7 +90,7 @@ export class Lookout {
     const isNeeded =
       facts.electionTimeoutMs > 0
         ? isMasterGone || haveLostMaster(record, [own, ...peers])
-        : isPassedOver(own, peers, isMasterGone);
+        : isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0));
     if (!isNeeded || facts.priority === 0 || this.awaitsCandidate(nowMs))
       return { kind: 'master-in-contact' };
     const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
@@ -114,7 +114,10 @@ export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswe
   });
 }
 
-/** Whether a group that sentinels or people direct would stay without a master. */
+/**
+ * Whether a group that sentinels or people direct would stay without a master.
+ * @param isMasterGone also if this replica is the recorded master itself
+ */
 function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterGone: boolean): boolean {
   if (peers.some(({ isMaster }) => isMaster)) return false;
   // Sentinels never choose the server that they take for the master, even if it has become a replica.

@@ -50,7 +50,7 @@ export const PROMISE_NEEDED: readonly Fault[] = [
 /** The master is cut off with the client that reads, and is replaced at once. Everything is quick, so its lease still holds. */
 export function promotionWithinLeaseScenario(seed: string): Plan {
   const plan = durableScenario(seed, [
-    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: null }),
+    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3', 'failover-operator'] }),
     // A read would wait for a write that no replica confirms, so the writers go first.
     at(195, 200, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
     at(200, 0, { kind: 'promotion', target: 'server-2' }),

@@ -17,7 +17,7 @@ import { modeChanges, settings } from './settings.js';
 import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
 
-const FAMILIES: readonly Family[] = [
+export const FAMILIES: readonly Family[] = [
   resharding,
   shutdowns,
   snapshotRaces,
