@@ -11,6 +11,9 @@ import type { ProxyContext } from '../context.js';
 /** The time between two questions to a working leader, and between two rounds without one. */
 const LEADER_POLL_MS = 500;
 const SEARCH_POLL_MS = 100;
+/** A leader whose connection breaks has probably ended. Its successor comes soon, so the rounds are quicker for a time. */
+const HURRIED_POLL_MS = 15;
+const HURRY_MS = 500;
 /** A leader that has not answered for this long may have been replaced. */
 const SILENCE_MS = 300;
 const TIMEOUT_MS = 1000;
@@ -35,6 +38,7 @@ export class LeaderSearch {
   private readonly servers: readonly Asked[];
   private leader: Leader | null = null;
   private timer: Timer | null = null;
+  private hurriesUntilMs = -Infinity;
 
   /** @param onLeader called for each answer of the leader, with the time of the question */
   constructor(
@@ -58,7 +62,7 @@ export class LeaderSearch {
 
   start(): void {
     if (this.servers.length === 0) return;
-    this.timer = this.context.platform.timers.every(SEARCH_POLL_MS, () => this.poll());
+    this.schedule();
     this.askAll();
   }
 
@@ -68,8 +72,10 @@ export class LeaderSearch {
     for (const { connection } of this.servers) connection?.close();
   }
 
-  askAll(): void {
-    for (const server of this.servers) this.ask(server);
+  /** @param gone is asked no more often than in a usual search */
+  askAll(gone?: Asked): void {
+    for (const server of this.servers)
+      if (server !== gone || this.nowMs - server.askedAtMs >= SEARCH_POLL_MS) this.ask(server);
   }
 
   private get workingLeader(): Asked | null {
@@ -84,8 +90,17 @@ export class LeaderSearch {
 
   private poll(): void {
     const leader = this.workingLeader;
-    if (leader === null) this.askAll();
+    if (leader === null) this.askAll(this.nowMs < this.hurriesUntilMs ? this.leader?.server : undefined);
     else if (this.nowMs - leader.askedAtMs >= LEADER_POLL_MS) this.ask(leader);
+    this.schedule();
+  }
+
+  private schedule(): void {
+    const isHurried = this.workingLeader === null && this.nowMs < this.hurriesUntilMs;
+    this.timer?.cancel();
+    this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS, () =>
+      this.poll(),
+    );
   }
 
   private ask(server: Asked): void {
@@ -109,7 +124,10 @@ export class LeaderSearch {
     });
     connection.once('close', () => {
       server.connection = null;
-      if (this.leader?.server === server) this.leader.isAble = false;
+      if (this.leader?.server !== server || !this.leader.isAble || this.timer === null) return;
+      this.leader.isAble = false;
+      this.hurriesUntilMs = this.nowMs + HURRY_MS;
+      this.schedule();
     });
     return connection;
   }
