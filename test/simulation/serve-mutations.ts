@@ -3,6 +3,7 @@ import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { Poller } from '../../src/failover/durable/poll.js';
 import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
+import { Admitter } from '../../src/serve/copies/admitter.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
@@ -45,6 +46,16 @@ function withFalseAgreement(): () => void {
 
 export const serveMutations: readonly Mutation[] = [
   {
+    name: 'a member starts its parts without asking for its original',
+    apply: () => patch(Admitter, 'admits', () => () => true),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'copied folders' })],
+    }),
+    seeds: 1,
+    rules: ['copies-apart'],
+  },
+  {
     name: 'a recovering copy is taken for whole',
     apply: takeRecoveringForWhole,
     plan: (seed) => namedScenario('two fail together, and one returns from a power failure', seed),
@@ -60,11 +71,15 @@ export const serveMutations: readonly Mutation[] = [
         (original) =>
           function (this: Poller, id, address, result, peerHost) {
             const record = typeof result === 'string' ? null : result.record;
-            const answer = typeof result === 'string' || record === null ? result : { ...result, record: { ...record, away: [], since: null } };
+            const answer =
+              typeof result === 'string' || record === null
+                ? result
+                : { ...result, record: { ...record, away: [], since: null } };
             original.call(this, id, address, answer, peerHost);
           },
       ),
-    plan: (seed) => namedScenario('beside a witness the only copy that counts stops, and the stale one starts', seed),
+    plan: (seed) =>
+      namedScenario('beside a witness the only copy that counts stops, and the stale one starts', seed),
     seeds: 3,
     rules: ['durable-writes'],
   },
@@ -102,7 +117,9 @@ export const serveMutations: readonly Mutation[] = [
           'witnessOf',
           (original) =>
             function (this: QuorumCheck, record) {
-              return record.members.find(({ id }) => record.witnesses.includes(id)) ?? original.call(this, record);
+              return (
+                record.members.find(({ id }) => record.witnesses.includes(id)) ?? original.call(this, record)
+              );
             },
         ),
         patch(
@@ -114,7 +131,10 @@ export const serveMutations: readonly Mutation[] = [
             },
         ),
       ),
-    plan: (seed) => ({ ...namedScenario('beside a witness the master is cut off with a client', seed), chaosMs: 6000 }),
+    plan: (seed) => ({
+      ...namedScenario('beside a witness the master is cut off with a client', seed),
+      chaosMs: 6000,
+    }),
     seeds: 3,
     rules: ['durable-writes', 'linearizable'],
   },

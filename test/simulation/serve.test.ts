@@ -8,7 +8,12 @@ import type { Coverage } from '../../src/simulator/report/coverage.js';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { run } from '../../src/simulator/run/run.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
-import { namedScenario, SERVED_SCENARIOS, servedScenario, type ServedScenarioName } from '../../src/simulator/scenarios/served-scenarios.js';
+import {
+  namedScenario,
+  SERVED_SCENARIOS,
+  servedScenario,
+  type ServedScenarioName,
+} from '../../src/simulator/scenarios/served-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
@@ -21,16 +26,23 @@ function coverageOfSoundRun(plan: ServedPlan): Coverage {
   return outcome.coverage;
 }
 
-describe.each(['serves', 'waits'] as const)('while the missing members stay away, the group %s if', (result) => {
-  const names = (Object.keys(SERVED_SCENARIOS) as ServedScenarioName[]).filter((name) => SERVED_SCENARIOS[name].result === result);
+describe.each(['serves', 'waits'] as const)(
+  'while the missing members stay away, the group %s if',
+  (result) => {
+    const names = (Object.keys(SERVED_SCENARIOS) as ServedScenarioName[]).filter(
+      (name) => SERVED_SCENARIOS[name].result === result,
+    );
 
-  test.each(names)('%s', (name) => {
-    const counted = [...coverageOfSoundRun(namedScenario(name, '1')).keys()];
-    const isDemanded = counted.some((each) => each.startsWith('the table demands service'));
-    const repairs = counted.filter((each) => each.startsWith('repairs'));
-    expect([isDemanded, repairs]).toEqual(result === 'serves' ? [true, []] : [false, ['repairs: accept-loss']]);
-  });
-});
+    test.each(names)('%s', (name) => {
+      const counted = [...coverageOfSoundRun(namedScenario(name, '1')).keys()];
+      const isDemanded = counted.some((each) => each.startsWith('the table demands service'));
+      const repairs = counted.filter((each) => each.startsWith('repairs'));
+      expect([isDemanded, repairs]).toEqual(
+        result === 'serves' ? [true, []] : [false, ['repairs: accept-loss']],
+      );
+    });
+  },
+);
 
 test.each(['1', '2', '3', '4', '5', '6', '7', '8'])('seed %s breaks no rule', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
@@ -39,6 +51,10 @@ test.each(['1', '2', '3', '4', '5', '6', '7', '8'])('seed %s breaks no rule', (s
 describe('no rule is broken by the procedures', () => {
   test.each<[PlannedMembers['shape'], Procedure[]]>([
     ['three', ['rolling restart', 'new password', 'replacement', 'other size']],
+    [
+      'three',
+      ['copied folders', 'cloned machine', 'list of one', 'damaged log', 'damaged vote', 'full disk'],
+    ],
     ['five', ['other size']],
     ['witness', ['rolling restart', 'replacement']],
     ['cluster', ['replacement']],

@@ -108,6 +108,8 @@ export class Scene extends EventEmitter<SceneEvents> {
   latestWrite: Write | null = null;
   /** Whether the topology is complete. Until then members that know no others may decide alone. */
   isBuilt = false;
+  /** The machine whose files or disk a trial has damaged, until its member is ready again. */
+  troubledMachine: string | null = null;
   /** Whether all faults have ended. From then on everything must work. */
   isHealed = false;
   /** Whether the clients have stopped, so that the members can reach the same offset. */
@@ -164,7 +166,8 @@ export class Scene extends EventEmitter<SceneEvents> {
 
   /** Records that a member could not start. That is a violation only after all faults have ended. */
   startFailed(member: SimulatedMember, problem: string): void {
-    if (this.isHealed) this.violate('recovery', `${member.name} cannot start: ${problem}`);
+    if (this.isHealed && member.host.name !== this.troubledMachine)
+      this.violate('recovery', `${member.name} cannot start: ${problem}`);
     else this.emit('noted', `${member.name} cannot start: ${problem}`);
   }
 

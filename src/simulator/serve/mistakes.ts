@@ -11,7 +11,7 @@ export interface MadeMistake {
   /** The machines outside the group that have been started. */
   readonly outsiders: readonly string[];
   /** The step that the trouble names. */
-  mend(): void;
+  readonly mend: () => void;
 }
 
 type Make = (world: ServedWorld, victim: string) => MadeMistake;

@@ -5,12 +5,15 @@ import { between, oneOf } from '../plan/draw.js';
 import { SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { MemberRoster } from './member-roster.js';
+import { MISTAKES, type MistakeName } from './mistakes.js';
 import { ServedClient } from './served-client.js';
 import type { ServedGroup } from './served-group.js';
 import { STOP_LIMIT_MS } from './served-injection.js';
 import type { ServedWorld } from './served-world.js';
 
 const LIMIT_MS = 60_000;
+/** How long a mistake lasts at least. */
+const MISTAKE_MS = 4000;
 
 export class Procedures {
   private readonly world: ServedWorld;
@@ -43,6 +46,8 @@ export class Procedures {
         return this.resize();
       case 'new password':
         return this.rotatePassword();
+      default:
+        return this.makeMistake(procedure);
     }
   }
 
@@ -125,6 +130,43 @@ export class Procedures {
     const size = roster.isCluster ? SHARD_SIZE : roster.hosts.length;
     this.group.watch(roster.hosts.slice(0, size), roster.hosts.slice(size));
     return true;
+  }
+
+  /** `copies-apart`: a copy starts no part. `no-errors`: clients of the other members notice nothing. `names-cause`: the hurt member says why. */
+  private makeMistake(name: MistakeName): boolean {
+    const { world, random, roster, scene } = this;
+    const victim = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
+    const client = new ServedClient(world, `beside ${victim} at ${world.nowMs}`, () =>
+      roster.members.filter((host) => host !== victim),
+    );
+    client.password = roster.password;
+    world.advance(between(random, 100, 1000));
+    scene.troubledMachine = victim;
+    const { trouble, outsiders, mend } = MISTAKES[name](world, victim);
+    if (trouble === null) scene.emit('files-lost', victim, 'all');
+    const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
+    if (world.until(() => outsiders.some(hasParts), MISTAKE_MS)) {
+      scene.violate('copies-apart', `${outsiders.find(hasParts)} serves beside its original`);
+      return false;
+    }
+    const namesCause = (host: string): boolean =>
+      world.machine(host).member?.report.trouble?.title === trouble?.title;
+    if (
+      !this.expect(
+        'names-cause',
+        () => (trouble?.hosts ?? []).every(namesCause),
+        `no member tells of the ${name}`,
+      )
+    )
+      return false;
+    mend();
+    if (!this.expect('liveness', () => world.isReady(victim), `${victim} is not ready after the ${name}`))
+      return false;
+    scene.troubledMachine = null;
+    client.stop();
+    const error = client.errors.at(0);
+    if (error !== undefined) scene.violate('no-errors', `after the ${name} at ${victim}: ${error}`);
+    return error === undefined;
   }
 
   private rotatePassword(): boolean {

@@ -38,6 +38,13 @@ export class DiskFaults {
     return () => this.release(hang);
   }
 
+  /** The system tells of a read-only file system before any write. */
+  get isReadOnly(): boolean {
+    return [...this.active.keys()].some(
+      ({ operation, code, path }) => operation === 'write' && code === 'EROFS' && path === undefined,
+    );
+  }
+
   isHanging(path: string): boolean {
     return this.hangs.size > 0 && this.hangOf(path) !== undefined;
   }

@@ -231,6 +231,7 @@ export class FileSystem {
   }
 
   isWritable(path: string): boolean {
+    if (this.faults.isReadOnly) return false;
     return this.directories.has(path) || ((this.find(path)?.mode ?? 0) & WRITE_BITS) !== 0;
   }
 

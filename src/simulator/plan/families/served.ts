@@ -1,6 +1,7 @@
 /** The families of the plans for `vedette serve`. */
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { MISTAKES, type MistakeName } from '../../serve/mistakes.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
 import type { ServedPlan } from '../plan.js';
@@ -172,6 +173,17 @@ const procedures: Family<ServedPlan> = {
   },
 };
 
+const mistakes: Family<ServedPlan> = {
+  name: 'mistakes',
+  share: 0.1,
+  add(plan, random) {
+    // In the other shapes one member's mistake takes the only spare copy, or another kind of list.
+    if (plan.topology.shape !== 'three' && plan.topology.shape !== 'five') return plan;
+    const name = oneOf(random, Object.keys(MISTAKES) as MistakeName[]);
+    return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
+  },
+};
+
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   sequences,
   lastingFaults,
@@ -182,4 +194,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   formations,
   proxy,
   procedures,
+  mistakes,
 ];
