@@ -144,7 +144,10 @@ class RunSequence implements RunSteps {
       if (problem === null) return true;
       const passedMs = scene.nowMs - startMs;
       if (passedMs > topology.recoveryLimitMs) {
-        scene.violate('liveness', `${Math.round(passedMs / 1000)} s after everything was healed: ${problem}`);
+        scene.violate(
+          'liveness',
+          `${Math.round(passedMs / 1000)} s after everything was healed: ${problem}${scene.served?.describe() ?? ''}`,
+        );
         return false;
       }
       if (passedMs - repairedMs >= REPAIR_MS) {

@@ -50,7 +50,11 @@ export const PROMISE_NEEDED: readonly Fault[] = [
 /** The master is cut off with the client that reads, and is replaced at once. Everything is quick, so its lease still holds. */
 export function promotionWithinLeaseScenario(seed: string): Plan {
   const plan = durableScenario(seed, [
-    at(200, 200, { kind: 'partition', left: ['server-1', 'client-1'], right: ['server-2', 'server-3', 'failover-operator'] }),
+    at(200, 200, {
+      kind: 'partition',
+      left: ['server-1', 'client-1'],
+      right: ['server-2', 'server-3', 'failover-operator'],
+    }),
     // A read would wait for a write that no replica confirms, so the writers go first.
     at(195, 200, { kind: 'firewall', target: 'server-1', rejected: ['client-2', 'client-3'] }),
     at(200, 0, { kind: 'promotion', target: 'server-2' }),
@@ -93,12 +97,20 @@ export const NEWCOMER_ELECTED: readonly Fault[] = [
   at(550, 8000, { kind: 'guest', target: 'server-4' }),
   at(950, 0, { kind: 'command', target: 'server-1', args: ['CLIENT', 'PAUSE', '200', 'WRITE'] }),
   at(1000, 0, { kind: 'promotion', target: 'server-4' }),
-  at(1030, 6000, { kind: 'partition', left: ['server-1', 'server-3'], right: ['server-2', 'server-4', 'failover-operator'] }),
+  at(1030, 6000, {
+    kind: 'partition',
+    left: ['server-1', 'server-3'],
+    right: ['server-2', 'server-4', 'failover-operator'],
+  }),
 ];
 
 /** A replica joins a master that is cut off from all members of its group. */
 export const STRANGER_JOINS: readonly Fault[] = [
-  at(1000, 5000, { kind: 'partition', left: ['server-1', 'server-4'], right: ['server-2', 'server-3', 'failover-operator', 'client-1', 'client-3'] }),
+  at(1000, 5000, {
+    kind: 'partition',
+    left: ['server-1', 'server-4'],
+    right: ['server-2', 'server-3', 'failover-operator', 'client-1', 'client-3'],
+  }),
   // So this client finds the old master again at once.
   at(1000, 5000, { kind: 'firewall', target: 'server-2', rejected: ['client-2'] }),
   at(1000, 5000, { kind: 'firewall', target: 'server-3', rejected: ['client-2'] }),

@@ -114,13 +114,19 @@ export const SERVED_SCENARIOS = {
     gone({ kind: 'sentinels-hang' }),
     gone(kill(M), FIRST_MS + 500),
   ),
-  'two fail together, and one returns from a power failure': waits(...twoFailTogether(FIRST_MS)),
-  'the same after that one has stopped in order before': waits(back(stop(A)), ...twoFailTogether(LATER_MS - 1200)),
+  'two fail together, and one returns from a power failure': {
+    faults: twoFailTogether(FIRST_MS),
+    result: 'waits',
+  },
+  'the same after that one has stopped in order before': {
+    faults: [back(stop(A)), ...twoFailTogether(LATER_MS - 1200)],
+    result: 'waits',
+  },
   'one is away, and a second has lost its disk': waits(gone(kill(A)), back(loseDisk(B), LATER_MS)),
   'beside a witness the master loses power': withWitness(serves(gone(losePower(M)))),
   'beside a witness the master is cut off with a client': withWitness(
- serves(gone({ kind: 'partition', left: [M, 'client-2'], right: null })),
-),
+    serves(gone({ kind: 'partition', left: [M, 'client-2'], right: null })),
+  ),
   'beside a witness the replica is killed': withWitness(serves(gone(kill(A)))),
   'the witness is killed': withWitness(serves(gone(kill(B)))),
   'beside a witness the two copies are cut off from each other': withWitness(serves(gone(cutOff(M, A)))),
