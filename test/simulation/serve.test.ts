@@ -44,7 +44,7 @@ describe.each(['serves', 'waits'] as const)(
   },
 );
 
-test.each(['1', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
+test.each(['1', '2', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );
 

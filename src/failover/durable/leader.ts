@@ -13,6 +13,7 @@ import type { MemberState } from './member-state.js';
 import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
+  countedCopies,
   hasQuorum,
   isCommitted,
   membersNeeded,
@@ -195,6 +196,14 @@ export class Leader {
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
 
+  /** The voters know that no other copy counts, so they elect no master without this one. It needs none of them to replace them. */
+  get #isOnlyCopy(): boolean {
+    const record = this.#committed;
+    return (
+      record?.former === null && record.witnesses.length > 0 && countedCopies(record, record).length === 1
+    );
+  }
+
   get #writesAlone(): boolean {
     return this.isEstablished && this.requirements.every(({ needed }) => needed === 0);
   }
@@ -215,7 +224,9 @@ export class Leader {
       return;
     const replicas = this.#replicas.informed(facts.replicas, this.#recordOffset);
     const informed = new Set([...replicas, ...this.#quorumCheck.informedOf(record)]);
-    if (!isCommitted(record, this.#confirmations(informed))) return;
+    const isFormerSpared = record.former !== null && this.#isOnlyCopy;
+    if (!isCommitted(isFormerSpared ? { ...record, former: null } : record, this.#confirmations(informed)))
+      return;
     this.#committed = record;
     this.#setRequirements();
   }
@@ -251,7 +262,7 @@ export class Leader {
     const record = this.#record;
     const facts = this.#membershipFacts(step, present);
     const confirmations = this.#confirmations(this.#withWitness(present));
-    const couldCommit = hasQuorum(record, record, confirmations);
+    const couldCommit = hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyCopy);
     if (!this.#isCommitted)
       return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
     if (record.former !== null) return nextRecord(record, facts);

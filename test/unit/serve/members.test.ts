@@ -358,3 +358,14 @@ test('two members and a witness go on with either member, and a master that is c
   world.losePower('b');
   expect(call(world, 'a', 'INCR', 'n')).toBe(3);
 });
+
+test('the only copy that counts takes a new replica and a new witness by itself', () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+  world.loseDisk('b');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.loseDisk('c');
+  for (const host of ['b', 'c']) world.start(host);
+  untilReady(world, ['a', 'b', 'c']);
+  world.losePower('a');
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+});
