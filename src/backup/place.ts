@@ -11,7 +11,8 @@ export type Place = Storage;
 export function openPlace(platform: Platform, text: string): Promise<Place> {
   const open = (): Storage => {
     if (text.startsWith('s3://')) return new S3Storage(platform, text);
-    if (text === '' || /^[a-z][a-z0-9+.-]*:\/\//i.test(text))
+    // A tool that joins paths makes `s3:/` of `s3://`.
+    if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
       throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');
     return new FolderStorage(platform.disk.absolutePath(text), platform);
   };

@@ -63,6 +63,8 @@ export class Contents {
   readonly skippedModules = new Set<string>();
   /** Whether a checksum covers each snapshot. */
   hasChecksums = true;
+  /** The data were backed up while a restore into their servers was incomplete. */
+  hasMarker = false;
 }
 
 /** Passes the selected keys to a visitor. @param contents grows during the walk @throws RestoreError */
@@ -145,8 +147,11 @@ class Selector implements EntrySink {
       const slot = slotOfRange(bytes, start, end);
       if (slots[slot] === 0 || this.shared.isRepeated(slot, entry)) return;
     }
+    if (isMarker(bytes, start, end)) {
+      contents.hasMarker = true;
+      return;
+    }
     if (pattern !== null && !rangeMatchesGlob(pattern, bytes, start, end)) return;
-    if (isMarker(bytes, start, end)) return;
     if (entry.expiresAtMs !== -1 && entry.expiresAtMs <= nowMs) {
       contents.expiredKeys++;
       return;

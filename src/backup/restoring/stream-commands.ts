@@ -39,9 +39,11 @@ const streamOnlyCommands: readonly CommandSpec[] = [
   }),
 ];
 
-/** The engine for scripts adds its own. */
+/** The engine for scripts and the persistence add their own. */
 export const replayedCommands = [...dataCommands, ...serverCommands, ...streamOnlyCommands];
 const SCRIPT_COMMANDS = ['function', 'script', 'eval', 'evalsha', 'fcall'];
+const PAYLOAD_COMMANDS = ['restore', 'restore-asking'];
+const PAYLOAD_INDEX = 3;
 
 /** Returns a test of whether a replay can apply a command. It cannot apply one that is renamed, or belongs to a module. */
 export function replayTest(): (request: Request) => boolean {
@@ -49,9 +51,10 @@ export function replayTest(): (request: Request) => boolean {
   table.register(replayedCommands);
   return (request) => {
     const known = table.findCalled(request);
-    if (known === undefined) return SCRIPT_COMMANDS.some((name) => request.isWord(0, name));
-    if (!known.acceptsArgumentCount(request.count)) return false;
-    return !known.fullName.startsWith('restore') || !isForeign(request.buffer[request.startOf(3)]);
+    if (known !== undefined) return known.acceptsArgumentCount(request.count);
+    if (PAYLOAD_COMMANDS.some((name) => request.isWord(0, name)))
+      return request.count > PAYLOAD_INDEX && !isForeign(request.buffer[request.startOf(PAYLOAD_INDEX)]);
+    return SCRIPT_COMMANDS.some((name) => request.isWord(0, name));
   };
 }
 

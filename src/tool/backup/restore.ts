@@ -1,6 +1,7 @@
 /** `vedette restore`: runs a restore, and prints its progress and its result. */
 import type { Command } from 'commander';
 import { BackupError } from '../../backup/errors.js';
+import { ARCHIVE_NAME } from '../../backup/format/names.js';
 import { formatMoment } from '../../backup/listing/overview.js';
 import { openPlace } from '../../backup/place.js';
 import { archiveSource } from '../../backup/restoring/archive-source.js';
@@ -29,6 +30,8 @@ export async function restore(
   const targets = [command.args.at(0), flags.server, flags.sentinel, flags.cluster, flags.toFile];
   if (targets.filter((target) => target !== undefined).length !== 1)
     command.error('error: one of a member, --server, --sentinel, --cluster or --to-file must be given');
+  if (flags.toFile === '-')
+    command.error('error: --to-file needs a file, and cannot write to standard output');
   const startMs = platform.clock.monotonicMs();
   const observer = observerFor(platform, screen);
   let intoServers: ServerRestore | null = null;
@@ -51,6 +54,10 @@ export async function restore(
     screen.footer('');
     for (const name of result.contents.skippedModules)
       observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
+    if (result.contents.hasMarker)
+      observer.onWarning(
+        'These data were backed up during an incomplete restore, so keys may be missing. Choose a moment before or after that restore.',
+      );
     print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
     return 0;
   } catch (error) {
@@ -84,6 +91,12 @@ async function sourceAt(
     throw new RestoreError(
       'SOURCE',
       `only RDB files can be merged, and ${place} is a place. Write its data into a file with --to-file.`,
+    );
+  const has = (name: string): boolean => disk.statusSync(`${place}/${name}`) !== null;
+  if (!place.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))
+    throw new RestoreError(
+      'SOURCE',
+      `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
     );
   return archiveSource(platform, await openPlace(platform, place), (text) => observer.onWarning(text));
 }

@@ -12,13 +12,15 @@ import { planRestore, readSteps } from '../../../src/backup/format/restore-plan.
 import { readSnapshot } from '../../../src/backup/format/snapshots.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';
 import { openPlace, type Place } from '../../../src/backup/place.js';
+import { replayTest } from '../../../src/backup/restoring/stream-commands.js';
 import { findMasters, type Source } from '../../../src/backup/taking/masters.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { requestOf } from '../../../src/resp/command-writer.js';
 import type { Member } from '../../../src/topologies/member.js';
 import type { Engine } from '../../../src/topologies/programs.js';
 import { oracleEngine } from '../../support/oracles.js';
 import { follow, RealServers, settle, syncCounts } from '../../support/real-servers.js';
-import { nameOf } from '../../support/restores.js';
+import { nameOf, vedette } from '../../support/restores.js';
 
 const PLAIN = ['repl-diskless-sync-delay 0', 'rdbcompression no'];
 const STOCK: [string, Engine][] = [
@@ -250,6 +252,37 @@ describe('a follower', { timeout: 180_000 }, () => {
     await settle(master, replica);
     await write(replica, 'local');
     expect(await writesAt(await (await startFollower(master)).untilCurrent())).toEqual(['shared']);
+  });
+
+  it('knows every command that a server passes on', async () => {
+    const server = await servers.start('vedette', PLAIN);
+    const commands = (await server.call('COMMAND')) as [name: string, arity: number, flags: string[]][];
+    const isReplayable = replayTest();
+    const unknown = commands
+      .filter(([name, , flags]) => flags.includes('write') || name.endsWith('publish'))
+      .filter(([name, arity]) => !isReplayable(requestOf([name, ...'0'.repeat(Math.abs(arity) - 1)])));
+    // The stream has the deletions of MIGRATE in its place.
+    expect(unknown.map(([name]) => name)).toEqual(['migrate']);
+  });
+
+  it('archives the keys that MIGRATE brings, without a gap', async () => {
+    const [from, master, target] = await Promise.all([0, 1, 2].map(() => servers.start('stock', PLAIN)));
+    const follower = await startFollower(master);
+    await follower.untilCurrent();
+    await from.call('RPUSH', 'small', 'a', 'b');
+    await from.call('SETRANGE', 'large', '3000000', 'x');
+    const { host, port } = master.address;
+    await from.call('MIGRATE', host, String(port), '', '0', '60000', 'KEYS', 'small', 'large');
+    await follower.untilCurrent();
+    await follower.stop();
+    expect((await readCatalog(place)).manifests).toHaveLength(1);
+    expect(await vedette(['restore', '--from', place.description, '--server', nameOf(target)])).toMatchObject(
+      {
+        status: 0,
+        errors: '',
+      },
+    );
+    expect(await target.call('DEBUG', 'DIGEST')).toEqual(await master.call('DEBUG', 'DIGEST'));
   });
 
   it('takes new snapshots, deletes old ones, and marks FLUSHALL', async () => {

@@ -12,7 +12,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { connect, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
 import type { Member } from '../../../src/topologies/member.js';
 import { BUCKET, Minio } from '../../support/minio.js';
@@ -204,6 +204,23 @@ describe('S3', () => {
       status: 1,
       errors: expect.stringContaining('AWS_CA_BUNDLE'),
     });
+  });
+
+  it('reads a profile again after the storage has refused its keys', async () => {
+    const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = minio.environment;
+    const file = join(servers.directory, 'credentials');
+    const writeKeys = (key: string): void =>
+      writeFileSync(file, `[rotated]\naws_access_key_id=${key}\naws_secret_access_key=${secret}\n`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
+    vi.stubEnv('AWS_PROFILE', 'rotated');
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+    writeKeys('withdrawn');
+    const platform = minio.platform({ AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '' });
+    const place = await openPlace(platform, `s3://${BUCKET}/${++placeCount}`);
+    await expect(place.list('')).rejects.toThrow('InvalidAccessKeyId');
+    writeKeys(id);
+    expect(await place.list('')).toEqual([]);
   });
 
   it('takes the keys of a profile, and of the role of a pod, a task or an instance, and renews them', async () => {

@@ -401,3 +401,25 @@ test('a value that is too large for one command arrives whole, and an expired ke
   );
   expect(await target.call('INFO', 'commandstats')).toContain('cmdstat_rpush');
 });
+
+test('data that were saved during an incomplete restore come with a warning', async () => {
+  const [source, target] = [await start(), await start()];
+  await sendAll(source, 'SET half 1', 'SET vedette:restore unfinished');
+  expect(await restore(await saved(source), target, '--match', 'h*')).toMatchObject({
+    status: 0,
+    errors: expect.stringContaining('during an incomplete restore'),
+  });
+  expect(await target.call('KEYS', '*')).toEqual(['half']);
+});
+
+test('a mistaken place or file is refused with a hint', async () => {
+  const [server, folder] = [await start(), join(shared.directory, 'one-backup')];
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'manifest.json'), '{}');
+  const refusal = (text: string) => ({ status: 1, errors: expect.stringContaining(text) });
+  expect(await restore(folder, server)).toMatchObject(refusal('is one backup of a place'));
+  expect(await vedette(['restore', '--from', folder, '--to-file', '-'])).toMatchObject(
+    refusal('needs a file'),
+  );
+  expect(await vedette(['backups', 's3:/bucket/prefix'])).toMatchObject(refusal('s3://BUCKET/PREFIX'));
+});

@@ -20,6 +20,9 @@ const LEAST_BYTES_PER_MS = 12;
 const THROTTLED = /SlowDown|Throttl|TooManyRequests|RequestLimitExceeded/;
 const PASSING =
   /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|BadDigest|IncompleteBody|ExpiredToken)/;
+const BAD_CREDENTIALS =
+  /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch|Unauthorized|CredentialsProviderError)/;
+const RELOAD_PAUSE_MS = 10_000;
 const FULL = /StorageFull|Quota|CapExceeded|cap exceeded|InsufficientStorage/i;
 
 export interface Call {
@@ -49,6 +52,7 @@ interface SdkError extends NodeJS.ErrnoException {
 export class S3Requests {
   private loading: Promise<{ sdk: Sdk; clients: S3Client[] }> | null = null;
   private chosen: S3Client | null = null;
+  private nextReloadMs = -Infinity;
   private bytesPerMs = FIRST_BYTES_PER_MS;
   private sendingBytes = 0;
 
@@ -65,14 +69,25 @@ export class S3Requests {
    * @throws StorageError
    */
   async send<Result>(key: string, request: (call: Call) => Promise<Result>, bodyBytes = 0): Promise<Result> {
-    const { sdk, clients } = await (this.loading ??= this.load());
-    const client = this.chosen ?? (await this.choose(sdk, clients));
     this.sendingBytes += bodyBytes;
     try {
+      const { sdk, clients } = await (this.loading ??= this.load());
+      const client = this.chosen ?? (await this.choose(sdk, clients));
       return await this.repeat(sdk, client, key, request);
+    } catch (error) {
+      if (!(error instanceof S3Failure) || BAD_CREDENTIALS.test(error.code)) this.forgetClients();
+      throw error;
     } finally {
       this.sendingBytes -= bodyBytes;
     }
+  }
+
+  /** A client keeps the keys of a profile for ever. The next request reads the settings again, which may have new ones. */
+  private forgetClients(): void {
+    const nowMs = this.platform.clock.monotonicMs();
+    if (nowMs < this.nextReloadMs) return;
+    this.nextReloadMs = nowMs + RELOAD_PAUSE_MS;
+    this.loading = this.chosen = null;
   }
 
   private async load(): Promise<{ sdk: Sdk; clients: S3Client[] }> {

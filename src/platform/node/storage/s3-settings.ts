@@ -23,8 +23,9 @@ export async function clientsFor(
   const variable: Variable = (...names) => names.map((name) => environment[name]?.trim()).find(Boolean);
   // The version of the SDK is pinned, so its warning about later versions is of no use to users.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
+  // This also renews the SDK's own copy of the files, from which it takes the keys of a profile.
   const profile: Partial<Record<string, string>> =
-    (await sdk.parseKnownFiles({}))[variable('AWS_PROFILE') ?? 'default'] ?? {};
+    (await sdk.parseKnownFiles({ ignoreCache: true }))[variable('AWS_PROFILE') ?? 'default'] ?? {};
   const [accessKeyId, secretAccessKey] = [variable('AWS_ACCESS_KEY_ID'), variable('AWS_SECRET_ACCESS_KEY')];
   const hasKeys = accessKeyId !== undefined && secretAccessKey !== undefined;
   const common: S3ClientConfig = {
