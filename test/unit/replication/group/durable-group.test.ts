@@ -279,7 +279,7 @@ describe('A durable group', () => {
 
   it.each([
     { afterMs: 10, aborted: ['SHUTDOWN'] },
-    { afterMs: 1100, aborted: ['SHUTDOWN', 'FAILOVER'] },
+    { afterMs: 1050, aborted: ['SHUTDOWN', 'FAILOVER'] },
   ])('hands over at a shutdown although one was aborted after $afterMs ms', ({ afterMs, aborted }) => {
     const group = new Group(['a', 'b', 'c']);
     for (const name of ['b', 'c']) group.pause(name);
