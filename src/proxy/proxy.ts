@@ -9,6 +9,7 @@ import { ProxyClient } from './clients/proxy-client.js';
 import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import { ProxyError } from './errors.js';
+import { FailureLog } from './failure-log.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
@@ -29,6 +30,7 @@ export class Proxy {
   replicaAddress: HostAndPort | null = null;
 
   private readonly context: ProxyContext;
+  private readonly failureLog: FailureLog;
   private readonly masterRoute: MasterRoute;
   private replicaRoute: ReplicaRoute | null = null;
   private readonly clients = new Set<ProxyClient>();
@@ -63,6 +65,7 @@ export class Proxy {
       clientsById: new Map(),
       termsWithoutSessions: new WeakSet(),
     };
+    this.failureLog = new FailureLog(this.counters, log);
     const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
     this.masterRoute = new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
       onChange: () => this.tellClients(),
@@ -202,6 +205,7 @@ export class Proxy {
   private tick(): void {
     this.context.links.tick();
     for (const client of this.clients) client.tick();
+    this.failureLog.flush();
   }
 
   private tellClients(): void {
@@ -215,6 +219,7 @@ export class Proxy {
     this.replicaRoute?.stop();
     this.masterRoute.stop();
     this.context.links.close();
+    this.failureLog.flush();
     for (const callback of this.stopCallbacks.splice(0)) callback();
   }
 }

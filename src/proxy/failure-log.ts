@@ -1,0 +1,28 @@
+/** Tells the operator of the commands that the proxy has answered with an error of its own. One line stands for many clients. */
+import type { Logger } from '../log/logger.js';
+import type { ProxyCounters } from './counters.js';
+
+export class FailureLog {
+  private unknownOutcomes = 0;
+  private expiredCommands = 0;
+
+  constructor(
+    private readonly counters: ProxyCounters,
+    private readonly log: Logger,
+  ) {}
+
+  /** Logs what was counted since the last call. */
+  flush(): void {
+    const { unknownOutcomes, expiredCommands } = this.counters;
+    if (unknownOutcomes > this.unknownOutcomes)
+      this.log.warning(
+        `Commands in flight got UNCONFIRMED, because no master has told their outcome: ${unknownOutcomes - this.unknownOutcomes}`,
+      );
+    if (expiredCommands > this.expiredCommands)
+      this.log.warning(
+        `Waiting commands got MASTERDOWN, because they reached a limit of time or bytes: ${expiredCommands - this.expiredCommands}`,
+      );
+    this.unknownOutcomes = unknownOutcomes;
+    this.expiredCommands = expiredCommands;
+  }
+}
