@@ -55,6 +55,8 @@ export class CommandReader {
   /** A command that spans several blocks, or is not canonical. */
   private readonly partial = new CommandWriter();
   private bulkLength = -1;
+  /** After `malformed`: the first byte in the buffer that a valid file cannot have there. */
+  private wrongPosition = 0;
 
   /** @param startOffset bytes of the file before the first command: a snapshot may come first */
   constructor(startOffset = 0) {
@@ -95,9 +97,9 @@ export class CommandReader {
     return { offset: this.offset, wanted: this.bulkLength + 2, got: this.end - this.position };
   }
 
-  /** Whether all bytes are 0 from the place on where the next item or header should begin. */
+  /** After `malformed`: whether all bytes are 0 from the first wrong one on. */
   get isRestZero(): boolean {
-    return this.buffer.subarray(this.position, this.end).every((byte) => byte === 0);
+    return this.buffer.subarray(this.wrongPosition, this.end).every((byte) => byte === 0);
   }
 
   /** Adds a block, which may be reused afterwards. */
@@ -149,10 +151,7 @@ export class CommandReader {
       }
       const bulkEnd = this.position + this.bulkLength;
       if (bulkEnd + 2 > this.end) return 'more';
-      if (this.buffer[bulkEnd] !== CR || this.buffer[bulkEnd + 1] !== LF) {
-        const [a, b] = [this.buffer[bulkEnd], this.buffer[bulkEnd + 1]];
-        return this.fail(`Expected \\r\\n, got: ${hex(a)}${hex(b)}`);
-      }
+      if (this.buffer[bulkEnd] !== CR || this.buffer[bulkEnd + 1] !== LF) return this.failAtLineEnd(bulkEnd);
       this.partial.bytes(this.buffer, this.position, bulkEnd);
       this.position = bulkEnd + 2;
       this.lines++;
@@ -173,10 +172,11 @@ export class CommandReader {
   }
 
   private readAnnotation(): Found {
-    const newline = this.buffer.subarray(this.position, this.end).indexOf(LF);
+    const rest = this.buffer.subarray(this.position, this.end);
+    const newline = rest.indexOf(LF);
     if (newline === -1 || newline > ANNOTATION_LIMIT_BYTES) {
-      if (newline === -1 && this.end - this.position <= ANNOTATION_LIMIT_BYTES) return 'more';
-      return this.fail('The annotation is too long');
+      if (newline === -1 && rest.length <= ANNOTATION_LIMIT_BYTES) return 'more';
+      return this.fail('The annotation is too long', this.position + ANNOTATION_LIMIT_BYTES);
     }
     const lineEnd = this.position + newline;
     const textEnd = this.buffer[lineEnd - 1] === CR ? lineEnd - 1 : lineEnd;
@@ -201,15 +201,19 @@ export class CommandReader {
     for (; at < end && buffer[at] >= 48 && buffer[at] <= 57; at++) value = value * 10 + buffer[at] - 48;
     if (at - position > HEADER_LIMIT_BYTES) return this.fail('The header line is too long');
     if (at + 1 >= end && (at >= end || buffer[at] === CR)) return 'more';
-    if (buffer[at] !== CR || buffer[at + 1] !== LF) {
-      return this.fail(`Expected \\r\\n, got: ${hex(buffer[at])}${hex(buffer[at + 1])}`);
-    }
+    if (buffer[at] !== CR || buffer[at + 1] !== LF) return this.failAtLineEnd(at);
     this.position = at + 2;
     this.lines++;
     return isNegative ? -value : value;
   }
 
-  private fail(reason: string): 'malformed' {
+  private failAtLineEnd(at: number): 'malformed' {
+    const [first, second] = [this.buffer[at], this.buffer[at + 1]];
+    return this.fail(`Expected \\r\\n, got: ${hex(first)}${hex(second)}`, first === CR ? at + 1 : at);
+  }
+
+  private fail(reason: string, wrongPosition = this.position): 'malformed' {
+    this.wrongPosition = wrongPosition;
     this.malformation = { offset: this.offset, reason };
     return 'malformed';
   }

@@ -65,8 +65,9 @@ export class LogFileLoad {
   private unitChecksum = EMPTY_CHECKSUM;
   private readonly unmarked = new UnmarkedCommands();
   /**
-   * Set when only zeros have followed the last whole command so far. After a power failure some file systems leave zeros
-   * in the place of the last bytes, which were never durable. If the file ends so, it is incomplete, and damaged otherwise.
+   * Set when only zeros have followed the last valid byte so far. After a power failure some file systems leave zeros in
+   * the place of the last bytes, which were never durable. They begin with a page, so mostly inside a command. If the file
+   * ends so, it is incomplete, and damaged otherwise.
    */
   private unlessZeros: FileOutcome | null = null;
   private readonly delay: KeyDelay;

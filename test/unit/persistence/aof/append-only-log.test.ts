@@ -377,6 +377,22 @@ describe('loading', () => {
     );
   });
 
+  it.each(['*3\r\n$3\r\nSET\r\n$1\r\na\r\n$2\r\n22\r\n', '#TS:1700000000\r\n'])(
+    'zeros at the end are removed wherever they begin in %j',
+    (item) => {
+      let server = start();
+      server.call('SET', 'a', '1');
+      for (let kept = 1; kept < item.length; kept++) {
+        const whole = server.file('1.incr.aof').length;
+        server.process.kill();
+        append('appendonly.aof.1.incr.aof', item.slice(0, kept) + '\0'.repeat(4096));
+        server = start();
+        expect(server.call('GET', 'a')).toBe('1');
+        expect(server.file('1.incr.aof')).toHaveLength(whole);
+      }
+    },
+  );
+
   it('an incomplete transaction is discarded', () => {
     const server = start();
     server.call('SET', 'a', '1');
@@ -401,6 +417,16 @@ describe('loading', () => {
     [
       'a file with zeros between commands',
       `${'\0'.repeat(300_000)}*1\r\n$4\r\nPING\r\n`,
+      /^Bad file format reading the append only file/,
+    ],
+    [
+      'a file with zeros from inside a command up to a later one',
+      `*1\r\n$4\r\nPI${'\0'.repeat(300_000)}*1\r\n$4\r\nPING\r\n`,
+      /^Bad file format reading the append only file/,
+    ],
+    [
+      'a file with a wrong byte before its zeros',
+      `*1\r\n$4\r\nPING\rx${'\0'.repeat(100)}`,
       /^Bad file format reading the append only file/,
     ],
     ['an unknown command', '*1\r\n$5\r\nBLAHH\r\n', /^Unknown command 'BLAHH' reading the append only file/],
