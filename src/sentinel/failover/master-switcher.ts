@@ -96,7 +96,7 @@ export class MasterSwitcher {
       master.infoAtMs = promoted.infoAtMs;
       master.infoAsOfMs = promoted.infoAsOfMs;
       master.offset = promoted.offset;
-      master.durable = promoted.durable;
+      master.durable = master.reportAsReplica = promoted.durable;
     }
     master.infoAsked = 0;
     master.suspectedSinceMs = null;

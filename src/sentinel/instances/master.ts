@@ -50,6 +50,8 @@ export class MonitoredMaster extends ServerInstance {
   readonly lineage = new GroupLineage();
   /** The id of the durable group that this server was last seen to lead. */
   ledGroup: string | null = null;
+  /** The report that this server had given when it became the monitored master. It may be from before its promotion. */
+  reportAsReplica: ServerInstance['durable'] = null;
 
   /** The peers that report the master as down. */
   readonly reports: FailureReports;
@@ -223,8 +225,10 @@ export class MonitoredMaster extends ServerInstance {
   private isReplacedIn(term: number): boolean {
     const { durable, leadingTerm } = this;
     if (durable === null) return this.suspected;
-    // A server that has answered its successor reports the same term.
-    return leadingTerm === null ? term >= durable.term : term > leadingTerm;
+    // A server that has answered its successor reports the same term. So did this one as a replica of its predecessor.
+    return leadingTerm === null && durable !== this.reportAsReplica
+      ? term >= durable.term
+      : term > durable.term;
   }
 
   /** The master has come back empty, and replicas keep the data that it has lost. */
