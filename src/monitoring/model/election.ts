@@ -101,27 +101,42 @@ export function followersOf(winner: Candidate, directed: readonly Candidate[]): 
 export function missingConsent(candidate: Candidate, group: Group, lost: ReadonlySet<Peer>): string | null {
   if (!group.limits.membersOnly || candidate.facts.durable?.isMember !== true) return null;
   if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
-  const members = group.replicas.filter(
-    (replica) =>
-      replica.isAlive &&
-      !lost.has(replica) &&
-      replica.facts.durable?.isMember === true &&
-      fileProblem(replica) === null,
-  );
   const { master } = group;
   // A master that runs and has stopped leading answers too, if it can save its promise.
   const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
-  const causes = members.flatMap((member) => {
-    if (member === candidate) return [];
-    const code = linkCheck(candidate, member)?.code ?? 'ok';
-    if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;
-    return canLogIn(candidate, member) && code === 'ok'
-      ? []
-      : `${member.address} refuses its masteruser or masterauth`;
-  });
-  const answers = members.length - causes.length + Number(isAsked);
+  const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
+  if (copies === 1 && (numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked)
+    return 'only the master has a copy that counts';
+  const running = group.replicas.filter(
+    (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
+  );
+  const members = running.filter(({ facts }) => facts.durable?.isMember === true);
+  const causes = members.flatMap((member) => whyUnanswered(candidate, member) ?? []);
+  const whole = members.length - causes.length + Number(isAsked);
+  // The votes of recovering members help only if each acknowledged write is on one of the whole ones.
+  const haveAllWrites =
+    copies !== null && copies - whole <= (numberIn(candidate.info, 'min_replicas_to_acknowledge') ?? 0);
+  const recovering = running.filter(
+    (replica) => isRecoveringVoter(replica, candidate) && whyUnanswered(candidate, replica) === null,
+  );
+  const answers = whole + (haveAllWrites ? recovering.length : 0);
   const needed = numberIn(candidate.info, 'durable_answers_needed') ?? 1;
   if (answers >= needed) return null;
   const lack = `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`;
   return causes.length === 0 ? lack : `${lack}: ${listed(causes)}`;
+}
+
+function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): boolean {
+  const voters = candidate.info.get('durable_replicas')?.split(',') ?? [];
+  return info.get('durable_recovering') === '1' && voters.includes(address);
+}
+
+/** Null if the member would answer the candidate's question. */
+function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
+  if (member === candidate) return null;
+  const code = linkCheck(candidate, member)?.code ?? 'ok';
+  if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;
+  return canLogIn(candidate, member) && code === 'ok'
+    ? null
+    : `${member.address} refuses its masteruser or masterauth`;
 }
