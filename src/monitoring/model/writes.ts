@@ -31,6 +31,8 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
     return 'it has come back empty';
   if (hasFailedDisk(master)) return DISK_FAILS;
   if (master.isSuspected && !refusesPing(master)) return suspicion;
+  if (demandsTooManyReplicas(master, replicas))
+    return `${TOO_FEW_REPLICAS}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`;
   if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
   const write = answer?.write ?? null;
   if (write !== null && write.code !== 'QUEUED')
@@ -118,6 +120,11 @@ export function lacksReplicas(master: Server): boolean {
       (numberIn(info, 'durable_replicas_needed') ?? numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
     (numberIn(info, 'min_slaves_good_slaves') ?? Infinity) < replicasToWrite(master)
   );
+}
+
+/** The master would refuse writes even with all replicas that the group has. */
+export function demandsTooManyReplicas(master: Server, replicas: readonly Server[]): boolean {
+  return replicas.length > 0 && replicasToWrite(master) > replicas.length;
 }
 
 /** The replicas without which a master takes no writes. */

@@ -329,6 +329,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.context.onReplaced();
     this.expectsReplicas = false;
     this.driver.send({ kind: 'demoted' });
+    // CLIENT PAUSE was meant for the master. It would keep this server from acknowledging the writes of the next one.
+    if (this.isEnabled && this.isMaster) this.context.server.pause.end('client');
   }
 
   onRecord(record: GroupRecord): void {

@@ -10,6 +10,7 @@ import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { serverPart, type OwnServer } from '../parts/views.js';
 import type { Layout, Report, Shard } from '../report.js';
+import { keepAcknowledgements } from './acknowledgements.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
 
@@ -23,7 +24,7 @@ export class ClusterKeeper implements Keeper {
   readonly proxy = null;
   readonly witness = null;
   readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'acknowledgements' | 'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -66,6 +67,7 @@ export class ClusterKeeper implements Keeper {
     }
     if (view !== null) {
       const { passwordHashes } = context.configurationFacts();
+      keepAcknowledgements(server, 1, lasting, context.log);
       server.ensure('passwords', [
         'ACL',
         'SETUSER',

@@ -26,6 +26,7 @@ import { startGroupProxy } from '../parts/proxy.js';
 import { sentinelPart, serverPart, type OwnSentinel, type OwnServer } from '../parts/views.js';
 import type { Report } from '../report.js';
 import { Witness } from '../witness.js';
+import { keepAcknowledgements } from './acknowledgements.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
 
@@ -40,7 +41,7 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'acknowledgements' | 'leaderless' | 'ghosts' | 'leaving'>;
   private hasData = false;
 
   constructor(private readonly context: KeeperContext) {
@@ -189,6 +190,7 @@ export class GroupKeeper implements Keeper {
     server.ensure('passwords', ['ACL', 'SETUSER', 'default', ...users.passwordRules(passwordHashes)]);
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
+    keepAcknowledgements(server, acknowledgements, lasting, this.context.log);
     // Without durable mode nothing else stops a master that the majority is about to replace.
     const isCutOff = acknowledgements === 0 && list.witnesses.length > 0 && !outlook.hasMajority;
     const leastReplicas = Math.max(settings.config.minReplicasToWrite, isCutOff ? 1 : 0);

@@ -17,6 +17,9 @@ const QUICK_POLL_MS = 50;
 const POLL_MS = 500;
 /** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
 const MOST_TIMEOUTS = 20;
+/** A process that shuts its member out for this time is restarted, because it then gets its users and its master from a new file. */
+const SHUT_OUT_MS = 5000;
+const SHUT_OUT = /^(WRONGPASS|NOPERM|ERR No such master)/;
 /** So many ends within the period end the member. */
 const MOST_EXITS = 5;
 const EXITS_PERIOD_MS = 60_000;
@@ -66,6 +69,7 @@ export class Part<View> {
   private readonly connection: KeptConnection;
   private poll: Timer | null = null;
   private timeouts = 0;
+  private shutOutAtMs = Infinity;
   private exitsAtMs: number[] = [];
   /** By subject: the command that the process has accepted last, or is being sent. */
   private readonly applied = new Map<string, string>();
@@ -172,6 +176,7 @@ export class Part<View> {
         this.view = error === null ? this.definition.read(replies) : null;
         this.noteOutcome(error);
         this.askLater();
+        this.restartIfShutOut([error, ...replies]);
         this.context.onChange();
       };
       connection.ask(question, take, TIMEOUT_MS);
@@ -187,6 +192,18 @@ export class Part<View> {
     if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
     this.context.log.warning(`The ${kind} hangs, and is killed.`);
     this.state.process.kill('SIGKILL');
+  }
+
+  private restartIfShutOut(outcomes: readonly (Error | Reply)[]): void {
+    const refusal = outcomes.find(
+      (each): each is ReplyError => each instanceof ReplyError && SHUT_OUT.test(each.message),
+    );
+    this.shutOutAtMs = refusal === undefined ? Infinity : Math.min(this.shutOutAtMs, this.nowMs);
+    if (refusal === undefined || this.nowMs - this.shutOutAtMs < SHUT_OUT_MS) return;
+    this.context.log.warning(
+      `Restarting the ${this.definition.kind}, because a command has changed it so that it refuses its member: ${refusal.message}`,
+    );
+    this.stop(() => undefined);
   }
 
   private complain(text: string): void {
@@ -221,6 +238,7 @@ export class Part<View> {
   private forget(): void {
     this.view = null;
     this.timeouts = 0;
+    this.shutOutAtMs = Infinity;
     this.poll?.cancel();
     this.connection.close();
     this.applied.clear();

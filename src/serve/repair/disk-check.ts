@@ -14,6 +14,8 @@ const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 export class DiskCheck {
   /** The system's text for the last failure; null while the disk works. */
   problem: string | null = null;
+  /** The last failure was that the folder of the member's own files does not exist. */
+  isFolderGone = false;
   private readonly path: string;
   private endedAtMs: number | null = -Infinity;
 
@@ -47,6 +49,7 @@ export class DiskCheck {
     if (OTHER_CAUSES.includes(error?.code ?? '')) return;
     const before = this.problem;
     this.problem = error === null ? null : systemErrorText(error);
+    this.isFolderGone = error?.code === 'ENOENT';
     if (this.problem !== before) this.onChange();
   }
 }

@@ -66,6 +66,13 @@ export class Repair {
 
   get trouble(): Trouble | null {
     const { self, directory } = this.context.settings;
+    if (this.check.isFolderGone) {
+      const step = this.hasOtherCopies
+        ? 'Restart this member while the others work. It then copies the data again.'
+        : 'Its data may be only in memory now. Save them with `vedette-cli --rdb FILE`, then restart it with that file as dump.rdb.';
+      const text = `The files of ${self} in ${directory} were deleted or moved while it ran. ${step}`;
+      return { title: 'A member has lost its files', text, command: null };
+    }
     if (this.hasFailingDisk) {
       const cause = this.check.problem ?? 'its server cannot write the AOF';
       const text = `The disk of ${self} takes no writes in ${directory}: ${cause}. Free or repair it. The member then goes on by itself.`;

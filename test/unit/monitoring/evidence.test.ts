@@ -78,6 +78,22 @@ test('the documented health check passes at a durable master that waits for its 
   expect(bench.call('server-1', 'CLIENT', 'ID')).toBeTypeOf('number');
 });
 
+test.each([
+  [
+    'CONFIG SET min-replicas-to-write 5',
+    /min-replicas-to-write is 5, and the group has 2/,
+    /SET min-replicas-to-write 1$/,
+  ],
+  ['CLIENT PAUSE 600000 WRITE', /CLIENT PAUSE/, /CLIENT UNPAUSE$/],
+])('after %s the finding has the command that undoes it', async (order, reason, command) => {
+  const bench = started({ mode: 'cluster' });
+  bench.call('server-1', ...order.split(' '));
+  expect((await bench.status()).findings.find(({ code }) => code === 'master-down')).toMatchObject({
+    reason: expect.stringMatching(reason),
+    commands: [expect.stringMatching(command)],
+  });
+});
+
 test('a host name with blanks stays one word of a command', () => {
   const shell = new Shell(['vedette-cli'], 'sentinel');
   expect(shell.at({ address: 'a -p b ; c:1' }, 'PING')).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");

@@ -2,7 +2,8 @@
 import { listed } from '../../format.js';
 import { canLogIn, linkCheck } from '../election.js';
 import type { Finding } from '../status.js';
-import type { Candidate, Group } from '../topology.js';
+import type { Candidate, Group, Server } from '../topology.js';
+import { demandsTooManyReplicas } from '../writes.js';
 import { relieve } from './client-rules.js';
 import { mendOrders } from './evidence-rules.js';
 import { allServers, type Rule, type Scene } from './rule.js';
@@ -56,9 +57,20 @@ function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
       commands:
         stopped.length > 0
           ? stopped.map((server) => shell.start(server, 'server'))
-          : (relieve(master, shell) ?? [shell.at(master, 'INFO')]),
+          : (relieve(master, shell) ?? unblock(master, replicas, shell)),
     };
   }
+}
+
+/** The commands for a master that runs, and that an order of the operator may keep from writing. */
+function unblock(master: Server, replicas: readonly Server[], shell: Shell): string[] {
+  if (demandsTooManyReplicas(master, replicas))
+    return [shell.at(master, 'CONFIG', 'SET', 'min-replicas-to-write', replicas.length - 1)];
+  return [
+    master.answer?.write?.code === 'TIMEOUT'
+      ? shell.at(master, 'CLIENT', 'UNPAUSE')
+      : shell.at(master, 'INFO'),
+  ];
 }
 
 function* uncoveredSlots({ topology, shell }: Scene): Iterable<Finding> {
