@@ -124,7 +124,7 @@ export function lacksReplicas(master: Server): boolean {
 
 /** The master would refuse writes even with all replicas that the group has. */
 export function demandsTooManyReplicas(master: Server, replicas: readonly Server[]): boolean {
-  return replicas.length > 0 && replicasToWrite(master) > replicas.length;
+  return lacksReplicas(master) && replicas.length > 0 && replicasToWrite(master) > replicas.length;
 }
 
 /** The replicas without which a master takes no writes. */
