@@ -1,7 +1,8 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
 import { MISTAKES, type MistakeName } from '../../src/simulator/serve/mistakes.js';
-import { servedContradictions } from './verdict/served-experiment.js';
+import { call, formed } from '../support/served-calls.js';
+import { servedContradictions, statusAt } from './verdict/served-experiment.js';
 
 describe.each(['master', 'replica'] as const)('at the %s', (at) => {
   test.each(Object.keys(MISTAKES) as MistakeName[])(
@@ -10,4 +11,17 @@ describe.each(['master', 'replica'] as const)('at the %s', (at) => {
       expect(await servedContradictions(name, at)).toEqual([]);
     },
   );
+});
+
+test('beside a witness a stale copy is not named as the successor', async () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+  world.kill('b');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.losePower('a');
+  world.start('b');
+  world.advance(7000);
+  const { health, groups } = await statusAt(world, 'b');
+  expect(health).toBe('down');
+  expect(groups.map(({ verdict }) => verdict.successor)).toEqual([null]);
+  expect(groups[0].verdict.text).toContain('an acknowledged write may be only at a:16379');
 });

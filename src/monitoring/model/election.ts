@@ -105,8 +105,12 @@ export function missingConsent(candidate: Candidate, group: Group, lost: Readonl
   // A master that runs and has stopped leading answers too, if it can save its promise.
   const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
   const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
-  if (copies === 1 && (numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked)
-    return 'only the master has a copy that counts';
+  if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked) {
+    if (copies === 1) return 'only the master has a copy that counts';
+    // A stale copy has a stale record. It learns that from the witness, which this program does not ask.
+    const refusal = candidate.info.get('durable_refusal') ?? '';
+    if (master.answer === null && refusal !== '') return refusal;
+  }
   const running = group.replicas.filter(
     (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
   );

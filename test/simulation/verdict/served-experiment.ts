@@ -59,7 +59,7 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
 }
 
 /** As `vedette status HOST`. */
-async function statusAt(world: ServedWorld, host: string): Promise<Status> {
+export async function statusAt(world: ServedWorld, host: string): Promise<Status> {
   const reportOf = (machine: string): Report[] =>
     world.isRunning(machine) ? [world.machine(machine).member!.report] : [];
   const { members, self = host } = world.machine(host).options;
