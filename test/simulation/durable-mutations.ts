@@ -163,7 +163,10 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'offsets of different histories are compared',
     apply: () =>
-      patchAnswer((answer) => ({ ...answer, history: { ...answer.history, term: { ...NO_TERM, number: 1 } } })),
+      patchAnswer((answer) => ({
+        ...answer,
+        history: { ...answer.history, term: { ...NO_TERM, number: 1 } },
+      })),
     plan: (seed) => durableScenario(seed, LONGER_OLD_HISTORY),
     seeds: 5,
     rules: RULES,

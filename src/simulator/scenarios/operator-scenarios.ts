@@ -130,8 +130,7 @@ export function shardMasterDiskHangs(seed: string): Plan {
 export const operatorScenarios: readonly Scenario[] = [
   {
     name: 'a durable group loses power while the replicas are ahead of the master',
-    story:
-      'All servers and sentinels start again. A replica has the longest history, and takes over.',
+    story: 'All servers and sentinels start again. A replica has the longest history, and takes over.',
     plan: powerFailsWithReplicasAhead('replicas-ahead'),
   },
   {
