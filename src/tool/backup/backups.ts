@@ -92,7 +92,9 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
       .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `every moment until ${formatMoment(toMs)}` })),
     // The time between two single backups is no gap of a stream.
     ...gaps
-      .filter((_gap, at) => windows[at].fromMs < windows[at].toMs)
+      .filter(
+        ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),
+      )
       .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
     ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
   ];
