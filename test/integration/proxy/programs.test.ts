@@ -63,7 +63,8 @@ describe('the examples of the page', () => {
     });
     onTestFinished(() => group.stop());
     const port = await freePort();
-    const line = shellBlocks(PAGE)[1]
+    const line = shellBlocks(PAGE)
+      .find((block) => block.includes('/run/secrets/sentinel'))!
       .replace('10.0.0.1:26379', `127.0.0.1:${group.sentinels[0].port}`)
       .replace('/run/secrets/sentinel', project.write('password', 'other\n'))
       .replace('0.0.0.0', `127.0.0.1 --port ${port} --sentinel-user proxy`);
