@@ -90,7 +90,6 @@ class Launch {
     this.config = new ServerConfig(platform.processes, request.mode);
     // This log goes to standard output, until the configuration is known.
     this.log = this.createLog();
-    if (!this.lockMembersFolder()) return;
   }
 
   start(): void {
@@ -105,6 +104,7 @@ class Launch {
       return;
     }
     this.log = this.createLog();
+    if (!this.lockMembersFolder()) return;
     config.follow(['loglevel', 'log-format', 'log-timestamp-format'], (values) => {
       this.log.level = values.loglevel;
       this.log.setFormat(values['log-format'], values['log-timestamp-format']);

@@ -30,8 +30,10 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
     const members = await formed([1]);
     const second = await members.run('serve', '--members', members.nameOf(2), '--dir', members.folderOf(1));
     expect(second).toEqual({ status: 1, output: expect.stringContaining('is in use by another process') });
-    const plain = spawnSync(process.execPath, [SERVER, '--dir', members.folderOf(1), '--port', '0'], {
+    const flags = ['--dir', members.folderOf(1), '--bind', members.hostOf(2), '--port', String(members.port)];
+    const plain = spawnSync(process.execPath, [SERVER, ...flags], {
       encoding: 'utf8',
+      timeout: PATIENTLY.timeout,
     });
     expect([plain.status, plain.stdout]).toEqual([1, expect.stringContaining('folder of a running member')]);
     await members.stop(1, 'SIGKILL');
