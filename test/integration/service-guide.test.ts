@@ -117,7 +117,7 @@ test('docs/production.md: the health check fails unless the server answers', asy
 
 describe('docs/production.md: no acknowledged write is lost', () => {
   const [unit, override, image] = codeBlocks('docs/production.md')
-    .filter(({ language }) => language === 'text')
+    .filter(({ language, text }) => language === 'text' && /^(ExecStart=|CMD )/m.test(text))
     .map(({ text }) => text) as [string, string, string];
   let port: number;
   let writer: SteadyWriter;
