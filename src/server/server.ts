@@ -262,7 +262,8 @@ export class Server {
       pause: this.pause,
       nowMs: () => this.platform.clock.nowMs(),
       timeoutMs: () => this.config.values['shutdown-timeout'] * 1000,
-      mustWait: () => this.cronPaused || this.isCommandIncomplete,
+      mustWait: () =>
+        this.cronPaused || this.isCommandIncomplete || this.pause.purposes.includes('opening the log'),
       mustNotSave: () =>
         this.mode === 'sentinel' ||
         this.persistenceStatus.loading !== null ||

@@ -58,8 +58,8 @@ export interface ShutdownContext {
    */
   readonly mustNotSave: () => boolean;
   /**
-   * True if a shutdown by signal must wait, because periodic work is paused or an unfinished command has changed a
-   * part of the dataset.
+   * True if a shutdown by signal must wait, because periodic work is paused, an unfinished command has changed a
+   * part of the dataset, or the loaded log is not open yet and so cannot be synced.
    */
   readonly mustWait: () => boolean;
   readonly name: 'Redis' | 'Sentinel';

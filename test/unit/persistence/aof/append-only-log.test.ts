@@ -38,6 +38,26 @@ function append(name: string, text: string): void {
   disk.put(`${LOG_DIRECTORY}/${name}`, (disk.text(`${LOG_DIRECTORY}/${name}`) ?? '') + text);
 }
 
+it('a signal between the load and the opening of the log makes the writes of a killed server durable', () => {
+  const killed = start({ appendfsync: 'no' });
+  killed.call('SET', 'a', '1');
+  killed.process.kill();
+  killed.disk.syncLatency = SYNC_MS;
+
+  const stopped = new LoggedServer(world, { appendfsync: 'no' });
+  const { server } = stopped.test;
+  let hasExited = false;
+  server.shutdown.exit = () => (hasExited = true);
+  server.start();
+  stopped.persistence.loadAtStart(() => undefined);
+  world.runUntil(() => server.pause.purposes.includes('opening the log'), 1000);
+  expect(stopped.persistence.aof.isOpen).toBe(false);
+  server.shutdown.schedule({ save: 'default', now: false, force: false });
+  world.runUntil(() => hasExited, 1000);
+
+  expect([hasExited, restart(stopped).call('GET', 'a')]).toEqual([true, '1']);
+});
+
 describe('a fresh log', () => {
   it('a new log has an empty base, an increment, and a manifest that names both', () => {
     const server = start();
