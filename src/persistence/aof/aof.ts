@@ -152,6 +152,11 @@ export class Aof implements RewrittenLog {
     this.log?.requestMark();
   }
 
+  /** Notes the position in the stream now, because it is about to become unknown. */
+  mark(): void {
+    this.log?.mark();
+  }
+
   get awaitsMark(): boolean {
     return this.log?.isMarkRequested === true;
   }

@@ -271,7 +271,7 @@ export class AppendLog implements PropagationSink {
   }
 
   /** Notes the present position in the stream, if the log does not end with it already. */
-  private mark(): void {
+  mark(): void {
     const { buffer, server } = this;
     const position = this.owner.position();
     this.isMarkRequested &&= server.suspension.isActive;
