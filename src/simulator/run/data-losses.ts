@@ -10,7 +10,7 @@ import type { AnyPlan, Durability } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { acknowledgementsAt, isFragile } from './groups.js';
-import { isRecovered } from './leadership.js';
+import { isKeptVoter, isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
 /** The time in which the servers of a new group become members. */
@@ -58,6 +58,12 @@ export class DataLosses {
   get isAnyLost(): boolean {
     this.forgetRecovered();
     return this.lost.size + this.stopped.size > 0;
+  }
+
+  /** Whether a lost server is still to recover. */
+  get isAnyAwaited(): boolean {
+    this.forgetRecovered();
+    return this.stopped.size > 0 || [...this.lost.values()].some((each) => !isKeptVoter(this.scene, each));
   }
 
   /** Whether the promise covers the loss of these servers now. */

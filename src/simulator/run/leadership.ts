@@ -65,6 +65,16 @@ function isPlain({ dataService }: SimulatedMember): boolean {
 }
 
 /** The record of the group's present master; null: no server leads the group. */
+/** Whether a server is gone for good, and its group keeps its vote without counting its copy. It never recovers. */
+export function isKeptVoter(scene: Scene, { name, address }: SimulatedMember): boolean {
+  if (scene.world.members.some((each) => each.name === name)) return false;
+  return scene.dataServers.some(({ service }) => {
+    const { record } = service.replication.group;
+    if (!isLeading(service) || record?.former !== null) return false;
+    return record.members.some(({ id, host }) => [name, address].includes(host) && record.away.includes(id));
+  });
+}
+
 function latestRecord(scene: Scene, { replication }: DataService) {
   const records = scene.dataServers.flatMap(({ service }) => {
     const { group } = service.replication;

@@ -19,7 +19,7 @@ import { Scene, type Violation } from './scene.js';
 import { SimulatedSentinelTopology } from './sentinel-topology.js';
 import type { RunSteps, SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
-import { findUnreadiness, hasRedundancy, hasWrittenSince, isIndispensable } from './trials.js';
+import { findUnreadiness, hasRedundancy, hasWrittenSince, isIndispensable, needsGoneVoter } from './trials.js';
 
 export interface RunOptions {
   /** The log level of the members; no logs when absent. Logs do not influence a run. */
@@ -185,6 +185,7 @@ class RunSequence implements RunSteps {
     if (!hasRedundancy(scene, master())) return this.skip('no server to spare');
     if (trial.kind === 'disk-hang' && isIndispensable(scene, this.injection.nameOf(trial.target)))
       return this.skip('a master without replicas');
+    if (needsGoneVoter(scene, master(), trial)) return this.skip('no logs, and a voter is gone');
     const sample = scene.latestWrite!;
     this.injection.hold(trial);
     if (!this.pass(trial.forMs)) return false;

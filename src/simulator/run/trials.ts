@@ -2,11 +2,14 @@
  * A trial is a single fault in a topology that is in order. Clients must be able to write while the fault lasts. This
  * file says when a topology promises that, and recognises the writes.
  */
+import type { Fault } from '../faults/fault.js';
+import { groupOf } from '../plan/server-names.js';
 import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
-import { acknowledgementsAt, isFragile, spareReplicas } from './groups.js';
+import { acknowledgementsAt, isFragile, serversIn, spareReplicas } from './groups.js';
 import type { Scene } from './scene.js';
+import { areAllMembersBack } from './self-recovery.js';
 
 /** With fewer masters the others are no majority. */
 const LEAST_MASTERS = 3;
@@ -30,9 +33,16 @@ export function isIndispensable({ plan, world }: Scene, name: string): boolean {
   return myself !== undefined && myself.slots.size > 0 && [...myself.replicas].length === 0;
 }
 
+/** Without logs an outage throws all servers back. A voter that is gone may then have more than they, so the group waits for it. */
+export function needsGoneVoter(scene: Scene, master: SimulatedMember, { kind }: Fault): boolean {
+  if (kind !== 'outage' || scene.plan.topology.persistence.startsWith('aof')) return false;
+  const { record } = master.dataService?.replication.group ?? {};
+  return (record?.away.length ?? 0) > 0 && !areAllMembersBack(scene, serversIn(scene, groupOf(master.name)));
+}
+
 /** The reason why the group would not survive a failure yet; null if it would. */
 export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
-  if (scene.losses?.isAnyLost === true) return 'a server has not recovered from its loss';
+  if (scene.losses?.isAnyAwaited === true) return 'a server has not recovered from its loss';
   if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;
   const replicas = scene.dataServers.filter(
     ({ service }) => scene.world.nameOf(service.replication.role?.link.host ?? '') === master.name,
