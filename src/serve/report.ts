@@ -42,6 +42,8 @@ export interface ServerView {
   readonly isLeading: boolean;
   /** It is the master with enough replicas, or a replica that has all data and counts. */
   readonly counts: boolean;
+  /** It has copied the data of a group that was formed without it, and is no voter yet. */
+  readonly isNewcomer?: boolean;
   readonly acknowledgements: number;
   /** The term and the offset order the histories of a durable group. */
   readonly term: number;
@@ -174,6 +176,7 @@ export const isReport = objectOf<Report>({
       master: orNull(isMemberName),
       isLeading: isFlag,
       counts: isFlag,
+      isNewcomer: optional(isFlag),
       acknowledgements: isCount,
       term: isCount,
       termOwner: (value) => value === undefined || isHex(value),

@@ -48,6 +48,14 @@ test.each(['1', '2', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );
 
+test.each([
+  ['7000015', 'a server that was stopped while it opened its log did not sync it'],
+  ['7010000', 'a master was ready with a replica that could not become a voter'],
+  ['7010021', 'a server that was stopped after a failed hand-over claimed more than its log said'],
+])('seed %s: %s', (seed) =>
+  expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
+);
+
 describe('no rule is broken by the procedures', () => {
   test.each<[PlannedMembers['shape'], Procedure[]]>([
     ['three', ['rolling restart', 'new password', 'replacement', 'other size']],

@@ -5,7 +5,12 @@
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
-import type { GroupRecord, MemberAddress } from '../../failover/durable/group-record.js';
+import {
+  hasMember,
+  membershipsOf,
+  type GroupRecord,
+  type MemberAddress,
+} from '../../failover/durable/group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from '../../failover/durable/history.js';
 import { OLDER_LEASE_MS } from '../../failover/durable/older-releases/answers.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
@@ -235,15 +240,18 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
   }
 
-  /** The replicas that count, without those whose connections are silent. */
+  /** The replicas that the record names, without those whose connections are silent. */
   get connectedMembers(): number {
     const { server, sessions } = this.context;
     const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
-    let count = 0;
-    for (const { isOnline, memberId, lastHeardMs } of sessions()) {
-      if (isOnline && memberId !== null && lastHeardMs > heardSinceMs) count++;
-    }
-    return count;
+    const memberships = this.record === null ? [] : membershipsOf(this.record);
+    return sessions().filter(
+      ({ isOnline, memberId, lastHeardMs }) =>
+        isOnline &&
+        memberId !== null &&
+        lastHeardMs > heardSinceMs &&
+        memberships.some((membership) => hasMember(membership, memberId)),
+    ).length;
   }
 
   /** Replicas that are not in durable mode, for example stock Redis. They do not count. */

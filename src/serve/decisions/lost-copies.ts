@@ -1,10 +1,18 @@
 /** Recognises a group or a shard that has lost more copies than it can spare, and names the way on. Pure. */
 import type { MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';
 
 /** A server that has restarted may have lost writes, so an election can need all copies. After this time none counts as spare. */
 export const STALL_MS = 10_000;
+
+/** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
+export function bestCopy(holders: readonly Report[]): Report | null {
+  const longest = longestHistory(holders);
+  const itsMaster = holders.find(({ name, server }) => name === longest?.server?.master && server?.isLeading);
+  return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;
+}
 
 /** The note of a group that does not serve; null if it can still recover by itself. */
 export function lostCopiesNote(
@@ -15,18 +23,20 @@ export function lostCopiesNote(
   const reports = copies.flatMap((name) => outlook.reportOf(name) ?? []);
   const holders = reports.filter(({ hasData }) => hasData);
   const empty = reports.filter(({ hasData }) => !hasData).map(({ name }) => name);
+  const newcomers = holders.filter(({ server }) => server?.isNewcomer === true).map(({ name }) => name);
   const silent = copies.filter((name) => outlook.reportOf(name) === undefined);
   // A server that is still starting may turn out to be the master.
   const isStarting = holders.some(({ server }) => server === null);
   const isCopying =
     holders.some(({ server }) => server?.isLeading === true) &&
     reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
-  if (empty.length + silent.length <= spareCount || isStarting || isCopying) return null;
+  if (empty.length + newcomers.length + silent.length <= spareCount || isStarting || isCopying) return null;
   const facts = [
     ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
+    ...(newcomers.length === 0 ? [] : [`No vote at ${newcomers.join(', ')}, after the loss of a disk.`]),
     ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
   ].join(' ');
-  const best = longestHistory(holders) ?? undefined;
+  const best = bestCopy(holders) ?? undefined;
   if (best === undefined && silent.length > 0) return `${facts} The group waits for a member with its data.`;
   // Damaged files may be repaired, and their member tells how.
   if (best === undefined && reports.some(({ trouble }) => trouble !== undefined)) return facts;

@@ -5,14 +5,9 @@
  */
 import type { Proxy } from '../../proxy/proxy.js';
 import { nextSize } from '../decisions/group-size.js';
-import { lostCopiesNote } from '../decisions/lost-copies.js';
+import { bestCopy, lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
-import {
-  decideServerStart,
-  leaderOf,
-  longestHistory,
-  newestConfiguration,
-} from '../decisions/server-start.js';
+import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
 import { dataMembers, votingWitness } from '../member-list.js';
 import {
   MASTER_NAME,
@@ -109,7 +104,7 @@ export class GroupKeeper implements Keeper {
   acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
     const { server } = this;
     const leader = leaderOf(outlook);
-    const holder = longestHistory(outlook.all.filter(({ hasData }) => hasData));
+    const holder = bestCopy(outlook.all.filter(({ hasData }) => hasData));
     if (server === null) return callback('a witness has no data');
     if (leader?.server?.counts === true) return callback(`the group works, and ${leader.name} is its master`);
     if (holder !== null && holder !== outlook.own)
@@ -172,8 +167,11 @@ export class GroupKeeper implements Keeper {
       isLeaderless && outlook.hasAskedAll,
       settings.downAfterMs + PATIENCE_MS,
     );
-    // An election that is possible has ended by now, so no copy is spare.
-    const spareCount = leader === null && acknowledgements > 0 ? 0 : Math.max(1, acknowledgements);
+    // An election that is possible has ended by now, and a witness would have helped. So no copy is spare.
+    const spareCount =
+      (leader === null || votingWitness(list) !== null) && acknowledgements > 0
+        ? 0
+        : Math.max(1, acknowledgements);
     const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), spareCount) : null;
     const info = server?.view?.info;
     const isOnlyCopy =

@@ -87,6 +87,8 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
+    isNewcomer:
+      count('durable_members') > 1 && count('durable_is_member') + count('durable_recovering') === 0,
     acknowledgements,
     term: term?.number ?? 0,
     termOwner: term?.owner,

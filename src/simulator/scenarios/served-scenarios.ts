@@ -133,6 +133,9 @@ export const SERVED_SCENARIOS = {
   'beside a witness the only copy that counts stops, and the stale one starts': withWitness(
     waits(at(FIRST_MS, LATER_MS, stop(A)), gone(stop(M), LATER_MS)),
   ),
+  'the replica and the witness lose their disks, and the witness stays away': withWitness(
+    waits(back(loseDisk(A)), gone(loseDisk(B))),
+  ),
 } as const satisfies Record<string, ServedScenario>;
 
 export type ServedScenarioName = keyof typeof SERVED_SCENARIOS;
