@@ -19,7 +19,13 @@ import { Scene, type Violation } from './scene.js';
 import { SimulatedSentinelTopology } from './sentinel-topology.js';
 import type { RunSteps, SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
-import { findUnreadiness, hasRedundancy, hasWrittenSince, isIndispensable, needsGoneVoter } from './trials.js';
+import {
+  findUnreadiness,
+  hasRedundancy,
+  hasWrittenSince,
+  isIndispensable,
+  needsGoneVoter,
+} from './trials.js';
 
 export interface RunOptions {
   /** The log level of the members; no logs when absent. Logs do not influence a run. */
