@@ -7,10 +7,14 @@ import { BackupError, PlaceFull } from './errors.js';
 
 export type Place = Storage;
 
-/** Does not touch the storage, and does not load AWS's SDK. @throws BackupError */
-export function openPlace(platform: Platform, text: string): Promise<Place> {
+/**
+ * Does not touch the storage, and does not load AWS's SDK.
+ * @param ending after it a storage that fails gets only a few more seconds
+ * @throws BackupError
+ */
+export function openPlace(platform: Platform, text: string, ending?: AbortSignal): Promise<Place> {
   const open = (): Storage => {
-    if (text.startsWith('s3://')) return new S3Storage(platform, text);
+    if (text.startsWith('s3://')) return new S3Storage(platform, text, ending);
     // A tool that joins paths makes `s3:/` of `s3://`.
     if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
       throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');

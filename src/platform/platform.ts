@@ -301,8 +301,8 @@ export interface Disk {
     callback: (error: NodeJS.ErrnoException | null) => void,
   ): void;
 
-  /** As {@link open}, synchronously. */
-  openSync(path: string, mode: OpenMode): FileHandle;
+  /** As {@link open}, synchronously. @param permissions those of a new file, where the disk has any */
+  openSync(path: string, mode: OpenMode, permissions?: number): FileHandle;
   readFileSync(path: string): Buffer;
   /** As {@link replaceFile}, synchronously. */
   replaceFileSync(path: string, bytes: Buffer, mode: number): void;

@@ -6,6 +6,8 @@ import { openArchive } from '../../src/backup/format/catalog.js';
 import type { Place } from '../../src/backup/place.js';
 import { archiveSource } from '../../src/backup/restoring/archive-source.js';
 import { walk } from '../../src/backup/restoring/dataset.js';
+import type { RestoreRequest } from '../../src/backup/restoring/request.js';
+import { ServerRestore } from '../../src/backup/restoring/server-restore.js';
 import { findMasters, type Masters, type Source } from '../../src/backup/taking/masters.js';
 import { takeBackup } from '../../src/backup/taking/take-backup.js';
 import type { RawEntry } from '../../src/persistence/rdb/entry-scanner.js';
@@ -90,6 +92,19 @@ export class SimulatedBackups {
         return this.until(() => (notes.newestMs ?? 0) > nowMs + 300);
       },
     };
+  }
+
+  /** Replaces the data of a target. @param onSent is called while the keys are sent */
+  restore(target: Named, request: Partial<RestoreRequest> = {}, onSent = (): void => undefined) {
+    const onWarning = (text: string) => void this.warnings.push(text);
+    const source = archiveSource(this.machine, this.place, onWarning, true);
+    const restore = new ServerRestore(
+      this.machine,
+      { ...target, serverCredentials: {}, sentinelCredentials: {}, name: null, timeoutMs: 1000 },
+      { source, untilMs: null, pattern: null, replaces: true, isDryRun: false, ...request },
+      { onProgress: (_done, total) => total !== null && onSent(), onWarning },
+    );
+    return this.finish(restore.run().finally(() => source.close?.()));
   }
 
   /** The strings of a moment. A key that is restored twice has both values. */

@@ -5,10 +5,11 @@ import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
 import { encodeSegment } from '../format/segments.js';
+import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
 import type { Fork, Manifest, Summary } from '../format/types.js';
-import { suddenlyEmpty } from '../listing/overview.js';
+import { MID_RESTORE_TEXT, suddenlyEmpty } from '../listing/overview.js';
 import { replayTest } from '../restoring/stream-commands.js';
 import type { ServerState } from '../taking/server-state.js';
 import { CheckpointLog } from './checkpoint-log.js';
@@ -72,6 +73,8 @@ export class Recorder {
           event: 'problem',
           text: `The snapshot ${manifest.id} is empty, and the one before it is not`,
         });
+      if (isMidRestore(manifest))
+        notes.tell({ event: 'problem', text: `The snapshot ${manifest.id} ${MID_RESTORE_TEXT}` });
       this.manifests = [...this.manifests, manifest];
       this.lookedUp = new WeakSet();
     });
@@ -262,7 +265,14 @@ export class Recorder {
     const checkpoints = this.checkpoints.take();
     if (collected.length === 0 && checkpoints.length === 0) return;
     const pieces = collected.map(({ piece }) => piece);
-    const header = { pieces, checkpoints, forks: this.forks, marks: collected.flatMap(({ marks }) => marks) };
+    const restores = collected.flatMap((some) => some.restores);
+    const header = {
+      pieces,
+      checkpoints,
+      forks: this.forks,
+      marks: collected.flatMap(({ marks }) => marks),
+      ...(restores.length > 0 ? { restores } : {}),
+    };
     this.sealedAtMs = machine.clock.monotonicMs();
     this.nameMs = Math.max(this.nameMs + 1, machine.clock.nowMs());
     const name = segmentName(idOf(this.nameMs, this.writer));

@@ -1,7 +1,7 @@
 /** Decides which objects an archive can lose. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
 import { idIn } from '../format/names.js';
-import { snapshotsOf, systemOf } from '../format/snapshots.js';
+import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
 import { momentAtOrBefore, restorableSpans, timelineOf } from '../format/timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
@@ -18,26 +18,34 @@ export interface Retention {
 
 export interface Expired {
   readonly manifests: readonly Manifest[];
-  /** @param staying manifests that could not be deleted. Their moments stay listed, so their stream has to stay. */
+  /** @param staying manifests that are held, or could not be deleted. Their moments stay listed, so their stream has to stay. */
   summaries(staying: readonly Manifest[]): Summary[];
 }
 
 /**
  * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
- * system stays, however old it is.
+ * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind.
  */
 export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
-  const horizonsMs = new Map<string, number>();
+  const horizonsMs = new Map<string, { readonly complete: number; readonly any: number }>();
   for (const id of new Set(contents.manifests.map(systemOf))) {
     const manifests = contents.manifests.filter((manifest) => systemOf(manifest) === id);
     const ownKeepMs = (id === system ? keepMs : manifests.at(-1)?.origin?.keepMs) ?? Infinity;
-    horizonsMs.set(id, horizonOf({ manifests, summaries: contents.summaries }, nowMs - ownKeepMs));
+    const horizonAmong = (some: readonly Manifest[]): number =>
+      horizonOf({ manifests: some, summaries: contents.summaries }, nowMs - ownKeepMs);
+    const complete = manifests.filter((manifest) => !isMidRestore(manifest));
+    const any = horizonAmong(manifests);
+    horizonsMs.set(id, {
+      any,
+      complete: complete.length === manifests.length ? any : horizonAmong(complete),
+    });
   }
-  const isKept = (manifest: Manifest): boolean => manifest.atMs >= (horizonsMs.get(systemOf(manifest)) ?? 0);
+  const isKept = (manifest: Manifest): boolean =>
+    manifest.atMs >= (horizonsMs.get(systemOf(manifest))?.[isMidRestore(manifest) ? 'any' : 'complete'] ?? 0);
   const histories = new Histories(contents);
   const summaries = (staying: readonly Manifest[]): Summary[] => {
     const kept = [...contents.manifests.filter(isKept), ...staying];
-    const sinceMs = horizonsMs.get(system) ?? 0;
+    const sinceMs = horizonsMs.get(system)?.any ?? 0;
     const bases = kept.flatMap(snapshotsOf);
     const continuesKept = (replid: string, offset: number, atMs: number): boolean =>
       bases.some(

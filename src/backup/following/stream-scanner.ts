@@ -1,10 +1,11 @@
-/** Collects the stream of one history in whole transactions, and notes their times and the commands that empty databases. Pure. */
+/** Collects the stream of one history in whole transactions, and notes their times, flushes and restores. Pure. */
 import { CommandScanner } from '../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../proxy/framing/scanner.js';
 import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
 import { Request } from '../../resp/request.js';
 import { sha256Of } from '../format/documents.js';
-import type { Mark, Piece } from '../format/types.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import type { Mark, Piece, RestoreMark } from '../format/types.js';
 
 const FIRST_BYTES = 64 * 1024;
 const ARRIVAL_STEP_MS = 10;
@@ -18,6 +19,7 @@ export interface Collected {
   readonly piece: Piece;
   readonly bytes: Buffer;
   readonly marks: readonly Mark[];
+  readonly restores: readonly RestoreMark[];
 }
 
 export class StreamScanner {
@@ -37,6 +39,9 @@ export class StreamScanner {
   private wholeDatabase: number | null = null;
   private flushes: Pick<Mark, 'command' | 'database'>[] = [];
   private marks: Mark[] = [];
+  /** What the present transaction does to the marker of a restore. */
+  private markerChange: 'set' | 'deleted' | null = null;
+  private restores: RestoreMark[] = [];
   private arrivals: [number, number][] = [];
 
   /** @param from the offset before the first byte */
@@ -78,17 +83,23 @@ export class StreamScanner {
     this.isInTransaction = false;
     this.database = this.wholeDatabase;
     this.flushes = [];
+    this.markerChange = null;
   }
 
   /** Hands over the whole transactions; null if there is none. */
   take(): Collected | null {
-    const { replid, from, whole, marks, arrivals } = this;
+    const { replid, from, whole, marks, restores, arrivals } = this;
     if (whole === 0) return null;
     const bytes = this.bytes.subarray(0, whole);
     this.moveTo(whole, Math.max(FIRST_BYTES, this.length));
     this.from += whole;
-    [this.marks, this.arrivals] = [[], []];
-    return { piece: { replid, from, to: this.from, sha256: sha256Of(bytes), arrivals }, bytes, marks };
+    [this.marks, this.restores, this.arrivals] = [[], [], []];
+    return {
+      piece: { replid, from, to: this.from, sha256: sha256Of(bytes), arrivals },
+      bytes,
+      marks,
+      restores,
+    };
   }
 
   private moveTo(start: number, capacity: number): void {
@@ -126,6 +137,7 @@ export class StreamScanner {
     else if (request.isWord(0, 'flushall')) this.flushes.push({ command: 'FLUSHALL', database: null });
     else if (request.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
     else if (request.count === 2 && request.isWord(0, 'select')) this.select(request.text(1));
+    else if (request.count > 1 && request.is(1, MARKER_KEY)) this.noteMarker();
     // The sessions of proxies are no data. Spaces keep the offsets.
     else if (
       request.count === 3 &&
@@ -133,6 +145,12 @@ export class StreamScanner {
       request.startsWith(2, SESSION_RECORD_PREFIX)
     )
       this.bytes.fill(' ', request.startOf(2), request.endOf(2));
+  }
+
+  private noteMarker(): void {
+    const { request } = this;
+    if (request.isWord(0, 'set')) this.markerChange = 'set';
+    else if (request.isWord(0, 'del') || request.isWord(0, 'unlink')) this.markerChange = 'deleted';
   }
 
   private select(text: string): void {
@@ -145,6 +163,8 @@ export class StreamScanner {
       for (const flush of this.flushes) this.marks.push({ ...flush, replid, offset, atMs });
       this.flushes = [];
     }
+    if (this.markerChange !== null) this.restores.push({ atMs, isEnd: this.markerChange === 'deleted' });
+    this.markerChange = null;
     this.whole = this.at;
     this.wholeDatabase = this.database;
   }

@@ -2,6 +2,7 @@
 import { hasCode } from '../errors.js';
 import type { Catalog } from '../format/catalog.js';
 import { encodeDocument } from '../format/documents.js';
+import { holdsIn } from '../format/holds.js';
 import {
   idIn,
   indexName,
@@ -71,9 +72,13 @@ export async function deleteExpired(
   );
   const expired = expiredOf({ manifests: whole, summaries: found.summaries }, retention);
   const gone = new Set<Manifest | Summary>();
+  const holds = holdsIn(names, retention.nowMs);
+  await removeAll(holds.expired);
   for (const manifest of expired.manifests) {
-    if (!(await remove(manifestName(manifest.id)))) continue;
+    if (holds.held.has(manifest.id) || !(await remove(manifestName(manifest.id)))) continue;
     gone.add(manifest);
+    // A restore may have begun since the listing. Its files go later, as abandoned ones.
+    if (holdsIn(await place.list(snapshotName(manifest.id, '')), retention.nowMs).held.size > 0) continue;
     await removeAll(manifest.files.map(({ name }) => snapshotName(manifest.id, name)));
   }
   const snapshots = gone.size;
@@ -94,7 +99,12 @@ export async function deleteExpired(
   }
   const isAbandoned = (name: string): boolean => {
     const { id, atMs } = idIn(name) ?? { id: '', atMs: Infinity };
-    return atMs < abandonedMs && name.startsWith(snapshotName(id, '')) && !present.has(manifestName(id));
+    return (
+      atMs < abandonedMs &&
+      name.startsWith(snapshotName(id, '')) &&
+      !present.has(manifestName(id)) &&
+      !holds.held.has(id)
+    );
   };
   await removeAll(names.filter((name) => name.endsWith('.rdb') && isAbandoned(name)));
   await place.removeAbandoned(SNAPSHOTS, abandonedMs).catch(refuse);

@@ -4,6 +4,7 @@ import { BackupError } from '../errors.js';
 import { readWhole, type Place } from '../place.js';
 import { damaged, decodeDocument, encodeDocument } from './documents.js';
 import { manifestName, snapshotName } from './names.js';
+import { isMarkerAKey, MarkerSearch } from './restore-marker.js';
 import { isManifest, type Manifest, type SnapshotFile } from './types.js';
 
 /** A file with the facts of its manifest. */
@@ -21,24 +22,33 @@ export function systemOf({ origin }: Manifest): string {
   return origin?.system ?? '';
 }
 
+/** Whether the backup was taken during an incomplete restore into its servers. */
+export function isMidRestore({ files }: Manifest): boolean {
+  return files.some((file) => file.isMidRestore === true);
+}
+
 export async function writeSnapshot(
   place: Place,
   id: string,
   name: string,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
   expectedBytes?: number,
-): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256'>> {
+): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'isMidRestore'>> {
+  const search = new MarkerSearch();
   const digest = new Sha256();
   let sizeBytes = 0;
   async function* counted(): AsyncIterable<Buffer> {
     for await (const chunk of bytes) {
       digest.add(chunk);
+      search.add(chunk);
       sizeBytes += chunk.length;
       yield chunk;
     }
   }
   await place.upload(snapshotName(id, name), counted(), expectedBytes);
-  return { name, sizeBytes, sha256: digest.hex() };
+  const file = { name, sizeBytes, sha256: digest.hex() };
+  const hasMarker = search.mayHaveMarker && (await isMarkerAKey(place.read(snapshotName(id, name))));
+  return hasMarker ? { ...file, isMidRestore: true } : file;
 }
 
 /** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */

@@ -3,9 +3,17 @@ import type { Checkpoint, Fork, SegmentHeader, Span, StreamRange, Summary } from
 
 /** @param after the name of the segment before, or any name between the two */
 export function summaryOf(name: string, after: string, header: SegmentHeader): Summary {
-  const { pieces, checkpoints, forks, marks } = header;
+  const { pieces, checkpoints, forks, marks, restores } = header;
   const ranges = joinRanges(pieces);
-  return { after, through: name, ranges, spans: joinSpans(checkpoints.map(spanOf), true), forks, marks };
+  return {
+    after,
+    through: name,
+    ranges,
+    spans: joinSpans(checkpoints.map(spanOf), true),
+    forks,
+    marks,
+    restores,
+  };
 }
 
 /** @param summaries at least one, in the order of their names */
@@ -20,6 +28,7 @@ export function joinSummaries(summaries: readonly Summary[]): Summary {
     ),
     forks: distinctForks(summaries.flatMap(({ forks }) => forks)),
     marks: summaries.flatMap(({ marks }) => marks),
+    restores: summaries.flatMap(({ restores }) => restores ?? []),
   };
 }
 

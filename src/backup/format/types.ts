@@ -41,6 +41,8 @@ export interface SnapshotFile {
   readonly slots: SlotRanges | null;
   /** Unless the file was filtered, as its server counted when the snapshot had begun. Early releases wrote none. */
   readonly keys?: number;
+  /** True if a restore into the servers was incomplete, so keys may be missing. Early releases did not note it. */
+  readonly isMidRestore?: boolean;
 }
 
 /** The source of a backup. */
@@ -123,6 +125,12 @@ export interface Mark extends Position {
   readonly database: number | null;
 }
 
+/** A restore into the servers has set or deleted its marker. The data of the moments between the two are incomplete. */
+export interface RestoreMark {
+  readonly atMs: number;
+  readonly isEnd: boolean;
+}
+
 /** A few seconds of all shards. The bytes of the pieces follow the header in the same order. */
 export interface SegmentHeader {
   readonly pieces: readonly Piece[];
@@ -130,6 +138,7 @@ export interface SegmentHeader {
   readonly checkpoints: readonly Checkpoint[];
   readonly forks: readonly Fork[];
   readonly marks: readonly Mark[];
+  readonly restores?: readonly RestoreMark[];
 }
 
 /** A part of a period. */
@@ -149,6 +158,7 @@ export interface Summary {
   readonly spans: readonly Span[];
   readonly forks: readonly Fork[];
   readonly marks: readonly Mark[];
+  readonly restores?: readonly RestoreMark[];
 }
 
 const sha256 = matching(/^[0-9a-f]{64}$/);
@@ -160,6 +170,7 @@ const forks = listOf(record<Fork>({ ...masterPosition, parent: text, atMs: count
 const marks = listOf(
   record<Mark>({ ...position, atMs: count, command: oneOf('FLUSHALL', 'FLUSHDB'), database: orNull(count) }),
 );
+const restores = optional(listOf(record<RestoreMark>({ atMs: count, isEnd: flag })));
 
 const source = { kind: oneOf('server', 'sentinel', 'cluster'), name: orNull(text) };
 const texts = listOf(text);
@@ -182,6 +193,7 @@ export const isManifest = record<Manifest>({
       position: orNull(record<Position>(position)),
       slots: orNull(slots),
       keys: optional(count),
+      isMidRestore: optional(flag),
     }),
   ),
   origin: optional(
@@ -207,6 +219,7 @@ export const isSegmentHeader = record<SegmentHeader>({
   checkpoints: listOf(record<Checkpoint>({ atMs: count, period: text, shards: listOf(shardState) })),
   forks,
   marks,
+  restores,
 });
 
 export const isSummary = record<Summary>({
@@ -223,4 +236,5 @@ export const isSummary = record<Summary>({
   ),
   forks,
   marks,
+  restores,
 });

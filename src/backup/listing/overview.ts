@@ -3,16 +3,32 @@ import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
 import { manifestName, snapshotName, SNAPSHOTS } from '../format/names.js';
-import { readSnapshot, snapshotsOf, systemOf, type StoredSnapshot } from '../format/snapshots.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import {
+  isMidRestore,
+  readSnapshot,
+  snapshotsOf,
+  systemOf,
+  type StoredSnapshot,
+} from '../format/snapshots.js';
 import { joinRanges } from '../format/summaries.js';
 import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
-import type { Manifest, Mark } from '../format/types.js';
+import type { Manifest, Mark, RestoreMark } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
 import { walk } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 
 const MOST_COUNTED_BYTES = 64 * 1024;
+
+export const MID_RESTORE_TEXT =
+  'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
+  `Finish that restore, or delete the key ${MARKER_KEY} if the data are right`;
+
+export interface Restore extends RestoreMark {
+  /** The last restorable moment before it; null without one. */
+  readonly beforeMs: number | null;
+}
 
 export interface Flush extends Mark {
   /** The last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
@@ -21,6 +37,8 @@ export interface Flush extends Mark {
 
 export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
+  /** The starts and the ends of restores into the servers, as the stream has them. */
+  readonly restores: readonly Restore[];
   readonly snapshots: readonly StoredSnapshot[];
   readonly manifests: readonly Manifest[];
   readonly streamBytes: number;
@@ -47,15 +65,38 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
     problems.push(
       `The stream goes on until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
     );
+  const restores = restoresOf(catalog);
+  if (endsMidRestore(catalog)) problems.push(`The newest moment ${MID_RESTORE_TEXT}.`);
   const ranges = joinRanges(catalog.summaries.flatMap((summary) => summary.ranges));
   return {
     ...timeline,
     marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
+    restores: restores.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
     snapshots,
     manifests,
     streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),
     problems,
   };
+}
+
+/** A restore sets its marker several times, and two followers may have seen it. The first start and the first end count. */
+function restoresOf({ summaries }: Contents): RestoreMark[] {
+  return summaries
+    .flatMap(({ restores }) => restores ?? [])
+    .sort((a, b) => a.atMs - b.atMs)
+    .filter((mark, at, all) => mark.isEnd !== all[at - 1]?.isEnd);
+}
+
+/** The last sign counts. The snapshot of a shard without the marker is no sign, because the marker is in one shard only. */
+function endsMidRestore({ manifests, summaries }: Contents): boolean {
+  const flushes = summaries
+    .flatMap(({ marks }) => marks)
+    .flatMap(({ atMs, database }) => ((database ?? 0) === 0 ? { atMs, isEnd: true } : []));
+  const restores = summaries.flatMap((summary) => summary.restores ?? []);
+  const backups = manifests
+    .filter((manifest) => manifest.isWhole || isMidRestore(manifest))
+    .map((manifest) => ({ atMs: manifest.atMs, isEnd: !isMidRestore(manifest) }));
+  return [...flushes, ...backups, ...restores].sort((a, b) => a.atMs - b.atMs).at(-1)?.isEnd === false;
 }
 
 /** Early releases noted no keys. Those of small files are counted, so that an empty backup shows. */

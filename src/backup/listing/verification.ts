@@ -64,7 +64,12 @@ export class Verification {
   private async decodeSnapshot(snapshot: StoredSnapshot): Promise<void> {
     const name = snapshotName(snapshot.id, snapshot.name);
     const part = { name, slots: null, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
-    await walk({ identity: '', timeMs: null, parts: [part] }, ALL_KEYS, { onEntry: decode });
+    const { hasMarker } = await walk({ identity: '', timeMs: null, parts: [part] }, ALL_KEYS, {
+      onEntry: decode,
+    });
+    // The listing cannot mark the backups of early releases.
+    if (hasMarker && snapshot.isMidRestore !== true)
+      this.problems.add(`${name} was taken during an incomplete restore, so keys may be missing.`);
   }
 
   /** For each snapshot and history, the plan that goes furthest. It ends with a window, or before the next snapshot. */

@@ -3,6 +3,7 @@ import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
 import { readCatalog, type Catalog } from '../format/catalog.js';
+import { Holds } from '../format/holds.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
@@ -19,14 +20,25 @@ const FOLLOWER_POLL_MS = 500;
 
 type Warn = (text: string) => void;
 
-/** Its methods throw BackupError and RestoreError. */
-export function archiveSource(platform: Platform, place: Place, warn: Warn): Source {
+/**
+ * Its methods throw BackupError and RestoreError.
+ * @param isHolding retention spares the snapshots of a moment until the source is closed
+ */
+export function archiveSource(platform: Platform, place: Place, warn: Warn, isHolding = false): Source {
+  let mayExpire = false;
+  const holds = new Holds(platform, place, (reason) => {
+    if (mayExpire) warn(`The backup cannot be protected from --keep during this restore: ${reason}`);
+  });
   return {
     name: place.description,
+    close: () => holds.release(),
     async open(untilMs) {
       const catalog = await catalogUntil(platform, place, untilMs);
       const plan = await planRestore(place, catalog, untilMs ?? Infinity);
       checkMoment(catalog, plan, untilMs, warn);
+      // The last backup never expires.
+      mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
+      if (isHolding) await holds.take(plan.parts.map(({ snapshot }) => snapshot.id));
       for (const { error } of catalog.problems) warn(`${error.message} This moment does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
         warn('A failover has lost the last writes before this moment. They are not restored.');
@@ -41,7 +53,11 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn): Sou
       if (empty !== undefined)
         warn(`The backup of ${formatMoment(empty.atMs)} is empty, and the one before it is not.`);
       const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
-      return { identity: catalog.archive, timeMs: plan.atMs, parts };
+      // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
+      const isMidRestore = plan.parts.some(
+        ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
+      );
+      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore };
     },
   };
 }

@@ -4,10 +4,8 @@ import { BytesSet } from '../../resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../resp/glob.js';
 import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { EntryScanner, type EntrySink, type RawEntry } from '../../persistence/rdb/entry-scanner.js';
+import { isMarker } from '../format/restore-marker.js';
 import { RestoreError } from './errors.js';
-
-/** This key is in a target while a restore is incomplete. A backup that was taken meanwhile has it too. */
-export const MARKER_KEY = 'vedette:restore';
 
 /** One snapshot. */
 export interface Part {
@@ -28,6 +26,8 @@ export interface Dataset {
   readonly timeMs: number | null;
   /** Two parts may share a slot that was moving. If both have a key, the earlier part counts. */
   readonly parts: readonly Part[];
+  /** True if it is known before a walk that the data were backed up during an incomplete restore. */
+  readonly isMidRestore?: boolean;
 }
 
 /** A file or a place of backups. */
@@ -35,6 +35,8 @@ export interface Source {
   readonly name: string;
   /** @param untilMs null for the newest moment */
   open(untilMs: number | null): Promise<Dataset>;
+  /** Called when the datasets are no longer read. */
+  close?(): Promise<void>;
 }
 
 export interface Selection {
@@ -75,6 +77,7 @@ export async function walk(
   contents = new Contents(),
 ): Promise<Contents> {
   const shared = new SharedSlots(dataset.parts);
+  contents.hasMarker ||= dataset.isMidRestore === true;
   for (const part of dataset.parts) {
     const scanner = new EntryScanner(
       new Selector(part.slots, shared, selection, visitor, contents),
@@ -171,10 +174,4 @@ class Selector implements EntrySink {
   onModuleAux(moduleName: string): void {
     this.contents.skippedModules.add(moduleName);
   }
-}
-
-function isMarker(bytes: Buffer, start: number, end: number): boolean {
-  if (end - start !== MARKER_KEY.length) return false;
-  for (let i = start; i < end; i++) if (bytes[i] !== MARKER_KEY.charCodeAt(i - start)) return false;
-  return true;
 }

@@ -1,6 +1,8 @@
 /** Writes a dataset as one RDB file, in the oldest version that holds its types. The file appears only when it is whole. */
+import { dirname } from 'node:path';
 import { RawWriter } from '../../persistence/rdb/raw-writer.js';
 import { writeFunction } from '../../persistence/rdb/writer.js';
+import { giveToOwnerOf, PRIVATE_FILE_MODE } from '../../platform/node/owners.js';
 import type { FileHandle, Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import {
@@ -15,7 +17,12 @@ import { magicOf } from '../../rdb/magic.js';
 import { versionOf } from '../../persistence/rdb/conversion.js';
 import { asChecked, Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import { RestoreError } from './errors.js';
-import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import {
+  refuseIncomplete,
+  type RestoreObserver,
+  type RestoreRequest,
+  type RestoreResult,
+} from './request.js';
 import { decode } from './target-checks.js';
 
 /** @throws RestoreError */
@@ -32,6 +39,7 @@ export async function restoreToFile(
   const selection = { pattern: request.pattern, nowMs: -Infinity };
   const contents = new Contents();
   const version = await checkVersion(dataset, selection, contents, observer);
+  refuseIncomplete(request, contents);
   if (!request.isDryRun) {
     await publish(platform, path, async (file) => {
       const [written, writer] = [new Contents(), new RawWriter()];
@@ -86,7 +94,7 @@ async function publish(
   const temporary = temporaryPath(prefix, processes.pid, random.hex(UNIQUE_DIGITS));
   try {
     removeLeftovers(platform, prefix);
-    const file = disk.openSync(temporary, 'create');
+    const file = disk.openSync(temporary, 'create', PRIVATE_FILE_MODE);
     try {
       await write(file);
     } finally {
@@ -94,6 +102,7 @@ async function publish(
         file.close((error) => (error === null ? resolve() : reject(error))),
       );
     }
+    await giveToOwnerOf(dirname(path), temporary);
     disk.publishFileSync(temporary, path);
   } catch (error) {
     if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);

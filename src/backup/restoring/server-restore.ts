@@ -13,12 +13,19 @@ import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
-import { asChecked, Contents, MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
-import { expectSameHistory, Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
-import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { waitForReplicas } from './replica-wait.js';
+import {
+  refuseIncomplete,
+  type RestoreObserver,
+  type RestoreRequest,
+  type RestoreResult,
+} from './request.js';
 import {
   acceptedVersions,
   checkDataset,
@@ -35,8 +42,6 @@ import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } 
 const MOST_ATTEMPTS = 5;
 const RETRY_PAUSE_MS = 1000;
 const RETRY_LIMIT_MS = 60_000;
-const REPLICA_WAIT_MS = 10_000;
-const REPLICA_WAITS = 4;
 const MARKER_WAIT_MS = 1000;
 const FREEING_PAUSE_MS = 50;
 const FREEING_LIMIT_MS = 60_000;
@@ -89,6 +94,7 @@ export class ServerRestore {
     const checked = await checkDataset(dataset, this.selection, { versions, isCluster }, (read) =>
       observer.onProgress(read, null),
     );
+    refuseIncomplete(request, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
     return await closing(await this.reopen(finder, 0), async (masters) => {
       if (first.libraries + checked.contents.functions.size > 0)
@@ -211,7 +217,7 @@ export class ServerRestore {
     const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
     if ((await readMarker(masters)) !== marker || keys <= lastingKeys)
       throw new RestoreError('REFUSED', 'another client has deleted or replaced keys of the restore');
-    await masters.each((master) => this.waitForReplicas(master));
+    await masters.each((master) => waitForReplicas(this.platform, master));
     await masters.expectNoFailover();
     await markerLink.call('DEL', MARKER_KEY);
     // A replica that is promoted now should not have the marker.
@@ -242,6 +248,8 @@ export class ServerRestore {
       (error: unknown) => isFull(error) || Promise.reject(error as Error),
     );
     this.hasWritten = true;
+    // A backup must see the marker before a key is gone. A full server refuses it, and gets it after the deletion.
+    await markerLink.ask(['SET', MARKER_KEY, marker]);
     await masters.each((master) => this.deleteKeys(master, master.link === markerLink ? marker : null));
     await setMarker();
     if (isPutOff) await setFunctions();
@@ -251,7 +259,7 @@ export class ServerRestore {
     const { pattern } = this.request;
     if (pattern === null) link.send(['FLUSHALL', 'ASYNC']);
     else await scanKeys(link, pattern, (keys) => keys.forEach((key) => link.send(['UNLINK', key])));
-    // The marker comes as early as possible. If the server is still full, it is set again later.
+    // The marker comes back as early as possible. If the server is still full, it is set again later.
     await link.askAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
     // Deleted keys count against maxmemory until they are freed.
     if (!(Number(info.get('maxmemory')) > 0)) return;
@@ -272,22 +280,6 @@ export class ServerRestore {
       'FLUSH',
     );
     this.hasWritten = true;
-  }
-
-  /** A master that no replica hears may be cut off, and about to be replaced. So the wait for the first replica is longer. */
-  private async waitForReplicas({ link, info }: Master): Promise<void> {
-    const replicas = listedReplicas(info).size;
-    let current = 0;
-    for (let round = 0; replicas > 0 && current === 0 && round < REPLICA_WAITS; round++) {
-      if (round > 0) await expectSameHistory({ link, info });
-      const reply = await link.ask(['WAIT', String(replicas), String(REPLICA_WAIT_MS)]);
-      if (reply.type === 'error') return this.observer.onWarning(link.refusal(reply.text, 'WAIT').message);
-      current = Number(textOf(reply));
-    }
-    if (current < replicas)
-      this.observer.onWarning(
-        `${current} of the ${counted(replicas, 'replica')} of ${link.name} have the data so far.`,
-      );
   }
 }
 

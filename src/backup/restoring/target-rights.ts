@@ -2,7 +2,8 @@
 import { quoteBytes } from '../../resp/ascii.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { Words } from '../taking/servers.js';
-import { MARKER_KEY, walk, type Dataset, type Selection } from './dataset.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import { walk, type Dataset, type Selection } from './dataset.js';
 import type { Master, Masters } from './masters.js';
 import { textOf, type TargetLink } from './target-link.js';
 

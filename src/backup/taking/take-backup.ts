@@ -1,7 +1,7 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
-import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
+import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { RdbError } from '../../rdb/errors.js';
 import { hasCode, PlaceFull } from '../errors.js';
 import { deleteExpired, removeUnfinished } from '../following/upkeep.js';
@@ -9,12 +9,13 @@ import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
 import { idOf, snapshotName } from '../format/names.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
 import { suddenlyEmpty } from '../listing/overview.js';
 import { claimPlace, originOf, type Claimant } from '../ownership.js';
 import { readWhole, type Place } from '../place.js';
-import type { Masters } from './masters.js';
+import { answersOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
 import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../client/slot-owners.js';
@@ -152,6 +153,7 @@ class Attempt {
     if (signal.aborted) stop();
     const nodes = states.filter(isNode);
     const shards = nodes.filter(({ myself }) => myself.slots.length > 0);
+    const wasMidRestore = await this.hasMarker(shards);
     const copies =
       nodes.length === 0
         ? [this.copyServer(states[0])]
@@ -160,7 +162,9 @@ class Attempt {
       await Promise.all(copies);
       await this.copyMovingSlots(assignedSlots(nodes));
       files.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-      return { manifest: { id, atMs: this.atMs, isWhole: true, files }, servers: this.servers };
+      const isMidRestore = wasMidRestore || (await this.hasMarker(shards));
+      const marked = isMidRestore ? files.map((file) => ({ ...file, isMidRestore })) : files;
+      return { manifest: { id, atMs: this.atMs, isWhole: true, files: marked }, servers: this.servers };
     } catch (error) {
       stop();
       await Promise.allSettled(copies);
@@ -170,6 +174,17 @@ class Attempt {
     } finally {
       signal.removeEventListener('abort', stop);
     }
+  }
+
+  /**
+   * The marker of a restore is in one shard, and the snapshots of the others have other times. So its master is asked before
+   * and after them. If it does not tell, its snapshot decides.
+   */
+  private async hasMarker(shards: readonly NodeState[]): Promise<boolean> {
+    const owner = shards.find((shard) => settledSlots(shard)[keySlot(MARKER_KEY)] === 1);
+    if (owner === undefined) return false;
+    const replies = await answersOf([this.masters.servers.pipeline(owner.address, [['EXISTS', MARKER_KEY]])]);
+    return replies.at(0)?.[0] === 1;
   }
 
   private async copyServer(master: ServerState): Promise<void> {

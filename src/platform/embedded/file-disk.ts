@@ -54,8 +54,8 @@ export class FileDisk implements Disk {
     this.machine.replaceFile(this.absolutePath(path), bytes, mode, this.told(callback));
   }
 
-  openSync(path: string, mode: OpenMode): FileHandle {
-    const file = this.machine.openSync(this.absolutePath(path), mode);
+  openSync(path: string, mode: OpenMode, permissions?: number): FileHandle {
+    const file = this.machine.openSync(this.absolutePath(path), mode, permissions);
     this.openFiles.add(file);
     return this.own(file);
   }

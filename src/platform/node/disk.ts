@@ -83,8 +83,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  openSync(path: string, mode: OpenMode): FileHandle {
-    return new NodeFileHandle(openSync(path, OPEN_FLAGS[mode], NEW_FILE_MODE), mode, resolve(path));
+  openSync(path: string, mode: OpenMode, permissions = NEW_FILE_MODE): FileHandle {
+    return new NodeFileHandle(openSync(path, OPEN_FLAGS[mode], permissions), mode, resolve(path));
   }
 
   readFileSync(path: string): Buffer {

@@ -3,7 +3,8 @@ import type { Command } from 'commander';
 import { BackupError } from '../../backup/errors.js';
 import { openArchive } from '../../backup/format/catalog.js';
 import { snapshotName } from '../../backup/format/names.js';
-import { formatMoment, keysOf } from '../../backup/listing/overview.js';
+import { isMidRestore } from '../../backup/format/snapshots.js';
+import { formatMoment, keysOf, MID_RESTORE_TEXT } from '../../backup/listing/overview.js';
 import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
 import { takeBackup } from '../../backup/taking/take-backup.js';
@@ -47,13 +48,14 @@ export async function backup(
   });
   let masters: Masters | null = null;
   try {
-    const place = await openPlace(platform, flags.to);
+    const place = await openPlace(platform, flags.to, ending.signal);
     masters = await findMasters(machine, {
       ...servers,
       timeoutMs: isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs,
     });
     const run = { machine, masters, place, screen, flags, signal: ending.signal };
-    await (flags.follow ? follow(run) : once(run));
+    if (!flags.follow) return await once(run);
+    await follow(run);
     return 0;
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
@@ -67,7 +69,8 @@ export async function backup(
   }
 }
 
-async function once({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
+/** Resolves to the exit status. */
+async function once({ machine, masters, place, screen, flags, signal }: Run): Promise<number> {
   const { clock } = machine;
   const startedAtMs = clock.monotonicMs();
   let shownAtMs = -Infinity;
@@ -105,6 +108,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
       time: formatMoment(atMs),
       atMs,
       keys,
+      incomplete: isMidRestore(manifest),
       sizeBytes,
       durationMs,
       servers,
@@ -119,6 +123,9 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
     );
   }
   if (deletedCount > 0 && !screen.isJson) screen.line(`Deleted ${counted(deletedCount, 'older backup')}.`);
+  if (!isMidRestore(manifest)) return 0;
+  onWarning(`This backup ${MID_RESTORE_TEXT}.`);
+  return 1;
 }
 
 async function follow({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {

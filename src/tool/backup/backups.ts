@@ -1,5 +1,6 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readCatalog, type Catalog } from '../../backup/format/catalog.js';
+import { isMidRestore } from '../../backup/format/snapshots.js';
 import type { Gap, Window } from '../../backup/format/timeline.js';
 import type { Manifest } from '../../backup/format/types.js';
 import {
@@ -10,6 +11,7 @@ import {
   suddenlyEmpty,
   type Flush,
   type Overview,
+  type Restore,
 } from '../../backup/listing/overview.js';
 import { Verification } from '../../backup/listing/verification.js';
 import { openPlace } from '../../backup/place.js';
@@ -72,6 +74,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     const size = formatBytes(manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     const kind = !manifest.isWhole ? 'snapshot of a shard' : isSingle ? 'backup' : 'snapshot';
     const text = `${kind}: ${keys === null ? '' : `${counted(keys, 'key')}, `}${size}`;
+    if (isMidRestore(manifest)) return screen.colors.red(`${text}; incomplete, taken during a restore`);
     return empty.includes(manifest) ? screen.colors.red(`${text}; empty, unlike the one before`) : text;
   };
   const { colors } = screen;
@@ -97,6 +100,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
       )
       .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
     ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
+    ...overview.restores.map((mark) => ({ atMs: mark.atMs, text: colors.red(restoreText(mark)) })),
   ];
   for (const { atMs, text } of rows.sort((a, b) => a.atMs - b.atMs))
     screen.line(`  ${formatMoment(atMs)}  ${text}`);
@@ -114,8 +118,15 @@ function markText({ command, database, beforeMs }: Flush): string {
   return `${command}${database === null ? '' : ` ${database}`}${before}`;
 }
 
-function jsonOf({ windows, gaps, marks, snapshots, manifests, streamBytes }: Overview) {
+function restoreText({ isEnd, beforeMs }: Restore): string {
+  if (isEnd) return 'the restore is complete';
+  const before = beforeMs === null ? '' : `; before it: --until ${formatMoment(beforeMs)}`;
+  return `a restore begins, and the moments until its end are incomplete${before}`;
+}
+
+function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBytes }: Overview) {
   const emptyIds = suddenlyEmpty(manifests).map(({ id }) => id);
+  const incompleteIds = manifests.filter(isMidRestore).map(({ id }) => id);
   const withTexts = <Span extends Window>(span: Span) => ({
     from: formatMoment(span.fromMs),
     to: formatMoment(span.toMs),
@@ -131,6 +142,7 @@ function jsonOf({ windows, gaps, marks, snapshots, manifests, streamBytes }: Ove
       atMs,
       before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
+    restores: restores.map(({ atMs, isEnd }) => ({ at: formatMoment(atMs), atMs, isEnd })),
     snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys }) => ({
       id,
       name,
@@ -139,6 +151,7 @@ function jsonOf({ windows, gaps, marks, snapshots, manifests, streamBytes }: Ove
       sizeBytes,
       keys: keys ?? null,
       suddenlyEmpty: emptyIds.includes(id),
+      incomplete: incompleteIds.includes(id),
     })),
     sourceChanges: sourceChanges({ manifests }),
     streamBytes,

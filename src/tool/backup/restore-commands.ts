@@ -13,6 +13,7 @@ export interface RestoreFlags extends ServerFlags {
   readonly match?: string;
   readonly replace?: true;
   readonly dryRun?: true;
+  readonly allowIncomplete?: true;
   readonly json?: true;
 }
 
@@ -48,6 +49,7 @@ export function addRestoreCommands(
     )
     .option('--match <pattern>', 'only the keys of this pattern')
     .option('--replace', "delete the target's data first")
+    .option('--allow-incomplete', 'take data that were backed up during an incomplete restore')
     .option('--dry-run', 'check everything and change nothing')
     .option('--json', 'print one JSON object')
     .addOption(

@@ -2,10 +2,11 @@
 import type { Command } from 'commander';
 import { BackupError } from '../../backup/errors.js';
 import { ARCHIVE_NAME } from '../../backup/format/names.js';
+import { MARKER_KEY } from '../../backup/format/restore-marker.js';
 import { formatMoment } from '../../backup/listing/overview.js';
 import { openPlace } from '../../backup/place.js';
 import { archiveSource } from '../../backup/restoring/archive-source.js';
-import { MARKER_KEY, type Contents, type Source } from '../../backup/restoring/dataset.js';
+import type { Contents, Source } from '../../backup/restoring/dataset.js';
 import { RestoreError } from '../../backup/restoring/errors.js';
 import { restoreToFile } from '../../backup/restoring/file-restore.js';
 import { plainFiles } from '../../backup/restoring/plain-file.js';
@@ -35,14 +36,17 @@ export async function restore(
   const startMs = platform.clock.monotonicMs();
   const observer = observerFor(platform, screen);
   let intoServers: ServerRestore | null = null;
+  let source: Source | null = null;
   try {
     const pattern = flags.match === undefined ? null : bytesFromText(flags.match);
+    source = await sourceAt(platform, flags, pattern, observer);
     const request: RestoreRequest = {
-      source: await sourceAt(platform, flags.from, pattern, observer),
+      source,
       untilMs: flags.until ?? null,
       pattern,
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
+      allowsIncomplete: flags.allowIncomplete ?? false,
     };
     if (!screen.isJson) screen.footer('reading the backup');
     let result: RestoreResult;
@@ -55,9 +59,7 @@ export async function restore(
     for (const name of result.contents.skippedModules)
       observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
     if (result.contents.hasMarker)
-      observer.onWarning(
-        'These data were backed up during an incomplete restore, so keys may be missing. Choose a moment before or after that restore.',
-      );
+      observer.onWarning('These data were backed up during an incomplete restore, so keys may be missing.');
     print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
     return 0;
   } catch (error) {
@@ -73,12 +75,14 @@ export async function restore(
         : 'The target is unchanged.',
     );
     return 1;
+  } finally {
+    await source?.close?.();
   }
 }
 
 async function sourceAt(
   platform: Platform,
-  from: readonly string[],
+  { from, dryRun }: RestoreFlags,
   pattern: string | null,
   observer: RestoreObserver,
 ): Promise<Source> {
@@ -98,7 +102,12 @@ async function sourceAt(
       'SOURCE',
       `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
     );
-  return archiveSource(platform, await openPlace(platform, place), (text) => observer.onWarning(text));
+  return archiveSource(
+    platform,
+    await openPlace(platform, place),
+    (text) => observer.onWarning(text),
+    dryRun !== true,
+  );
 }
 
 function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {

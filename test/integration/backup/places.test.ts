@@ -103,7 +103,10 @@ describe('S3', () => {
   }, 120_000);
 
   it('aborts an abandoned upload only when it is old', async () => {
-    const [place, [client]] = [await placeOf(), await clientsFor(sdk, minio.environment, BUCKET)];
+    const [place, [client]] = [
+      await placeOf(),
+      await clientsFor(sdk, minio.environment, BUCKET, expect.fail),
+    ];
     const key = `${PREFIX}/left`;
     const uploads = async () =>
       (await client.send(new sdk.ListMultipartUploadsCommand({ Bucket: BUCKET, Prefix: key }))).Uploads ?? [];

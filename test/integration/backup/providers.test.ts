@@ -76,13 +76,13 @@ describe('S3', () => {
     void pass(request, response).catch(() => response.destroy());
 
   /** @param speed the factor by which the pauses and limits of the place are shorter */
-  async function placeBehindFront(speed = 1): Promise<Place> {
+  async function placeBehindFront(speed = 1, ending?: AbortSignal): Promise<Place> {
     const platform = minio.platform({
       AWS_ENDPOINT_URL: `http://127.0.0.1:${await listening(createServer(front))}`,
     });
     const after = (ms: number, callback: () => void) => platform.timers.after(ms / speed, callback);
     const timers = Object.create(platform.timers, { after: { value: after } }) as typeof platform.timers;
-    return await openPlace({ ...platform, timers }, `s3://${BUCKET}/${++placeCount}`);
+    return await openPlace({ ...platform, timers }, `s3://${BUCKET}/${++placeCount}`, ending);
   }
 
   async function expectEverything(place: Place): Promise<void> {
@@ -152,6 +152,51 @@ describe('S3', () => {
   it('repeats a request without an answer, and outlasts long throttling', async () => {
     rule = () => (requests.length === 1 ? 'hang' : requests.length < 12 ? [503, 'SlowDown'] : undefined);
     expect(await (await placeBehindFront(5)).list('')).toEqual([]);
+  });
+
+  it.each<[Verdict, number]>([
+    [[400, 'ExpiredToken'], 7],
+    [[503, 'SlowDown'], 7],
+    ['hang', 1],
+  ])('gives up soon after the process is asked to end, at %j', async (verdict, mostRequests) => {
+    const ending = new AbortController();
+    const place = await placeBehindFront(1, ending.signal);
+    rule = () => (ending.abort(), verdict);
+    await expect(place.list('')).rejects.toMatchObject({ code: 'PLACE' });
+    await expect(place.create('last', Buffer.from('bytes'))).rejects.toMatchObject({ code: 'PLACE' });
+    expect(requests.length).toBeLessThanOrEqual(mostRequests);
+  });
+
+  it('asks for the keys of a role again as soon as the storage refuses them, and prints nothing', async () => {
+    const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = minio.environment;
+    let [isDown, token] = [false, 'old'];
+    const agent = createServer(({ url }, response) => {
+      if (isDown) return void response.writeHead(500).end();
+      if (!url!.endsWith('/role')) return void response.end('role');
+      const expiration = new Date(Date.now() + 30_000).toISOString();
+      issued.push(token);
+      response.end(
+        JSON.stringify({ AccessKeyId: id, SecretAccessKey: secret, Token: '', Expiration: expiration }),
+      );
+    });
+    const issued: string[] = [];
+    onTestFinished(() => void (vi.unstubAllEnvs(), vi.restoreAllMocks()));
+    vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', `http://127.0.0.1:${await listening(agent)}`);
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'false');
+    const printed = vi.spyOn(console, 'warn');
+    const platform = minio.platform({
+      AWS_ACCESS_KEY_ID: '',
+      AWS_SECRET_ACCESS_KEY: '',
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${await listening(createServer(front))}`,
+    });
+    const place = await openPlace(platform, `s3://${BUCKET}/${++placeCount}`);
+    await place.list('');
+    isDown = true;
+    expect(await place.list('')).toEqual([]);
+    [isDown, token] = [false, 'new'];
+    rule = () => (issued.includes('new') ? undefined : [403, 'InvalidAccessKeyId']);
+    expect(await place.list('')).toEqual([]);
+    expect(printed).not.toHaveBeenCalled();
   });
 
   it('names the bucket in the host if the storage refuses it in the path', async () => {

@@ -1,6 +1,14 @@
 /** `vedette restore` from plain RDB files into real servers. whole.test.ts restores from places. */
 import { execFile } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
@@ -357,7 +365,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       await expect.poll(() => digest(server), PATIENCE).toEqual(await digest(source));
   });
 
-  test('--to-file writes a file that Redis 7.0 loads, and overwrites only on request', async () => {
+  test('--to-file writes a file that Redis 7.0 loads, overwrites only on request, and is as private as a place', async () => {
     const directory = join(shared.directory, 'written');
     mkdirSync(directory);
     const path = join(directory, 'dump.rdb');
@@ -366,6 +374,14 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     expect((await write('--match', 'user:*')).output).toMatch(/^Restored 2 keys/);
     expect((await write()).errors).toContain('exists');
     expect([(await write('--replace')).status, readdirSync(directory)]).toEqual([0, ['dump.rdb']]);
+    const place = join(directory, 'place');
+    await vedette(['backup', '--server', nameOf(source), '--to', place]);
+    const written = [
+      path,
+      place,
+      ...readdirSync(place, { recursive: true }).map((name) => join(place, String(name))),
+    ];
+    expect(written.filter((name) => (statSync(name).mode & 0o077) !== 0)).toEqual([]);
     const loaded = await start('stock', `dir ${directory}`);
     await expect.poll(async () => differences(await dataOf([loaded]), wanted), PATIENCE).toEqual([]);
   });
@@ -402,10 +418,22 @@ test('a value that is too large for one command arrives whole, and an expired ke
   expect(await target.call('INFO', 'commandstats')).toContain('cmdstat_rpush');
 });
 
-test('data that were saved during an incomplete restore come with a warning', async () => {
+test('data that were saved during an incomplete restore are refused, unless they are wanted', async () => {
   const [source, target] = [await start(), await start()];
   await sendAll(source, 'SET half 1', 'SET vedette:restore unfinished');
-  expect(await restore(await saved(source), target, '--match', 'h*')).toMatchObject({
+  const file = await saved(source);
+  const refusal = { status: 1, errors: expect.stringMatching(/during an incomplete restore[^]*unchanged/) };
+  expect(await restore(file, target, '--match', 'h*')).toMatchObject(refusal);
+  expect(await vedette(['restore', '--from', file, '--to-file', `${file}.new`])).toMatchObject(refusal);
+  expect(await vedette(['backup', '--server', nameOf(source), '--to', `${file}.place`])).toMatchObject({
+    status: 1,
+    errors: expect.stringContaining('during an incomplete restore'),
+  });
+  expect(await vedette(['backups', `${file}.place`])).toMatchObject({
+    status: 1,
+    output: expect.stringContaining('incomplete, taken during a restore'),
+  });
+  expect(await restore(file, target, '--allow-incomplete')).toMatchObject({
     status: 0,
     errors: expect.stringContaining('during an incomplete restore'),
   });

@@ -1,16 +1,15 @@
 /** A folder as a storage. An object is written in `unfinished/`, synced, and then gets its name. */
-import { chown, link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../platform.js';
 import { StorageError, UNLISTED, type ByteRange, type Storage } from '../../storage.js';
 import { systemErrorText } from '../../system-errors.js';
 import { machineName } from '../machine.js';
+import { giveToOwnerOf, PRIVATE_FILE_MODE, PRIVATE_FOLDER_MODE } from '../owners.js';
 
 const UNFINISHED = 'unfinished';
 const LAST_NAME = '\uffff';
 const READ_BYTES = 1024 * 1024;
-/** A backup has all data of the servers, so other users may not read it. */
-const FILE_MODE = 0o600;
 /** A writer gives up when its source has been silent for a minute. */
 const LONGEST_PAUSE_MS = 10 * 60_000;
 
@@ -111,7 +110,7 @@ export class FolderStorage implements Storage {
       try {
         await writeDurably(temporary, bytes);
         await this.makeFolder(dirname(path));
-        await this.giveToOwner(temporary);
+        await giveToOwnerOf(this.description, temporary);
         if (!(await publish(temporary, path))) return false;
       } finally {
         await unlink(temporary).catch(unless('ENOENT'));
@@ -124,18 +123,12 @@ export class FolderStorage implements Storage {
   }
 
   private async makeFolder(path: string): Promise<void> {
-    const first = await mkdir(path, { recursive: true });
+    const first = await mkdir(path, { recursive: true, mode: PRIVATE_FOLDER_MODE });
     if (first === undefined) return;
-    for (let made = path; made.length >= first.length; made = dirname(made)) await this.giveToOwner(made);
+    for (let made = path; made.length >= first.length; made = dirname(made))
+      await giveToOwnerOf(this.description, made);
     await syncFolder(dirname(first));
     await syncFolder(dirname(path));
-  }
-
-  /** A backup that root takes must not lock the folder's owner out. Some file systems have no owners, or do not trust root. */
-  private async giveToOwner(path: string): Promise<void> {
-    if (process.geteuid?.() !== 0) return;
-    const { uid, gid } = await stat(this.description);
-    if (uid !== 0) await chown(path, uid, gid).catch(unless('EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL'));
   }
 
   private pathOf(name: string): string {
@@ -153,7 +146,7 @@ export class FolderStorage implements Storage {
 }
 
 async function writeDurably(path: string, bytes: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<void> {
-  const file = await open(path, 'wx', FILE_MODE);
+  const file = await open(path, 'wx', PRIVATE_FILE_MODE);
   try {
     for await (const chunk of bytes) await file.writeFile(chunk);
     await file.sync();

@@ -1,7 +1,7 @@
 /** Sends requests to one bucket with AWS's SDK. It limits their time, and repeats them after faults that may pass. */
 import type { S3Client } from '@aws-sdk/client-s3';
 import { delay } from '../../delay.js';
-import type { Platform } from '../../platform.js';
+import type { Platform, Timer } from '../../platform.js';
 import { StorageError } from '../../storage.js';
 import { systemErrorText } from '../../system-errors.js';
 import { clientsFor, type Sdk } from './s3-settings.js';
@@ -22,7 +22,10 @@ const PASSING =
   /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|BadDigest|IncompleteBody|ExpiredToken)/;
 const BAD_CREDENTIALS =
   /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch|Unauthorized|CredentialsProviderError)/;
-const RELOAD_PAUSE_MS = 10_000;
+const RELOAD_PAUSE_MS = 3000;
+const FAILED_RENEWAL = /^Credential refresh failed: (.*?)\.+ The SDK will/s;
+/** A process that is asked to end waits no longer for a storage that fails. */
+const ENDING_PATIENCE_MS = 3000;
 const FULL = /StorageFull|Quota|CapExceeded|cap exceeded|InsufficientStorage/i;
 
 export interface Call {
@@ -51,17 +54,33 @@ interface SdkError extends NodeJS.ErrnoException {
 
 export class S3Requests {
   private loading: Promise<{ sdk: Sdk; clients: S3Client[] }> | null = null;
-  private chosen: S3Client | null = null;
+  /** The index of the client whose way to name the bucket works. */
+  private chosen: number | null = null;
+  private hasSucceeded = false;
+  /** The last warning of the SDK since a success. It may tell why the storage refuses the keys. */
+  private warning: string | null = null;
+  /** When the process was asked to end. */
+  private endedAtMs = Infinity;
+  /** The failure after which a process that is ending sends nothing more. */
+  private lastFailure: S3Failure | null = null;
+  /** Each request that is under way shortens its time limit, or ends its pause. */
+  private readonly onEnding = new Set<() => void>();
   private nextReloadMs = -Infinity;
   private bytesPerMs = FIRST_BYTES_PER_MS;
   private sendingBytes = 0;
 
-  /** @param prefix the user may list it */
+  /** @param prefix the user may list it @param ending the process is asked to end */
   constructor(
     private readonly platform: S3Platform,
     private readonly bucket: string,
     private readonly prefix: string,
-  ) {}
+    ending?: AbortSignal,
+  ) {
+    ending?.addEventListener('abort', () => {
+      this.endedAtMs = platform.clock.monotonicMs();
+      for (const hurry of this.onEnding) hurry();
+    });
+  }
 
   /**
    * @param key for errors
@@ -71,18 +90,19 @@ export class S3Requests {
   async send<Result>(key: string, request: (call: Call) => Promise<Result>, bodyBytes = 0): Promise<Result> {
     this.sendingBytes += bodyBytes;
     try {
-      const { sdk, clients } = await (this.loading ??= this.load());
-      const client = this.chosen ?? (await this.choose(sdk, clients));
-      return await this.repeat(sdk, client, key, request);
+      return await this.repeat((this.chosen ??= await this.choose()), key, request);
     } catch (error) {
-      if (!(error instanceof S3Failure) || BAD_CREDENTIALS.test(error.code)) this.forgetClients();
+      if (!(error instanceof S3Failure)) this.forgetClients();
       throw error;
     } finally {
       this.sendingBytes -= bodyBytes;
     }
   }
 
-  /** A client keeps the keys of a profile for ever. The next request reads the settings again, which may have new ones. */
+  /**
+   * A client keeps the keys of a profile for ever, and those of a role for minutes after a failed renewal. The next attempt
+   * reads the settings again, and asks for new keys.
+   */
   private forgetClients(): void {
     const nowMs = this.platform.clock.monotonicMs();
     if (nowMs < this.nextReloadMs) return;
@@ -92,18 +112,23 @@ export class S3Requests {
 
   private async load(): Promise<{ sdk: Sdk; clients: S3Client[] }> {
     const sdk = await import('./aws-sdk.js');
-    return { sdk, clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket) };
+    const note = (text: string): void => {
+      const reason = FAILED_RENEWAL.exec(text)?.[1];
+      this.warning = reason === undefined ? text : `The renewal of the keys has failed: ${reason}`;
+    };
+    return { sdk, clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket, note) };
   }
 
   /** Only a listing shows a wrong way for sure: the endpoint of a bucket takes the bucket in a path for a folder. */
-  private async choose(sdk: Sdk, clients: readonly S3Client[]): Promise<S3Client> {
+  private async choose(): Promise<number> {
+    const { sdk, clients } = await (this.loading ??= this.load());
     const listing = new sdk.ListObjectsV2Command({ Bucket: this.bucket, Prefix: this.prefix, MaxKeys: 1 });
     const failures: S3Failure[] = [];
-    for (const client of clients.length > 1 ? clients : []) {
+    for (const way of clients.length > 1 ? clients.keys() : []) {
       try {
-        const ask = ({ options }: Call) => client.send(listing, options);
-        const { Name, KeyCount } = await this.repeat(sdk, client, this.prefix, ask, failures.length > 0);
-        if (Name !== undefined || KeyCount !== undefined) return (this.chosen = client);
+        const ask = ({ client, options }: Call) => client.send(listing, options);
+        const { Name, KeyCount } = await this.repeat(way, this.prefix, ask, failures.length > 0);
+        if (Name !== undefined || KeyCount !== undefined) return way;
       } catch (error) {
         if (!(error instanceof S3Failure)) throw error;
         failures.push(error);
@@ -115,55 +140,77 @@ export class S3Requests {
         ? undefined
         : (failures.findLast(({ status }) => status > 0) ?? failures.at(0));
     if (failure !== undefined) throw failure;
-    return (this.chosen = clients[0]);
+    return 0;
   }
 
   /** @param isGuess the name of the host may not exist */
   private async repeat<Result>(
-    sdk: Sdk,
-    client: S3Client,
+    way: number,
     key: string,
     request: (call: Call) => Promise<Result>,
     isGuess = false,
   ): Promise<Result> {
-    const { timers, random } = this.platform;
+    const { clock, timers, random } = this.platform;
     let [pausedMs, silences] = [0, 0];
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+      const { sdk, clients } = await (this.loading ??= this.load());
+      if (this.lastFailure !== null) throw this.lastFailure;
+      const client = clients.at(way) ?? clients[0];
       const abort = new AbortController();
-      const limitMs = SILENCE_LIMIT_MS + this.sendingBytes / this.bytesPerMs;
-      let limit = timers.after(limitMs, () => abort.abort());
-      const onProgress = (): void => {
-        limit.cancel();
-        limit = timers.after(SILENCE_LIMIT_MS, () => abort.abort());
+      let limit: Timer | undefined;
+      let limitMs = 0;
+      const startLimit = (bytes = this.sendingBytes): void => {
+        limit?.cancel();
+        limitMs = (this.isEnding ? ENDING_PATIENCE_MS : SILENCE_LIMIT_MS) + bytes / this.bytesPerMs;
+        limit = timers.after(limitMs, () => abort.abort());
       };
+      const onProgress = (): void => startLimit(0);
+      startLimit();
+      this.onEnding.add(startLimit);
       // The SDK does not pass the signal on to its search for credentials.
       const silence = new Promise<never>((_, reject) =>
         abort.signal.addEventListener('abort', () => reject(new Error('silent'))),
       );
       try {
-        return await Promise.race([
+        const result = await Promise.race([
           request({ sdk, client, options: { abortSignal: abort.signal }, onProgress }),
           silence,
         ]);
+        [this.hasSucceeded, this.warning] = [true, null];
+        return result;
       } catch (thrown) {
         const error = thrown as SdkError;
         const isSilent = abort.signal.aborted;
         if (isSilent) this.bytesPerMs = Math.max(LEAST_BYTES_PER_MS, this.bytesPerMs / 2);
         const status = isSilent ? 0 : (error.$metadata?.httpStatusCode ?? 0);
-        const isOver = isSilent
-          ? ++silences === MOST_SILENCES
-          : pausedMs >= PATIENCE_MS[kindOf(error, status)];
+        const hasBadKeys = BAD_CREDENTIALS.test(error.name);
+        if (hasBadKeys) this.forgetClients();
+        // Keys that have worked before may be renewed.
+        const kind = hasBadKeys && this.hasSucceeded ? 'passing' : kindOf(error, status);
+        const isOver = isSilent ? ++silences === MOST_SILENCES : pausedMs >= PATIENCE_MS[kind];
         const reason = isSilent
           ? `the storage did not answer in ${Math.round(limitMs / 1000)} s`
           : reasonOf(error, status);
-        const failure = new S3Failure(status, error.name, `s3://${this.bucket}/${key}: ${reason}`);
+        const hint = hasBadKeys && this.warning !== null ? `. ${this.warning}` : '';
+        const failure = new S3Failure(status, error.name, `s3://${this.bucket}/${key}: ${reason}${hint}`);
         if (isOver || failure.kind === 'full' || (isGuess && status === 0)) throw failure;
+        if (clock.monotonicMs() + pauseMs > this.endedAtMs + ENDING_PATIENCE_MS)
+          throw (this.lastFailure = failure);
       } finally {
-        limit.cancel();
+        limit?.cancel();
+        this.onEnding.delete(startLimit);
       }
       pausedMs += pauseMs;
-      await delay(timers, pauseMs + random.integer(pauseMs / 2));
+      const pause = new AbortController();
+      const endPause = (): void => pause.abort();
+      this.onEnding.add(endPause);
+      await delay(timers, pauseMs + random.integer(pauseMs / 2), pause.signal);
+      this.onEnding.delete(endPause);
     }
+  }
+
+  private get isEnding(): boolean {
+    return this.endedAtMs !== Infinity;
   }
 }
 

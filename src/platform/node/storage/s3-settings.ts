@@ -14,11 +14,16 @@ type Variable = (...names: string[]) => string | undefined;
 /** The SDK's own requests for credentials have no other limit. Requests for objects end earlier. */
 const IDLE_LIMIT_MS = 10 * 60_000;
 
-/** One client for each way to name the bucket that the storage may want, the likeliest first. @throws StorageError */
+/**
+ * One client for each way to name the bucket that the storage may want, the likeliest first.
+ * @param onWarning gets the lines that the SDK would print
+ * @throws StorageError
+ */
 export async function clientsFor(
   sdk: Sdk,
   environment: Processes['environment'],
   bucket: string,
+  onWarning: (text: string) => void,
 ): Promise<S3Client[]> {
   const variable: Variable = (...names) => names.map((name) => environment[name]?.trim()).find(Boolean);
   // The version of the SDK is pinned, so its warning about later versions is of no use to users.
@@ -28,7 +33,10 @@ export async function clientsFor(
     (await sdk.parseKnownFiles({ ignoreCache: true }))[variable('AWS_PROFILE') ?? 'default'] ?? {};
   const [accessKeyId, secretAccessKey] = [variable('AWS_ACCESS_KEY_ID'), variable('AWS_SECRET_ACCESS_KEY')];
   const hasKeys = accessKeyId !== undefined && secretAccessKey !== undefined;
+  const skip = (): void => undefined;
   const common: S3ClientConfig = {
+    // The errors that the SDK logs are those that it throws.
+    logger: { debug: skip, info: skip, error: skip, warn: (text) => onWarning(String(text)) },
     region: variable('AWS_REGION', 'AWS_DEFAULT_REGION') ?? profile.region ?? 'us-east-1',
     followRegionRedirects: true,
     // Without keys the SDK looks for a profile or a role, and renews its credentials.

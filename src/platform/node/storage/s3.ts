@@ -34,6 +34,7 @@ export class S3Storage implements Storage {
   constructor(
     private readonly platform: S3Platform,
     text: string,
+    ending?: AbortSignal,
   ) {
     const [bucket, ...folders] = text.slice('s3://'.length).split('/');
     if (!/^\w[\w.-]*$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder)))
@@ -41,7 +42,7 @@ export class S3Storage implements Storage {
     this.bucket = bucket;
     this.prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
     this.description = `s3://${bucket}/${this.prefix}`.slice(0, -1);
-    this.requests = new S3Requests(platform, bucket, this.prefix);
+    this.requests = new S3Requests(platform, bucket, this.prefix, ending);
   }
 
   async list(folder: string, after = '', through?: string): Promise<string[]> {

@@ -1,0 +1,194 @@
+/** Restores into simulated servers, beside backups and retention: a success means that the data are there. */
+import { Readable } from 'node:stream';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { BackupError } from '../../../src/backup/errors.js';
+import { deleteExpired } from '../../../src/backup/following/upkeep.js';
+import { readCatalog } from '../../../src/backup/format/catalog.js';
+import { MARKER_KEY } from '../../../src/backup/format/restore-marker.js';
+import { isMidRestore, systemOf, writeSnapshot } from '../../../src/backup/format/snapshots.js';
+import { overviewOf } from '../../../src/backup/listing/overview.js';
+import { readWhole } from '../../../src/backup/place.js';
+import { archiveSource } from '../../../src/backup/restoring/archive-source.js';
+import { walk } from '../../../src/backup/restoring/dataset.js';
+import { PORT } from '../../support/cluster-world.js';
+import { MemoryPlace } from '../../support/memory-place.js';
+import { ReshardingWorld } from '../../support/resharding.js';
+import { SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
+import { SimulatedBackups, type Named } from '../../support/simulated-backups.js';
+
+let world: SentinelWorld;
+let place: MemoryPlace;
+let backups: SimulatedBackups;
+let server: Named;
+beforeEach(() => {
+  [world, place] = [new SentinelWorld({ seed: 1 }), new MemoryPlace()];
+  backups = new SimulatedBackups(world.virtualWorld, place);
+  world.startServer('master', null, ['rdbcompression no']);
+  world.advance(100);
+  world.call('master', 'MSET', 'a', '1', 'b', '2');
+  server = { mode: 'server', seeds: [{ host: world.address('master'), port: SERVER_PORT }] };
+});
+
+/** Resolves to the mark of each backup that the place has then. */
+async function backUp(keepMs: number | null = 0): Promise<boolean[]> {
+  await backups.pass(2000);
+  await backups.backUp(server, keepMs);
+  return (await readCatalog(place)).manifests.map(isMidRestore);
+}
+
+async function interruptRestore(): Promise<void> {
+  const interrupted = backups.restore(server, {}, () => {
+    throw new Error('interrupted');
+  });
+  await expect(interrupted).rejects.toThrow('interrupted');
+}
+
+const overview = async () => overviewOf(place, await readCatalog(place));
+
+describe('a backup during an incomplete restore', () => {
+  it('is marked, replaces no complete one, and is restored only on request', async () => {
+    await backUp();
+    await interruptRestore();
+    expect([await backUp(), await backUp()]).toEqual([
+      [false, true],
+      [false, true],
+    ]);
+    expect((await overview()).problems).toEqual([expect.stringContaining('incomplete restore')]);
+    const untilMs = backups.machine.clock.nowMs();
+    await expect(backups.restore(server, { untilMs })).rejects.toThrow('--allow-incomplete');
+    await backups.restore(server);
+    expect(world.call('master', 'MGET', 'a', 'b')).toEqual(['1', '2']);
+    const { contents } = await backups.restore(server, { untilMs, allowsIncomplete: true });
+    expect(contents.hasMarker).toBe(true);
+    expect(await backUp()).toEqual([false]);
+  });
+
+  it('is known by the key, however the bytes are divided, and not by a value', async () => {
+    world.call('master', 'SET', 'text', MARKER_KEY);
+    expect(await backUp()).toEqual([false]);
+    world.call('master', 'SET', MARKER_KEY, '');
+    await backUp();
+    const bytes = await readWhole(
+      place,
+      (await place.list('snapshots/')).findLast((name) => name.endsWith('.rdb'))!,
+    );
+    const single = Readable.from([...bytes].map((byte) => Buffer.from([byte])));
+    expect(await writeSnapshot(place, 'id', 'dump.rdb', single)).toMatchObject({ isMidRestore: true });
+  });
+
+  it('is marked in all shards of a cluster', async () => {
+    const cluster = ReshardingWorld.withReplicas(0);
+    backups = new SimulatedBackups(cluster.virtualWorld, place);
+    server = { mode: 'cluster', seeds: [{ host: cluster.address('m3'), port: PORT }] };
+    expect(await backUp()).toEqual([false]);
+    cluster.routed('SET', MARKER_KEY, '');
+    expect(await backUp()).toEqual([false, true]);
+    expect((await readCatalog(place)).manifests[1].files.every((file) => file.isMidRestore)).toBe(true);
+  });
+
+  it('is listed by a follower, which keeps the moments before it', async () => {
+    const follower = backups.follow(server, { keepMs: 10_000, snapshotIntervalMs: 5000 });
+    await follower.untilCurrent();
+    await interruptRestore();
+    await backups.pass(40_000);
+    const { restores, problems } = await overview();
+    expect([restores.map(({ isEnd }) => isEnd), problems.length]).toEqual([[false], 1]);
+    await backups.restore(server, { untilMs: restores[0].beforeMs });
+    expect(world.call('master', 'MGET', 'a', 'b')).toEqual(['1', '2']);
+    await follower.untilCurrent();
+    expect(await overview()).toMatchObject({ restores: [{ isEnd: false }, { isEnd: true }], problems: [] });
+    await follower.stop();
+  });
+});
+
+describe('a restore into a master with replicas', () => {
+  beforeEach(async () => {
+    for (const name of ['near', 'far']) world.startServer(name, 'master');
+    await backups.pass(10_000);
+    await backUp();
+  });
+
+  it.each(['+wait', '-wait'])('waits for one that is late, as a user with %s', async (right) => {
+    const { network } = world.virtualWorld;
+    world.call('master', 'SET', 'a', 'changed');
+    world.call('master', 'ACL', 'SETUSER', 'default', right);
+    network.partition('master', ['far']);
+    backups.machine.timers.after(15_000, () => network.heal());
+    await backups.restore(server);
+    expect([world.call('far', 'GET', 'a'), backups.warnings]).toEqual(['1', []]);
+  });
+
+  it('fails if one never confirms, and succeeds when the master has dropped it', async () => {
+    world.virtualWorld.network.partition('master', ['far']);
+    await expect(backups.restore(server)).rejects.toMatchObject({
+      code: 'UNCONFIRMED',
+      message: expect.stringContaining(`stop ${world.address('far')}`),
+    });
+    await backups.pass(40_000);
+    expect(await backups.restore(server, { replaces: false })).toMatchObject({ isRepeated: true });
+  });
+});
+
+describe('retention beside a restore', () => {
+  const read = (dataset: Parameters<typeof walk>[0]) =>
+    walk(dataset, { pattern: null, nowMs: 0 }, { onEntry: () => undefined });
+  const open = (untilMs: number | null) => {
+    const source = archiveSource(backups.machine, place, (text) => backups.warnings.push(text), true);
+    return { source, opening: source.open(untilMs) };
+  };
+  const prune = async (laterMs = 0) => {
+    const catalog = await readCatalog(place);
+    const system = systemOf(catalog.manifests[0]);
+    await deleteExpired(place, catalog, {
+      system,
+      keepMs: 0,
+      nowMs: backups.machine.clock.nowMs() + laterMs,
+    });
+  };
+  let firstMs: number;
+  beforeEach(async () => {
+    await backUp();
+    firstMs = backups.machine.clock.nowMs();
+    await backUp(null);
+  });
+
+  it('spares the backup that is read, however long that takes', async () => {
+    const { source, opening } = open(firstMs);
+    const dataset = await opening;
+    for (let step = 0; step < 4; step++) {
+      world.virtualWorld.advance(10 * 60_000);
+      await backups.pass(10);
+    }
+    expect([(await backUp()).length, (await read(dataset)).keys]).toEqual([2, 2]);
+    await source.close?.();
+    expect([(await backUp()).length, (await place.list('snapshots/')).length]).toEqual([1, 2]);
+  });
+
+  it('is not held up for ever by a restore that was killed', async () => {
+    await open(firstMs).opening;
+    await prune(31 * 60_000);
+    expect(await place.list('snapshots/')).toHaveLength(2);
+  });
+
+  it('spares the files for a restore that begins after its listing', async () => {
+    const remove = place.remove.bind(place);
+    let opening: ReturnType<typeof open>['opening'] | undefined;
+    place.remove = async (name) => (await (opening ??= open(firstMs).opening), remove(name));
+    await prune();
+    expect((await read(await opening!)).keys).toBe(2);
+  });
+
+  it('ends a restore before its first write if it has come first', async () => {
+    const create = place.create.bind(place);
+    place.create = async (name, bytes) => (await prune(), create(name, bytes));
+    await expect(open(firstMs).opening).rejects.toMatchObject({ code: 'MISSING' });
+  });
+
+  it('is told to a user who may not write to the place', async () => {
+    place.create = () => Promise.reject(new BackupError('PLACE', 'denied'));
+    await backups.restore(server);
+    expect(backups.warnings).toEqual([]);
+    await backups.restore(server, { untilMs: firstMs });
+    expect(backups.warnings).toContainEqual(expect.stringContaining('cannot be protected'));
+  });
+});
