@@ -3,7 +3,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { contentsOf, filesOf, RELEASES } from './releases.js';
 
@@ -24,7 +24,7 @@ const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), 
 
 /** Copies the folders, and replaces their ports with reserved ones, because other programs may use the recorded ports. */
 async function copied(from: string, recordedPort: number): Promise<ServedMembers> {
-  const members = new ServedMembers(await freeFirstPort(1, 20_000));
+  const members = new ServedMembers(await freeMemberPort());
   onTestFinished(() => members.close(), 120_000);
   cpSync(from, members.directory, { recursive: true });
   const ports = new RegExp(

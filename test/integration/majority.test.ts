@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 
 const THREE = [1, 2, 3];
@@ -16,7 +16,7 @@ class Group {
   ) {}
 
   static async formed(hasWitness = false): Promise<Group> {
-    const members = new ServedMembers(await freeFirstPort(1, 20_000));
+    const members = new ServedMembers(await freeMemberPort());
     onTestFinished(() => members.close(), 60_000);
     const group = hasWitness
       ? new Group(members, [1, 2], ['--witness', members.nameOf(3)])

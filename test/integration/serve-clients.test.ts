@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 
 const PATIENTLY = { timeout: 120_000, interval: 100 };
@@ -12,7 +12,7 @@ test(
   'the log and the status name a command that stalls or ends a server, and its client',
   { timeout: 600_000 },
   async () => {
-    const members = new ServedMembers(await freeFirstPort(1, 20_000));
+    const members = new ServedMembers(await freeMemberPort());
     onTestFinished(() => members.close(), 60_000);
     const config = join(members.directory, 'debug.conf');
     writeFileSync(config, 'enable-debug-command yes\n');

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { pauseWriter } from '../support/steady-writer.js';
 
@@ -16,7 +16,7 @@ const PATIENTLY = { timeout: 90_000, interval: 100 };
 const LIMIT = { timeout: 600_000 };
 
 async function newMembers(): Promise<ServedMembers> {
-  const members = new ServedMembers(await freeFirstPort(1, 20_000));
+  const members = new ServedMembers(await freeMemberPort());
   onTestFinished(() => members.close(), 60_000);
   return members;
 }

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codeBlocks } from '../support/documentation.js';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 
 const SERVER = join(import.meta.dirname, '../../bin/vedette-server');
 const PATIENTLY = { timeout: 120_000, interval: 500 };
 
 async function formed(list: readonly number[], ...flags: string[]): Promise<ServedMembers> {
-  const members = new ServedMembers(await freeFirstPort(1, 20_000));
+  const members = new ServedMembers(await freeMemberPort());
   onTestFinished(() => members.close(), 120_000);
   for (const number of list) members.start(number, list, ...flags);
   await members.untilReady(...list);

@@ -9,7 +9,7 @@ import { createNodePlatform } from '../../src/index.js';
 import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
 import { MemberPool } from '../../src/topologies/member-pool.js';
 import { codeBlocks } from '../support/documentation.js';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { pauseWriter, SteadyWriter } from '../support/steady-writer.js';
@@ -21,7 +21,7 @@ const LIMIT = { timeout: 600_000 };
 const DAY_MS = 86_400_000;
 
 async function newMembers(): Promise<ServedMembers> {
-  const members = new ServedMembers(await freeFirstPort(1, 20_000));
+  const members = new ServedMembers(await freeMemberPort());
   onTestFinished(() => members.close(), 60_000);
   return members;
 }

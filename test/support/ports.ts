@@ -23,3 +23,8 @@ export async function freePort(): Promise<number> {
 export function freeFirstPort(count: number, companionDistance: number): Promise<number> {
   return reserved.takeRow(count, companionDistance);
 }
+
+/** The first of consecutive ports for members of `vedette serve`. A member has further ports where other tests get theirs. */
+export function freeMemberPort(count = 1): Promise<number> {
+  return reserved.takeRow(count, 20_000, [1000, 2000, 3000]);
+}

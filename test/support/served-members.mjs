@@ -94,7 +94,9 @@ export class ServedMembers {
       const member = this.members.get(number);
       while ((await this.statusOf(number, '/ready')) !== 200) {
         if (performance.now() > endMs || member.child.exitCode !== null)
-          throw new Error(`member ${number} is not ready:\n${member.log}`);
+          throw new Error(
+            `member ${number} is not ready (exit status ${member.child.exitCode}): ${member.log.trim().split('\n').at(-1)}\n${member.log}`,
+          );
         await sleep(50);
       }
     }

@@ -43,10 +43,20 @@ export class ReservedPorts {
     return taken;
   }
 
-  /** Like {@link take}, for `count` consecutive ports, at most 19. Returns the first one. */
-  async takeRow(count: number, companionDistance = 0): Promise<number> {
+  /**
+   * Like {@link take}, for `count` consecutive ports, at most 19. Returns the first one.
+   * @param nearDistances the rows at these distances are reserved too. They lie in other blocks, so each is a multiple of a block's size.
+   */
+  async takeRow(
+    count: number,
+    companionDistance = 0,
+    nearDistances: readonly number[] = [],
+  ): Promise<number> {
     for (;;) {
       const row = (await this.lockBlock(companionDistance)).slice(0, count);
+      const locks = await Promise.all(nearDistances.map((distance) => this.listen(row[0]! - 1 + distance)));
+      for (const lock of locks) if (lock !== null) this.locks.push(lock);
+      if (locks.includes(null)) continue;
       const usable = await Promise.all(row.map((port) => this.isUsable(port, companionDistance)));
       if (usable.every(Boolean)) return row[0]!;
     }

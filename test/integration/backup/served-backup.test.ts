@@ -3,13 +3,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Status } from '../../../src/monitoring/model/status.js';
-import { freeFirstPort } from '../../support/ports.js';
+import { freeMemberPort } from '../../support/ports.js';
 import { ServedMembers } from '../../support/served-members.mjs';
 
 const ALL = [1, 2, 3];
 
 test('one member follows, and another one goes on when it is killed', { timeout: 400_000 }, async () => {
-  const group = new ServedMembers(await freeFirstPort(1, 20_000));
+  const group = new ServedMembers(await freeMemberPort());
   onTestFinished(() => group.close(), 120_000);
   const [place, passwords] = [join(group.directory, 'archive'), join(group.directory, 'passwords')];
   writeFileSync(passwords, 'secret\nformer\n');
