@@ -51,3 +51,15 @@ export function isSystemError(error: unknown): error is Error {
   // Node's own errors have codes with underscores: ERR_OUT_OF_RANGE.
   return isError(error) && 'code' in error && /^E[A-Z0-9]+$/.test(String(error.code));
 }
+
+export function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? '';
+}
+
+/** A handler of rejections that turns the expected errors into null. */
+export function unless(...codes: readonly string[]): (error: unknown) => null {
+  return (error) => {
+    if (codes.includes(codeOf(error))) return null;
+    throw error;
+  };
+}

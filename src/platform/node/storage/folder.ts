@@ -3,7 +3,7 @@ import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../platform.js';
 import { StorageError, UNLISTED, type ByteRange, type Storage } from '../../storage.js';
-import { systemErrorText } from '../../system-errors.js';
+import { codeOf, systemErrorText, unless } from '../../system-errors.js';
 import { machineName } from '../machine.js';
 import { giveToOwnerOf, PRIVATE_FILE_MODE, PRIVATE_FOLDER_MODE } from '../owners.js';
 
@@ -177,16 +177,4 @@ async function syncFolder(path: string): Promise<void> {
   } finally {
     await folder?.close();
   }
-}
-
-function codeOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? '';
-}
-
-/** A handler of rejections that turns the expected errors into null. */
-function unless(...codes: readonly string[]): (error: unknown) => null {
-  return (error) => {
-    if (codes.includes(codeOf(error))) return null;
-    throw error;
-  };
 }
