@@ -39,7 +39,7 @@ export class StreamScanner {
   private wholeDatabase: number | null = null;
   private flushes: Pick<Mark, 'command' | 'database'>[] = [];
   private marks: Mark[] = [];
-  /** What the present transaction does to the marker of a restore. */
+  /** Whether the present transaction has set or deleted the key that marks an incomplete restore. */
   private markerChange: 'set' | 'deleted' | null = null;
   private restores: RestoreMark[] = [];
   private arrivals: [number, number][] = [];
