@@ -183,8 +183,12 @@ class Attempt {
   private async hasMarker(shards: readonly NodeState[]): Promise<boolean> {
     const owner = shards.find((shard) => settledSlots(shard)[keySlot(MARKER_KEY)] === 1);
     if (owner === undefined) return false;
-    const replies = await answersOf([this.masters.servers.pipeline(owner.address, [['EXISTS', MARKER_KEY]])]);
-    return replies.at(0)?.[0] === 1;
+    // A backup's user has the right to PEXPIRETIME, and need not have that to EXISTS. Only a missing key gives -2.
+    const replies = await answersOf([
+      this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
+    ]);
+    const expiry = replies.at(0)?.[0];
+    return typeof expiry === 'number' && expiry !== -2;
   }
 
   private async copyServer(master: ServerState): Promise<void> {
