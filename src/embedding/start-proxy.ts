@@ -36,6 +36,8 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const OPTIONS: OptionReaders<ProxyOptions> = {
   sentinels: addresses,
   name: text,
+  cluster: addresses,
+  splitCommands: yesOrNo,
   masterUsername: text,
   masterPassword: passwordOption,
   sentinelUsername: text,
@@ -61,6 +63,8 @@ const OPTIONS: OptionReaders<ProxyOptions> = {
   },
 };
 
+const GROUP_OPTIONS = ['sentinels', 'name', 'replicaPort', 'maxReplicaLagMs', 'sentinelTls'] as const;
+
 export class StartedProxy {
   readonly host: string;
   readonly port: number;
@@ -76,7 +80,7 @@ export class StartedProxy {
     this.replicaPort = proxy.replicaAddress?.port ?? null;
   }
 
-  /** The master that clients use; null while there is none. */
+  /** The master that clients use; null while there is none. In a cluster it is that of slot 0, and null while any shard has none. */
   get master(): HostAndPort | null {
     return this.proxy.master;
   }
@@ -104,8 +108,16 @@ export class StartedProxy {
  */
 export async function startProxy(given: ProxyOptions): Promise<StartedProxy> {
   const options = readOptions('startProxy', given, OPTIONS);
-  if (options.name === undefined || (options.sentinels?.length ?? 0) === 0) {
-    throw new TypeError('startProxy needs the options name and sentinels, with at least one sentinel');
+  if (options.cluster !== undefined) {
+    const other = GROUP_OPTIONS.find((name) => options[name] !== undefined);
+    if (other !== undefined)
+      throw new TypeError(`startProxy takes the option ${other} only for a group, not with cluster`);
+    if (options.cluster.length === 0)
+      throw new TypeError('startProxy needs at least one node in the option cluster');
+  } else if (options.name === undefined || (options.sentinels?.length ?? 0) === 0) {
+    throw new TypeError(
+      'startProxy needs the options name and sentinels, with at least one sentinel, or the option cluster',
+    );
   }
   return startProxyOn(createNodePlatform(), options);
 }

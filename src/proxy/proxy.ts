@@ -1,4 +1,4 @@
-/** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group. */
+/** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
@@ -6,6 +6,9 @@ import type { Logger } from '../log/logger.js';
 import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { ProxyClient } from './clients/proxy-client.js';
+import { ClusterClient } from './cluster/cluster-client.js';
+import { ShardMap } from './cluster/map/shard-map.js';
+import { VisibleIds } from './cluster/visible-ids.js';
 import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import { ProxyError } from './errors.js';
@@ -23,6 +26,8 @@ const POLL_INTERVAL_MS = 100;
 const TICK_INTERVAL_MS = 1000;
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
+type Client = ProxyClient | ClusterClient;
+
 export class Proxy {
   readonly counters: ProxyCounters = newCounters();
   /** The addresses that were bound; null before the start, and without that port. */
@@ -31,9 +36,11 @@ export class Proxy {
 
   private readonly context: ProxyContext;
   private readonly failureLog: FailureLog;
-  private readonly masterRoute: MasterRoute;
+  /** The destination of the main port. */
+  private readonly servers: MasterRoute | ShardMap;
+  private readonly visibleIds = new VisibleIds();
   private replicaRoute: ReplicaRoute | null = null;
-  private readonly clients = new Set<ProxyClient>();
+  private readonly clients = new Set<Client>();
   private readonly listeners: Listener[] = [];
   private readonly timers: Timer[] = [];
   private phase: 'running' | 'stopping' | 'stopped' = 'running';
@@ -67,35 +74,40 @@ export class Proxy {
     };
     this.failureLog = new FailureLog(this.counters, log);
     const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
-    this.masterRoute = new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
-      onChange: () => this.tellClients(),
-      onMasterReport: (...report) => this.replicaRoute?.onMasterReport(...report),
-    });
+    this.servers =
+      settings.cluster === undefined
+        ? new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
+            onChange: () => this.tellClients(),
+            onMasterReport: (...report) => this.replicaRoute?.onMasterReport(...report),
+          })
+        : new ShardMap(this.context, settings.cluster, () => this.tellClients());
   }
 
-  /** The master that clients use; null while there is none. */
+  /** The master that clients use; null while there is none. In a cluster it is that of slot 0, and null while any shard has none. */
   get master(): HostAndPort | null {
-    return this.masterRoute.master;
+    return this.servers.master;
   }
 
   /** Whether a new client would be served. */
   get isReady(): boolean {
-    return this.phase === 'running' && this.address !== null && this.master !== null;
+    const { servers } = this;
+    const hasServer = servers instanceof ShardMap ? servers.messageShard !== null : servers.master !== null;
+    return this.phase === 'running' && this.address !== null && hasServer;
   }
 
   /** Calls back when the ports are open. Commands that arrive before a master is known wait for it. */
   start(callback: (error: ProxyError | null) => void): void {
     const { settings, platform, log } = this.context;
     const fail = (error: ProxyError): void => this.stop(() => callback(error));
-    this.masterRoute.start();
+    const { servers } = this;
+    servers.start();
     this.timers.push(platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
-    this.listen(settings.port, this.masterRoute, fail, (address) => {
+    this.listen(settings.port, servers, fail, (address) => {
       this.address = address;
-      log.notice(
-        `Ready to accept connections for the master of ${settings.name} at ${formatAddress(address)}`,
-      );
-      if (settings.replicaPort === undefined) return callback(null);
-      this.replicaRoute = new ReplicaRoute(this.context, this.masterRoute, this.pollIntervalMs, () =>
+      const destination = servers instanceof ShardMap ? 'the cluster' : `the master of ${settings.name}`;
+      log.notice(`Ready to accept connections for ${destination} at ${formatAddress(address)}`);
+      if (settings.replicaPort === undefined || servers instanceof ShardMap) return callback(null);
+      this.replicaRoute = new ReplicaRoute(this.context, servers, this.pollIntervalMs, () =>
         this.tellClients(),
       );
       this.listen(settings.replicaPort, this.replicaRoute, fail, (replicaAddress) => {
@@ -139,7 +151,7 @@ export class Proxy {
 
   private listen(
     port: number,
-    route: Route,
+    route: Route | ShardMap,
     onError: (error: ProxyError) => void,
     onListening: (address: HostAndPort) => void,
   ): void {
@@ -180,13 +192,18 @@ export class Proxy {
     };
   }
 
-  private accept(connection: Connection, route: Route): void {
+  private accept(connection: Connection, route: Route | ShardMap): void {
     const { context, counters, clients } = this;
-    const client = new ProxyClient(context, route, connection, this.needsProtection(connection), (gone) => {
+    const needsProtection = this.needsProtection(connection);
+    const onGone = (gone: Client): void => {
       clients.delete(gone);
       counters.clients = clients.size;
       this.finishIfEmpty();
-    });
+    };
+    const client =
+      route instanceof ShardMap
+        ? new ClusterClient(context, route, this.visibleIds, connection, needsProtection, onGone)
+        : new ProxyClient(context, route, connection, needsProtection, onGone);
     clients.add(client);
     counters.clients = clients.size;
     counters.connections++;
@@ -217,7 +234,7 @@ export class Proxy {
     this.phase = 'stopped';
     for (const timer of this.timers) timer.cancel();
     this.replicaRoute?.stop();
-    this.masterRoute.stop();
+    this.servers.stop();
     this.context.links.close();
     this.failureLog.flush();
     for (const callback of this.stopCallbacks.splice(0)) callback();

@@ -5,10 +5,14 @@ import type { TlsServerSettings } from '../platform/tls.js';
 
 /** Names and passwords are text, and are sent as UTF-8. */
 export interface ProxyBasics {
-  /** At least one sentinel. The others are discovered. */
-  readonly sentinels: readonly HostAndPort[];
-  /** The master's name, as in `sentinel monitor`. */
-  readonly name: string;
+  /** For a group: at least one sentinel. The others are discovered. */
+  readonly sentinels?: readonly HostAndPort[];
+  /** For a group: the master's name, as in `sentinel monitor`. */
+  readonly name?: string;
+  /** For a cluster, in the place of `sentinels` and `name`: at least one node. The others are discovered. */
+  readonly cluster?: readonly HostAndPort[];
+  /** For a cluster: whether MGET, MSET, DEL and their like may have keys in several slots. Default: true. */
+  readonly splitCommands?: boolean;
   /** The login of the proxy's own connections to the servers. Clients log in by themselves. */
   readonly masterUsername?: string;
   readonly masterPassword?: Password;
@@ -55,6 +59,9 @@ export interface ProxySettings extends ProxyBasics {
 export const LEAST_REPLICA_LAG_MS = 40;
 
 export const DEFAULTS = {
+  sentinels: [] as readonly HostAndPort[],
+  name: '',
+  splitCommands: true as boolean,
   host: '127.0.0.1',
   port: 0,
   maxReplicaLagMs: 2000,

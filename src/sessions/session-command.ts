@@ -9,6 +9,7 @@ import { formatToken, parseToken } from './token.js';
 const INVALID_TOKEN = 'ERR invalid session token';
 const NOAUTH = 'NOAUTH Authentication required.';
 const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
+const MARK = /^\w{1,64}$/;
 /** The count stays a small integer for V8. */
 const MOST_SUSPECTS = 2 ** 30 - 1;
 /** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
@@ -72,6 +73,10 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
         ]),
         handler: watch,
       },
+      {
+        ...declare('fence', 'Refuses the commands that follow a redirection.', 3, LINK_FLAGS),
+        handler: fence,
+      },
       subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
       subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
     ],
@@ -94,7 +99,6 @@ function subcommand(
     handler: (client, request) => {
       const { server, reply } = client;
       if (!client.authenticated && !server.acl.defaultUser.isOpen) reply.error(NOAUTH);
-      else if (server.mode === 'cluster') reply.error('ERR Sessions are not available in cluster mode');
       else if (server.role === 'replica')
         reply.error("READONLY You can't write against a read only replica.");
       else handler(client, request);
@@ -147,6 +151,14 @@ function watch(client: Client, request: Request): void {
   client.proxiedAddress = address;
   client.suspectCommands = Math.min(suspects, MOST_SUSPECTS);
   client.label = null;
+  client.reply.ok();
+}
+
+/** Like WATCH it needs no login. */
+function fence(client: Client, request: Request): void {
+  const mark = request.text(2);
+  if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
+  client.fence = { mark, isClosed: false };
   client.reply.ok();
 }
 

@@ -1,4 +1,4 @@
-/** `vedette proxy`: one address that always reaches the master of a Sentinel group. */
+/** `vedette proxy`: one address that always reaches the master of a Sentinel group, or the masters of a cluster. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { loginOptions, LoginSource, type LoginFlags, type Logins } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
@@ -11,7 +11,7 @@ import { Proxy } from '../proxy/proxy.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../proxy/settings.js';
 import { addListenTlsOptions, listenTlsFor } from './listen-tls.js';
 import { addLoginOptions } from './login-flags.js';
-import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT } from './option-values.js';
+import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { onAskedToEnd } from './signals.js';
 import { addSiteOptions, listenAs, type SiteFlags } from './site-flags.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
@@ -21,7 +21,8 @@ const PROXY_PORT = 6380;
 interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
   readonly metricsPort?: number;
   readonly sentinel?: readonly HostAndPort[];
-  readonly cluster?: unknown;
+  readonly cluster?: readonly HostAndPort[];
+  readonly splitCommands: 'yes' | 'no';
   readonly name: string;
   readonly bind: string;
   readonly port: number;
@@ -40,9 +41,19 @@ interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
 export function addProxyCommand(program: Command, platform: Platform): void {
   const command = program
     .command('proxy')
-    .description('offer one address that always reaches the master of a Sentinel group')
+    .description('offer one address that always reaches the master of a Sentinel group, or a whole cluster')
     .option('--sentinel <host:port>', 'a sentinel to ask; may be repeated', addressesWithPort(SENTINEL_PORT))
-    .option('--cluster [host:port]', 'not supported: the proxy works with Sentinel groups only')
+    .addOption(
+      new Option('--cluster <host:port>', 'a node of a cluster to ask; may be repeated')
+        .argParser(addressesWithPort(SERVER_PORT))
+        .conflicts(['sentinel', 'name', 'replicaPort', 'maxReplicaLag']),
+    )
+    .addOption(
+      new Option('--split-commands <yes|no>', 'in a cluster, split MGET, MSET, DEL and their like by slot')
+        .choices(['yes', 'no'])
+        .default('yes')
+        .conflicts('sentinel'),
+    )
     .option('--name <name>', "the master's name", 'mymaster')
     .option('--bind <address>', 'the address to listen on', DEFAULTS.host)
     .option('--port <port>', 'the port that reaches the master', portNumber, PROXY_PORT)
@@ -118,15 +129,13 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
 }
 
 function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Command): ProxySettings {
-  if (flags.cluster !== undefined) {
-    command.error(
-      'error: the proxy does not support clusters. It works with Sentinel groups; in a cluster, use a cluster client',
-    );
-  }
-  if (flags.sentinel === undefined) command.error('error: --sentinel must be given');
+  if (flags.sentinel === undefined && flags.cluster === undefined)
+    command.error('error: --sentinel or --cluster must be given');
   return {
     sentinels: flags.sentinel,
     name: flags.name,
+    cluster: flags.cluster,
+    splitCommands: flags.splitCommands === 'yes',
     host: flags.bind,
     port: flags.port,
     replicaPort: flags.replicaPort,

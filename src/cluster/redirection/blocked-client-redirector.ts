@@ -11,6 +11,7 @@ import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';
+import { withFence } from './fence.js';
 import { CLUSTER_DOWN, SLOT_NOT_SERVED, type Redirections } from './redirections.js';
 
 export class BlockedClientRedirector {
@@ -41,7 +42,7 @@ export class BlockedClientRedirector {
     for (const client of [...clients.all()]) {
       if (client.blocked === null || client.blocked.kind !== 'keys') continue;
       const text = this.refusalFor(client, client.blocked);
-      if (text !== null) blocking.unblock(client, text);
+      if (text !== null) blocking.unblock(client, withFence(client, client.blocked.command, text));
     }
   }
 

@@ -128,13 +128,15 @@ export class SlotStream implements PropagationSink {
   }
 
   append(databaseIndex: number, bytes: Buffer, start: number, end: number): void {
+    const { request } = this;
+    if (!request.locate(bytes, start, end)) throw new Error('slot stream: a propagated command is invalid');
     if (databaseIndex === NO_DATABASE) {
-      this.isUnitOpen = !this.isUnitOpen;
+      // The records of sessions have no database either. They stay with their shard.
+      if (request.count > 1) return;
+      this.isUnitOpen = request.isWord(0, 'multi');
       if (!this.isUnitOpen) this.endUnit();
       return;
     }
-    const { request } = this;
-    if (!request.locate(bytes, start, end)) throw new Error('slot stream: a propagated command is invalid');
     const keys = this.server.commands.findCalled(request)?.keys.find(request);
     if (keys === undefined || keys.count === 0) return;
     const slot = slotOfRange(bytes, request.startOf(keys.positions[0]), request.endOf(keys.positions[0]));

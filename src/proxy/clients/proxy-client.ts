@@ -23,7 +23,7 @@ import { StateRecorder } from '../state/state-recorder.js';
 import { TrackingPeer } from '../state/tracking.js';
 
 /** As Redis's `tcp-keepalive`. */
-const KEEP_ALIVE_SECONDS = 300;
+export const KEEP_ALIVE_SECONDS = 300;
 /** The memory for the entries of commands whose bytes are forgotten: about seven million commands. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
 
@@ -63,7 +63,18 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     const replies = new ClientReplies(queue, state, recorder, this.output, () => this.close());
     const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
     const name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
-    this.conversation = { context, route, name, needsProtection, queue, state, replies, peer, refusals };
+    this.conversation = {
+      context,
+      route,
+      name,
+      needsProtection,
+      queue,
+      state,
+      replies,
+      peer,
+      refusals,
+      lane: null,
+    };
     this.upstream = new Upstream(this.conversation, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);

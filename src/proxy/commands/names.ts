@@ -96,15 +96,23 @@ function homeSlot(bytes: Buffer, start: number, length: number): number {
   return hash & SLOT_MASK;
 }
 
+export const NAME_INDEX_COUNT = SLOT_MASK + 1;
+
 export function kindOfName(bytes: Buffer, start: number, length: number): Kind {
-  if (length > LONGEST_NAME_BYTES) return Kind.Other;
+  const index = indexOfName(bytes, start, length);
+  return index < 0 ? Kind.Other : slotKinds[index];
+}
+
+/** A number for each known name, below {@link NAME_INDEX_COUNT}; -1 for other names. */
+export function indexOfName(bytes: Buffer, start: number, length: number): number {
+  if (length > LONGEST_NAME_BYTES) return -1;
   for (let slot = homeSlot(bytes, start, length); ; slot = (slot + 1) & SLOT_MASK) {
     const name = slotNames[slot];
-    if (name === null) return Kind.Other;
+    if (name === null) return -1;
     if (name.length !== length) continue;
     let i = 0;
     while (i < length && lowerCase(bytes[start + i]) === name[i]) i++;
-    if (i === length) return slotKinds[slot];
+    if (i === length) return slot;
   }
 }
 

@@ -2,6 +2,9 @@
 import type { Connection } from '../../platform/platform.js';
 import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 
+/** The place for a client's replies. */
+export type ReplyOutput = Pick<Output, 'add' | 'flush'>;
+
 export class Output {
   private readonly copied: ByteQueue;
   /** The last range. It follows the copied bytes. */

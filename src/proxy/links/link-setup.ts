@@ -152,6 +152,8 @@ export class LinkSetup {
 
   private restoreIdentity(): void {
     this.askForNotices();
+    const first = this.conversation.lane?.onNewLink();
+    if (first !== undefined) this.ask(first.command, first.onReply);
     if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
     const { conversation } = this;
     const { protocol, name, database, settings, transaction } = conversation.state;

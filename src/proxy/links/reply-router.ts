@@ -9,7 +9,7 @@ import {
   refusalOf,
 } from '../commands/refusals.js';
 import { exceedsLimits } from '../context.js';
-import type { Output } from '../framing/output.js';
+import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
 import type { RunningCommand } from '../in-flight/blame.js';
 import type { CommandQueue } from '../state/command-queue.js';
@@ -60,7 +60,7 @@ export class ReplyRouter implements ReplyReader {
   /** The command that the server has named last. It may have its reply by now. */
   running: RunningCommand | null = null;
   private readonly queue: CommandQueue;
-  private readonly output: Output;
+  private readonly output: ReplyOutput;
   private hasReplied = false;
   /** Whether the replies to ordinary commands go to the client without a look. */
   private isPlain = false;
@@ -76,7 +76,7 @@ export class ReplyRouter implements ReplyReader {
   }
 
   get mayStream(): boolean {
-    return !this.expectsOwnReply();
+    return !this.expectsOwnReply() && this.conversation.lane === null;
   }
 
   /** The hot path. */
@@ -176,8 +176,9 @@ export class ReplyRouter implements ReplyReader {
   }
 
   private isUnasked(reply: Buffer): boolean {
-    const { state } = this.conversation;
+    const { state, lane } = this.conversation;
     const type: ReplyType = reply[0];
+    if (lane?.isForcedUnsubscription(reply) === true) return true;
     if (type === ReplyType.Push) return confirmationIn(reply) === null;
     if (type === ReplyType.Simple) return state.isMonitor && MONITOR_LINE.test(beginningOf(reply));
     return state.protocol === 2 && state.isSubscribed && isMessage(reply);

@@ -3,7 +3,7 @@ import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
-import { Output } from '../framing/output.js';
+import { Output, type ReplyOutput } from '../framing/output.js';
 import { ReplyScanner } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import { KEEP_ALIVE_SECONDS, type ProxyLink } from '../servers/proxy-link.js';
@@ -69,7 +69,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   private readonly partial: ByteQueue;
   private scannedBytes = 0;
   /** Gets all input without a look. */
-  private tunnel: Output | null = null;
+  private tunnel: ReplyOutput | null = null;
 
   constructor(
     private readonly context: ProxyContext,
@@ -113,7 +113,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     request?.onReply(reply);
   }
 
-  tunnelTo(output: Output): void {
+  tunnelTo(output: ReplyOutput): void {
     this.tunnel = output;
   }
 

@@ -313,8 +313,9 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   private onInquired(server: WatchedServer, purpose: string | null): void {
-    if (purpose !== null) return this.abandon(`${server.name} has ended its connection: ${purpose}`);
-    const { context, route } = this.conversation;
+    const { context, route, lane } = this.conversation;
+    if (purpose !== null && lane?.outlasts(purpose) !== true)
+      return this.abandon(`${server.name} has ended its connection: ${purpose}`);
     const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.patience.retryDelayMs;
     const wake = (): void => {
       this.enter(UNLINKED);

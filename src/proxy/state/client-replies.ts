@@ -1,6 +1,6 @@
 /** Gives a client its replies in the order of its commands, and the messages between them. */
 import { Kind } from '../commands/kinds.js';
-import type { Output } from '../framing/output.js';
+import type { ReplyOutput } from '../framing/output.js';
 import { isErrorReply } from '../framing/reply-scanner.js';
 import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
@@ -25,7 +25,7 @@ export class ClientReplies {
     private readonly queue: CommandQueue,
     private readonly state: ConnectionState,
     private readonly recorder: StateRecorder,
-    readonly output: Output,
+    readonly output: ReplyOutput,
     private readonly onQuit: () => void,
   ) {
     this.confirmations = new Confirmations(state);

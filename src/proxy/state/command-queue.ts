@@ -107,6 +107,24 @@ export class CommandQueue {
     this.scannedPosition = at + shift;
   }
 
+  /** Adds one whole command whose kind is known. */
+  appendCommand(source: Buffer, start: number, end: number, kind: Kind): void {
+    this.bytes.append(source, start, end);
+    this.scannedPosition += end - start;
+    this.push(Kind.Other, this.scannedPosition);
+    this.kinds[(this.tail - 1) & this.mask] = kind;
+  }
+
+  /** Holds the kept commands, until the queue changes. */
+  get buffer(): Buffer {
+    return this.bytes.buffer;
+  }
+
+  /** The start of a kept command in {@link buffer}. It is the end of the command before. */
+  offsetOf(number: number): number {
+    return this.startOf(number) - this.keptPosition + this.bytes.start;
+  }
+
   /** Removes the oldest command. */
   shift(): void {
     const end = this.ends[this.head & this.mask];

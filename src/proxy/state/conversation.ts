@@ -7,6 +7,16 @@ import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
 import type { TrackingPeer } from './tracking.js';
 
+/** The additions for one of a client's lanes to the shards of a cluster (cluster/lanes/lane.ts). */
+export interface LaneHooks {
+  /** Called for each new link, before it gets the state of the connection. Returns a command of the proxy for it. */
+  onNewLink(): { readonly command: Buffer; readonly onReply: (reply: Buffer) => void };
+  /** Whether the server says with this reply that the slot of a shard channel has moved. */
+  isForcedUnsubscription(reply: Buffer): boolean;
+  /** Whether the client goes on although the server has ended the link for this reason. */
+  outlasts(purpose: string): boolean;
+}
+
 export interface Conversation {
   readonly context: ProxyContext;
   readonly route: Route;
@@ -19,6 +29,8 @@ export interface Conversation {
   readonly replies: ClientReplies;
   readonly peer: TrackingPeer;
   readonly refusals: RefusalJudge;
+  /** Null before a group. */
+  readonly lane: LaneHooks | null;
 }
 
 /** Whether the client's commands need more memory than the proxy gives it. */

@@ -94,6 +94,8 @@ export class Client implements ConnectionHandler {
   followsRedirects = false;
   /** ASKING: the next command may use a slot that is being imported. */
   isAsking = false;
+  /** SESSION FENCE: a proxy sends this client's redirected commands again (cluster/redirection/fence.ts). */
+  fence: { readonly mark: string; isClosed: boolean } | null = null;
   /** The client is another master of the cluster that sends slots as a whole. */
   isImportingSlots = false;
   /** The command to which ASKING applies has arrived. */

@@ -24,9 +24,9 @@ const NOT_DRAWN =
   /^(?:spop|migrate|quit|wait|waitaof|multi|exec|discard|watch|hello|auth|reset|[ps]?(?:un)?subscribe|client\|.*|cluster\|.*|acl\|(?!whoami|cat).*|memory\|.*|command.*|readonly|readwrite|asking|.*\|(?:kill|debug|help)|trimslots)$/;
 const VARYING = /^(?:xinfo|xpending|object|function\|stats|role|lolwut)/;
 const TIMES = /second|ttl|time|idle/;
-const KEYS = ['k1', 'k2', 'k3', 'list', 'hash', 'set', 'zset', 'stream'];
+export const KEYS = ['k1', 'k2', 'k3', 'list', 'hash', 'set', 'zset', 'stream'];
 
-const DATA = [
+export const DATA = [
   'set k1 1',
   'rpush list a b 1',
   'hset hash a 1 b 2',
@@ -167,7 +167,7 @@ export class Sequences {
     };
   }
 
-  private fromTable(): Step {
+  fromTable(): Step {
     const command = oneOf(this.random, this.table);
     const { fullName, spec } = command;
     const words = [

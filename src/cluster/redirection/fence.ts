@@ -1,0 +1,29 @@
+/**
+ * Keeps the order of a proxy's pipeline over a redirection. The proxy sends the redirected command again, and the commands after it
+ * must not run first. So a redirection closes the connection's fence, and commands with keys are refused until SESSION FENCE opens it.
+ *
+ * Each such error ends with the connection's mark. A script does not know the mark, so it cannot make an error that the proxy follows.
+ */
+import type { Request } from '../../resp/request.js';
+import type { Client } from '../../server/clients/client.js';
+import type { Command } from '../../server/dispatch/command.js';
+
+const FENCED = 'TRYAGAIN An earlier command was redirected';
+const REDIRECTION = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN) /;
+
+export function refusalByFence({ fence }: Client, command: Command, request: Request): string | null {
+  if (fence?.isClosed !== true || isSubscription(command)) return null;
+  return command.routingKeys.find(request).count > 0 ? FENCED : null;
+}
+
+/** The text of a refusal for this client. Closes the fence if the refusal is a redirection. */
+export function withFence({ fence }: Client, command: Command | null, text: string): string {
+  if (fence === null || !REDIRECTION.test(text)) return text;
+  if (!isSubscription(command)) fence.isClosed = true;
+  return `${text} ${fence.mark}`;
+}
+
+/** A subscriber in RESP2 could not open the fence again. */
+function isSubscription(command: Command | null): boolean {
+  return command?.name === 'ssubscribe' || command?.name === 'sunsubscribe';
+}

@@ -1,0 +1,190 @@
+/** The commands that go to all shards, and the ways to join their replies. */
+import { Effect, effectOf, Kind } from '../../commands/kinds.js';
+import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import { ANY_SHARD } from '../order/part.js';
+import { joinInfo } from './info.js';
+import type { Answer, Job } from './job.js';
+import { askOtherNodes } from './other-nodes.js';
+import {
+  aggregate,
+  byElement,
+  integer,
+  integerIn,
+  isNull,
+  isUnconfirmed,
+  partlyExecuted,
+  sum,
+  textIn,
+  union,
+  withText,
+} from './replies.js';
+
+/** A read is repeated this often while slots move under it. */
+const MOST_ROUNDS = 5;
+const DEFAULT_SLOWLOG_COUNT = 10;
+
+type Join = (replies: Buffer[], job: Job) => Buffer;
+export type Handler = (job: Job) => void;
+
+const first: Join = (replies) => replies[0];
+
+/** For commands about keys: each master, and those last that keys are moving to. */
+function atEveryMaster(join: Join): Handler {
+  return (job) => {
+    const { map } = job.routing;
+    const round = (count: number): void => {
+      const { masters, layout } = map;
+      const importers = masters.filter(({ importing }) => importing.length > 0);
+      const ask = (isImporting: boolean, then: (answers: Answer[]) => void): void =>
+        job.ask(
+          masters
+            .filter((shard) => importers.includes(shard) === isImporting)
+            .map((to) => ({
+              to,
+              args: job.args,
+              kind: job.kind,
+              isMovable: to.slotCount === 0 && !isImporting,
+            })),
+          then,
+        );
+      ask(false, (early) =>
+        ask(true, (late) => {
+          const reply = joined(job, [...early, ...late], join);
+          if (job.kind !== Kind.Read || isErrorReply(reply) || count === MOST_ROUNDS) return job.end(reply);
+          job.withFreshMap(() => (map.layout === layout ? job.end(reply) : round(count + 1)));
+        }),
+      );
+    };
+    job.withFreshMap(() => round(1));
+  };
+}
+
+/** For questions about the servers, and for scripts, which a new master gets anyway. They do not wait for a shard that has failed. */
+export function atAvailableMasters(join: (answers: Answer[], job: Job) => Buffer): Handler {
+  const handler: Handler = (job) =>
+    job.withShard(() =>
+      job.askEach(job.routing.map.masters, true, (answers) =>
+        answers.length === 0 ? handler(job) : job.end(join(answers, job)),
+      ),
+    );
+  return handler;
+}
+
+function atAvailable(join: Join): Handler {
+  return atAvailableMasters((answers, job) => joined(job, answers, join));
+}
+
+/** For settings and users, which are not replicated. */
+function atEveryNode(job: Job): void {
+  job.withFreshMap(() =>
+    job.askEach(job.routing.map.masters, true, (answers) => {
+      if (answers.length === 0) return atEveryNode(job);
+      if (answers.every(({ reply }) => isErrorReply(reply))) return job.end(joined(job, answers, first));
+      askOtherNodes(job, answers, (others) => {
+        const failures = [...failuresIn(answers), ...others];
+        job.end(failures.length === 0 ? answers[0].reply : partlyExecuted(failures));
+      });
+    }),
+  );
+}
+
+function joined(job: Job, answers: readonly Answer[], join: Join): Buffer {
+  const replies = answers.map(({ reply }) => reply);
+  const errors = replies.filter(isErrorReply);
+  if (errors.length === 0) return join(replies, job);
+  const hasNoEffect = errors.length === replies.length && !errors.some(isUnconfirmed);
+  return effectOf(job.kind) === Effect.None || hasNoEffect ? errors[0] : partlyExecuted(failuresIn(answers));
+}
+
+function failuresIn(answers: readonly Answer[]): [string, string][] {
+  return answers.flatMap(({ reply, question: { to } }) =>
+    isErrorReply(reply) && typeof to !== 'number' ? [[to.server.name, errorTextOf(reply)]] : [],
+  );
+}
+
+function anyKey(replies: Buffer[], { routing }: Job): Buffer {
+  const keys = replies.filter((reply) => !isNull(reply));
+  return keys.length === 0 ? replies[0] : keys[routing.context.platform.random.integer(keys.length)];
+}
+
+function knownScripts(replies: Buffer[], { args, routing }: Job): Buffer {
+  const { scripts, platform } = routing.context;
+  // A shard gets a script that the proxy knows before its first call.
+  const isKnown = (at: number): boolean => scripts.find(args[2 + at].toLowerCase(), platform.hash) !== null;
+  const [everywhere, anywhere] = [Math.min, Math.max].map((combine) =>
+    elementsOf(byElement(replies, combine)),
+  );
+  return aggregate(
+    everywhere.map((all, at) => (!all.equals(anywhere[at]) && isKnown(at) ? anywhere[at] : all)),
+  );
+}
+
+function flushScripts(job: Job): void {
+  atEveryMaster((replies) => {
+    for (const { scripts } of job.routing.map.masters) scripts.clear();
+    return replies[0];
+  })(job);
+}
+
+function newestEntries(replies: Buffer[], { args }: Job): Buffer {
+  const timeOf = (entry: Buffer): number => integerIn(elementsOf(entry)[1].subarray(0, -2));
+  const count = Number(args[2] ?? DEFAULT_SLOWLOG_COUNT);
+  const entries = replies.flatMap(elementsOf).sort((a, b) => timeOf(b) - timeOf(a));
+  return aggregate(count < 0 ? entries : entries.slice(0, count));
+}
+
+/** One shard with a running script is enough. */
+const kill = atAvailableMasters((answers) => {
+  const replies = answers.map(({ reply }) => reply);
+  const isIdle = (reply: Buffer): boolean => errorTextOf(reply).startsWith('NOTBUSY');
+  return (
+    replies.find((reply) => !isErrorReply(reply)) ?? replies.find((reply) => !isIdle(reply)) ?? replies[0]
+  );
+});
+
+/** The replicas that have all writes of the client. Writes whose slots may have moved count as not confirmed. */
+function wait(job: Job): void {
+  const { lanes } = job.routing;
+  const written = lanes.all.filter(({ lossCountAtWrite }) => lossCountAtWrite !== null);
+  const isLost =
+    lanes.hasLostWrites || written.some((lane) => lane.lossCountAtWrite !== lane.shard.lossCount);
+  const end = (replies: Buffer[]): Buffer => {
+    const least = (a: number, b: number): number => (isLost ? 0 : Math.min(a, b));
+    lanes.hasLostWrites = false;
+    for (const lane of written) lane.lossCountAtWrite = lane.shard.lossCount;
+    if (job.args.length === 4) return byElement([...replies, replies[0]], least);
+    return integer(replies.map(integerIn).reduce(least, Infinity));
+  };
+  if (written.length === 0) job.askOne(ANY_SHARD, true, (answer) => job.end(joined(job, [answer], end)));
+  else
+    job.askEach(
+      written.map(({ shard }) => shard),
+      false,
+      (answers) => job.end(joined(job, answers, end)),
+    );
+}
+
+const TABLE: readonly (readonly [string, Handler])[] = [
+  ['dbsize', atEveryMaster(sum)],
+  ['keys', atEveryMaster(union)],
+  ['randomkey', atEveryMaster(anyKey)],
+  ['flushall flushdb save bgsave bgrewriteaof client|pause client|unpause', atEveryMaster(first)],
+  ['function|load function|delete function|flush function|restore', atEveryMaster(first)],
+  ['script|flush', flushScripts],
+  ['script|load slowlog|reset memory|purge', atAvailable(first)],
+  ['script|exists', atAvailable(knownScripts)],
+  ['script|kill function|kill', kill],
+  ['lastsave', atAvailable((replies) => integer(Math.min(...replies.map(integerIn))))],
+  ['info', atAvailable((replies) => withText(replies[0], joinInfo(replies.map(textIn))))],
+  ['slowlog|get', atAvailable(newestEntries)],
+  ['slowlog|len pubsub|numpat', atAvailable(sum)],
+  ['pubsub|channels pubsub|shardchannels', atAvailable(union)],
+  ['pubsub|numsub pubsub|shardnumsub', atAvailable((replies) => byElement(replies, (a, b) => a + b))],
+  ['config|set config|rewrite config|resetstat acl|setuser acl|deluser acl|load acl|save', atEveryNode],
+  ['wait waitaof', wait],
+];
+
+/** By the name, or `name|subcommand`. */
+export const ALL_SHARDS: ReadonlyMap<string, Handler> = new Map(
+  TABLE.flatMap(([names, handler]) => names.split(' ').map((name) => [name, handler] as const)),
+);

@@ -1,0 +1,97 @@
+/** The commands that name connections by their ids (visible-ids.ts), and ROLE. */
+import { isWord } from '../../../resp/ascii.js';
+import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
+import { ANY_SHARD } from '../order/part.js';
+import { atAvailableMasters, type Handler } from './all-shards.js';
+import type { Answer, Job } from './job.js';
+import { aggregate, integer, integerIn, sum, textIn, withText } from './replies.js';
+
+/** No connection has this id. A server then still checks the command. */
+const NO_ID = String(Number.MAX_SAFE_INTEGER);
+const ID = /^[1-9][0-9]{0,15}$/;
+
+function atAnyShard(change: (reply: Buffer, job: Job) => Buffer): Handler {
+  return (job) =>
+    job.askOne(ANY_SHARD, true, ({ reply }) => job.end(isErrorReply(reply) ? reply : change(reply, job)));
+}
+
+/** Sends a command to the shards, each with its own ids. @param isId whether the argument at an index is an id */
+function withIds(
+  isId: (args: readonly string[], at: number) => boolean,
+  join: (answers: Answer[], job: Job) => Buffer,
+): Handler {
+  const joinSuccesses = (answers: Answer[], job: Job): Buffer => {
+    const successes = answers.filter(({ reply }) => !isErrorReply(reply));
+    return successes.length === 0 ? answers[0].reply : join(successes, job);
+  };
+  const handler: Handler = (job) => {
+    const { args, kind, routing } = job;
+    const { ids, map } = routing;
+    const places = new Map(
+      args.flatMap((word, at) =>
+        isId(args, at) && ID.test(word) ? [[at, ids.resolve(Number(word), map)]] : [],
+      ),
+    );
+    if (places.size === 0) return atAvailableMasters(joinSuccesses)(job);
+    job.withShard(() => {
+      const questions = map.masters.map((to) => {
+        const own = args.map((word, at) => {
+          const connections = places.get(at);
+          return connections === undefined
+            ? word
+            : String(connections.find(({ shard }) => shard === to)?.serverId ?? NO_ID);
+        });
+        return { to, args: own, kind, isMovable: true };
+      });
+      job.ask(questions, (answers) =>
+        answers.length === 0 ? handler(job) : job.end(joinSuccesses(answers, job)),
+      );
+    });
+  };
+  return handler;
+}
+
+/** Whether the argument follows the word ID, alone or in a list of ids. */
+function followsId(args: readonly string[], at: number): boolean {
+  let before = at - 1;
+  while (before > 1 && ID.test(args[before])) before--;
+  return before > 1 && (isWord(args[before], 'id') || isWord(args[before], 'not-id'));
+}
+
+/** A client of this proxy has the line of the shard that it has used last. */
+function joinLists(answers: Answer[], { routing }: Job): Buffer {
+  const idleOf = (line = ''): number => Number(/ idle=(\d+)/.exec(line)?.[1] ?? Infinity);
+  const lines = new Map<number, string>();
+  for (const { reply, lane } of answers) {
+    if (lane === null) continue;
+    const visibleId = routing.ids.at(lane.shard);
+    for (const [, serverId, rest] of textIn(reply).matchAll(/^id=(\d+)(.*\n)/gm)) {
+      const id = visibleId(Number(serverId));
+      if (idleOf(rest) <= idleOf(lines.get(id))) lines.set(id, `id=${id}${rest}`);
+    }
+  }
+  return withText(answers[0].reply, [...lines.values()].join(''));
+}
+
+function joinKills(answers: Answer[], { args }: Job): Buffer {
+  const replies = answers.map(({ reply }) => reply);
+  if (args.length === 3) return replies[0];
+  const namesOne = args.filter((_, at) => followsId(args, at) && ID.test(args[at])).length === 1;
+  return namesOne ? largest(answers) : sum(replies);
+}
+
+function largest(answers: Answer[]): Buffer {
+  return integer(Math.max(...answers.map(({ reply }) => integerIn(reply))));
+}
+
+export const CONNECTIONS: ReadonlyMap<string, Handler> = new Map([
+  ['client|id', atAnyShard((_, { routing }) => integer(routing.id))],
+  [
+    'client|info',
+    atAnyShard((reply, { routing }) => withText(reply, textIn(reply).replace(/^id=\d+/, `id=${routing.id}`))),
+  ],
+  ['client|list', withIds(followsId, joinLists)],
+  ['client|kill', withIds(followsId, joinKills)],
+  ['client|unblock', withIds((_, at) => at === 2, largest)],
+  ['role', atAnyShard((reply) => aggregate([elementsOf(reply)[0], integer(0), aggregate([])]))],
+]);

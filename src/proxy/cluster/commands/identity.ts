@@ -1,0 +1,86 @@
+/**
+ * The commands that change the login or a setting of the connection. One shard judges the command. If it agrees, the other open lanes get
+ * the command too, and later lanes get its result.
+ */
+import { isWord } from '../../../resp/ascii.js';
+import { Kind } from '../../commands/kinds.js';
+import { isErrorReply } from '../../framing/reply-scanner.js';
+import { errorReply } from '../../own-replies.js';
+import { ANY_SHARD } from '../order/part.js';
+import type { Job } from './job.js';
+
+const NO_REDIRECT = errorReply(
+  'ERR The proxy of a cluster does not redirect invalidations. Use RESP3 without REDIRECT.',
+);
+
+/** @param then called in the place of the job's end if the command has succeeded */
+export function changeIdentity(job: Job, then: (reply: Buffer) => void, args = job.args): void {
+  const { routing, kind } = job;
+  const { lanes } = routing;
+  job.askOne(
+    ANY_SHARD,
+    true,
+    ({ reply, lane }) => {
+      if (lane === null || isErrorReply(reply)) {
+        job.end(reply);
+        // The later commands would run as another user.
+        if (lane === null && kind === Kind.Login) routing.close();
+        return;
+      }
+      lanes.adopt(lane);
+      const others = lanes.all.filter((other) => other !== lane);
+      job.askEach(
+        others.map(({ shard }) => shard),
+        true,
+        (answers) => {
+          const agreed = answers.flatMap((answer) => (isErrorReply(answer.reply) ? [] : [answer.lane]));
+          for (const other of others) if (!agreed.includes(other)) lanes.close(other);
+          then(kind === Kind.Login ? asStandalone(reply, routing.id) : reply);
+        },
+        args,
+      );
+    },
+    args,
+  );
+}
+
+function asStandalone(hello: Buffer, id: number): Buffer {
+  const text = hello
+    .latin1Slice()
+    .replace('\r\nmode\r\n$7\r\ncluster\r\n', '\r\nmode\r\n$10\r\nstandalone\r\n')
+    .replace(/\r\nid\r\n:\d+\r\n/, `\r\nid\r\n:${id}\r\n`);
+  return Buffer.from(text, 'latin1');
+}
+
+/** The options of CLIENT TRACKING, without the values that follow some of them. */
+export function hasOption(args: readonly string[], word: string): boolean {
+  return args.some((each, at) => isOptionAt(args, at) && isWord(each, word));
+}
+
+function isOptionAt(args: readonly string[], index: number): boolean {
+  let at = 3;
+  while (at < index) at += isWord(args[at], 'prefix') ? 2 : 1;
+  return at === index;
+}
+
+/**
+ * CLIENT CACHING cannot reach the shard of the next command together with ASKING. So the shards track all reads, which only makes more
+ * invalidations.
+ * @param then called in the place of the job's end if the command has succeeded
+ */
+export function changeTracking(job: Job, then: (reply: Buffer) => void): void {
+  const { args, routing } = job;
+  const { lanes } = routing;
+  if (hasOption(args, 'redirect')) return job.end(NO_REDIRECT);
+  const isChoice = (word: string, at: number): boolean =>
+    isOptionAt(args, at) && (isWord(word, 'optin') || isWord(word, 'optout'));
+  // With BCAST the server has an error for these options.
+  const sent = hasOption(args, 'bcast') ? args : args.filter((word, at) => !isChoice(word, at));
+  const accept = (reply: Buffer): void => {
+    const earlier = lanes.tracking.filter((each) => each.join(' ') !== sent.join(' '));
+    lanes.tracking = isWord(args[2], 'off') ? [] : [...earlier, sent];
+    lanes.choosesCaching = lanes.tracking.length > 0 && sent.length < args.length;
+    then(reply);
+  };
+  changeIdentity(job, accept, sent);
+}

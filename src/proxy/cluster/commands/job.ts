@@ -1,0 +1,132 @@
+/** One command of a client that needs several steps or shards. It begins when the earlier ones have their replies, and later ones wait. */
+import { Kind } from '../../commands/kinds.js';
+import type { ProxyContext } from '../../context.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Lanes } from '../lanes/lanes.js';
+import type { ShardMap } from '../map/shard-map.js';
+import type { Shard } from '../map/shard.js';
+import type { Dispatcher } from '../order/dispatcher.js';
+import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, Part } from '../order/part.js';
+import type { ReplyOrder } from '../order/reply-order.js';
+import type { VisibleIds } from '../visible-ids.js';
+
+/** The parts of a client that its commands work on. */
+export interface Routing {
+  readonly context: ProxyContext;
+  readonly map: ShardMap;
+  readonly ids: VisibleIds;
+  /** The id that the client sees as its own. */
+  readonly id: number;
+  readonly lanes: Lanes;
+  readonly dispatcher: Dispatcher;
+  readonly replies: ReplyOrder;
+  readonly isClosed: boolean;
+  /** Called at the end of an event that comes from no lane. */
+  advance(): void;
+  close(): void;
+}
+
+export interface Question {
+  /** A fixed shard, or a value for `Part.slot`. */
+  readonly to: Shard | number;
+  readonly args: readonly string[];
+  readonly kind: Kind;
+  /** See `Part.isMovable`. */
+  readonly isMovable: boolean;
+}
+
+export interface Answer {
+  readonly question: Question;
+  readonly reply: Buffer;
+  /** Null if the proxy has made the reply. */
+  readonly lane: Lane | null;
+  readonly wasAsked: boolean;
+}
+
+/** The number of a job that no command waits for. */
+export const NO_COMMAND = -1;
+
+export class Job {
+  constructor(
+    readonly routing: Routing,
+    readonly number: number,
+    readonly args: readonly string[],
+    readonly kind: Kind,
+    private readonly onEnd: () => void,
+  ) {}
+
+  /** @param then gets the answers in the order of the questions, without those of movable questions whose shard has failed */
+  ask(questions: readonly Question[], then: (answers: Answer[]) => void): void {
+    const answers = new Array<Answer | null>(questions.length).fill(null);
+    let missing = questions.length;
+    if (missing === 0) return then([]);
+    for (const [index, question] of questions.entries()) {
+      const { to, args, kind, isMovable } = question;
+      const part: Part = new Part(this.number, typeof to === 'number' ? to : ANY_SHARD, Company.Job, {
+        commands: [commandOf(args, kind)],
+        onReplies: (replies, lane) => {
+          if (replies.length > 0)
+            answers[index] = { question, reply: replies[0], lane, wasAsked: part.wasAsked };
+          if (--missing === 0) then(answers.filter((answer) => answer !== null));
+        },
+      });
+      part.shard = typeof to === 'number' ? null : to;
+      part.isMovable = isMovable;
+      this.routing.dispatcher.submit(part);
+    }
+  }
+
+  /** Sends the job's own command to one place that is no fixed shard. */
+  askOne(to: number, isMovable: boolean, then: (answer: Answer) => void, args = this.args): void {
+    this.ask([{ to, args, kind: this.kind, isMovable }], ([answer]) => then(answer));
+  }
+
+  /** Sends the job's own command to several shards. */
+  askEach(
+    shards: readonly Shard[],
+    isMovable: boolean,
+    then: (answers: Answer[]) => void,
+    args = this.args,
+  ): void {
+    this.ask(
+      shards.map((to) => ({ to, args, kind: this.kind, isMovable })),
+      then,
+    );
+  }
+
+  /** Calls back when the map is as new as this call. The client has a server by then, or the job has ended with an error. */
+  withFreshMap(then: () => void): void {
+    const { routing } = this;
+    const { map } = routing;
+    const refresh = (): void =>
+      map.refresh(
+        map.masters.filter(({ isAvailable, isNew }) => isAvailable || isNew),
+        this.later(then),
+      );
+    if (map.masters.length > 0) return refresh();
+    this.withShard(refresh);
+  }
+
+  /** Calls back when a shard is available, or ends the job with an error. */
+  withShard(then: () => void): void {
+    if (this.routing.map.messageShard !== null) return then();
+    this.ask(
+      [{ to: MESSAGE_SHARD, args: ['PING'], kind: Kind.Read, isMovable: true }],
+      ([{ reply, lane }]) => (lane === null ? this.end(reply) : then()),
+    );
+  }
+
+  /** Wraps a callback for an event that comes from no lane. */
+  later(then: () => void): () => void {
+    return () => {
+      if (this.routing.isClosed) return;
+      then();
+      this.routing.advance();
+    };
+  }
+
+  end(reply: Buffer): void {
+    if (this.number !== NO_COMMAND) this.routing.replies.reply(this.number, reply);
+    this.onEnd();
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * What a client gets without asking: messages, the lines of MONITOR, and invalidations.
+ *
+ * Ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
+ * BCAST are local to a node, so they need every master. A shard channel follows its slot.
+ */
+import { toLowerAscii } from '../../../resp/ascii.js';
+import { BytesSet } from '../../../resp/bytes-map.js';
+import { keySlot } from '../../../resp/key-slot.js';
+import { Kind } from '../../commands/kinds.js';
+import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import { encodeReply, NO_REPLY } from '../../own-replies.js';
+import type { SubscribeCommand } from '../../state/connection-state.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Shard } from '../map/shard.js';
+import { ANY_SHARD, MESSAGE_SHARD } from '../order/part.js';
+import { hasOption } from './identity.js';
+import type { Job, Question, Routing } from './job.js';
+import { aggregate, bulk, CROSS_SLOT, integer, nullReply, textIn } from './replies.js';
+
+const EVENT_PREFIXES = ['__keyspace@', '__keyevent@'];
+const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
+const ORDINARY = ['subscribe', 'psubscribe'] as const;
+
+export class Listening {
+  /** The lanes may lack a subscription, or have one too many. */
+  needsRepair = false;
+  private isMonitor = false;
+  private readonly wanted: Readonly<Record<SubscribeCommand, BytesSet>> = {
+    subscribe: new BytesSet(),
+    psubscribe: new BytesSet(),
+    ssubscribe: new BytesSet(),
+  };
+  /** The shard whose ordinary messages the client gets. */
+  private main: Shard | null = null;
+  private version = 0;
+
+  constructor(private readonly routing: Routing) {}
+
+  get isSubscribed(): boolean {
+    const { subscribe, psubscribe, ssubscribe } = this.wanted;
+    return subscribe.size + psubscribe.size + ssubscribe.size > 0;
+  }
+
+  /** Whether a lane brings the client something. */
+  needs({ state }: Lane): boolean {
+    return state.isSubscribed || state.isMonitor || this.routing.lanes.tracking.length > 0;
+  }
+
+  /** SUBSCRIBE and its five relatives. */
+  change(job: Job): void {
+    const name = toLowerAscii(job.args[0]);
+    const family = name.replace('un', '') as SubscribeCommand;
+    const channels = job.args.slice(1);
+    if (family !== name) return this.unsubscribe(job, family, channels);
+    if (channels.length === 0) return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply));
+    this.routing.replies.holdMessagesFor(job.number);
+    if (family === 'ssubscribe') this.subscribeToShards(job, channels);
+    else this.subscribe(job, family, channels);
+  }
+
+  monitor(job: Job): void {
+    if (this.isMonitor) return job.end(NO_REPLY);
+    this.routing.replies.holdMessagesFor(job.number);
+    job.askOne(ANY_SHARD, true, ({ reply }) => {
+      this.isMonitor = !isErrorReply(reply);
+      this.repair(job, reply);
+    });
+  }
+
+  /** Gives each available shard the subscriptions that it should have, and ends the job. */
+  repair(job: Job, reply: Buffer): void {
+    const { map, lanes } = this.routing;
+    const { wanted } = this;
+    const questions: Question[] = [];
+    const ask = (to: Shard | number, args: string[], kind = Kind.Subscription): number =>
+      questions.push({ to, args, kind, isMovable: true });
+    this.needsRepair = false;
+    this.main = map.messageShard;
+    const followed = new BytesSet();
+    for (const shard of new Set([...map.masters, ...lanes.all.map((lane) => lane.shard)])) {
+      const lane = lanes.find(shard);
+      if (!shard.isAvailable) continue;
+      if (this.isMonitor && lane?.state.isMonitor !== true) ask(shard, ['monitor'], Kind.Monitor);
+      if (lane === undefined && lanes.tracking.some((args) => hasOption(args, 'bcast')))
+        ask(shard, ['ping'], Kind.Read);
+      for (const family of ORDINARY) {
+        const present = lane?.state.subscriptions[family] ?? new BytesSet();
+        const isDue = (name: string): boolean =>
+          wanted[family].has(name) && (shard === this.main || mayBeEvent(family, name));
+        const missing = [...wanted[family]].filter((name) => isDue(name) && !present.has(name));
+        const surplus = [...present].filter((name) => !isDue(name));
+        if (missing.length > 0) ask(shard, [family, ...missing]);
+        if (surplus.length > 0) ask(shard, [opposite(family), ...surplus]);
+      }
+      for (const channel of lane?.state.subscriptions.ssubscribe ?? []) {
+        if (wanted.ssubscribe.has(channel)) followed.add(channel);
+        else ask(shard, ['sunsubscribe', channel]);
+      }
+    }
+    for (const channel of wanted.ssubscribe) {
+      const slot = keySlot(channel);
+      if (!followed.has(channel) && map.owners[slot]?.isAvailable === true)
+        ask(slot, ['ssubscribe', channel]);
+    }
+    job.ask(questions, (answers) => {
+      const refusal = answers.find(
+        ({ reply: own, lane, question }) =>
+          lane !== null && isErrorReply(own) && question.args[0] !== 'sunsubscribe',
+      );
+      job.end(reply);
+      // As a server does when a user loses a channel.
+      if (refusal !== undefined) this.routing.close();
+    });
+  }
+
+  /** The map has changed. */
+  review(): void {
+    const { map, lanes } = this.routing;
+    if (this.version !== map.version) this.dropCache();
+    this.version = map.version;
+    this.needsRepair ||=
+      this.isSubscribed ||
+      this.isMonitor ||
+      lanes.tracking.length > 0 ||
+      lanes.all.some((lane) => this.needs(lane));
+  }
+
+  onLaneClosed(lane: Lane): void {
+    if (!this.needs(lane)) return;
+    this.needsRepair = true;
+    this.dropCache();
+  }
+
+  onMessage(lane: Lane, bytes: Buffer): void {
+    const isPlain =
+      (bytes[0] as ReplyType) === ReplyType.Simple || (lane.shard === this.main && this.isSubscribed);
+    if (isPlain || this.isWanted(bytes)) this.routing.replies.message(bytes);
+  }
+
+  /** As RESET does. The caller closes the lanes. */
+  reset(): void {
+    this.isMonitor = false;
+    for (const channels of Object.values(this.wanted)) channels.clear();
+  }
+
+  /** Whether the client gets a message of another shard than the main one. */
+  private isWanted(message: Buffer): boolean {
+    const [kind, name, channel] = elementsOf(message).slice(0, 3);
+    const { subscribe, psubscribe, ssubscribe } = this.wanted;
+    switch (textIn(kind)) {
+      case 'message':
+        return subscribe.has(textIn(name)) && mayBeEvent('subscribe', textIn(name));
+      case 'pmessage':
+        return psubscribe.has(textIn(name)) && mayBeEvent('subscribe', textIn(channel));
+      case 'smessage':
+        return ssubscribe.has(textIn(name));
+      default:
+        return true;
+    }
+  }
+
+  private subscribe(job: Job, family: SubscribeCommand, channels: readonly string[]): void {
+    const { map } = this.routing;
+    job.askOne(MESSAGE_SHARD, true, ({ reply, lane }) => {
+      if (lane === null || isErrorReply(reply)) return job.end(reply);
+      const hasMoved = lane.shard !== this.main;
+      const confirmations = this.confirm(family, channels, true);
+      const events = channels.filter((name) => mayBeEvent(family, name));
+      if (hasMoved || lane.shard !== map.messageShard) return this.repair(job, confirmations);
+      const others = events.length === 0 ? [] : map.masters.filter((shard) => shard !== lane.shard);
+      job.askEach(others, true, () => job.end(confirmations), [family, ...events]);
+    });
+  }
+
+  private subscribeToShards(job: Job, channels: readonly string[]): void {
+    const bySlot = new Map(channels.map((channel) => [keySlot(channel), [] as string[]]));
+    for (const channel of channels) bySlot.get(keySlot(channel))?.push(channel);
+    if (bySlot.size > 1 && !this.routing.context.settings.splitCommands) return job.end(CROSS_SLOT);
+    const questions = [...bySlot].map(([to, own]) => ({
+      to,
+      args: ['ssubscribe', ...own],
+      kind: job.kind,
+      isMovable: false,
+    }));
+    // The first message may come before the last slot has answered.
+    const added = channels.filter((channel) => !this.wanted.ssubscribe.has(channel));
+    const confirmations = this.confirm('ssubscribe', channels, true);
+    job.ask(questions, (answers) => {
+      const refusal = answers.find(({ reply }) => isErrorReply(reply));
+      if (refusal === undefined) return job.end(confirmations);
+      for (const channel of added) this.wanted.ssubscribe.delete(channel);
+      this.repair(job, refusal.reply);
+    });
+  }
+
+  private unsubscribe(job: Job, family: SubscribeCommand, named: readonly string[]): void {
+    const channels = named.length > 0 ? named : [...this.wanted[family]];
+    const questions = this.routing.lanes.all.flatMap(({ shard, state }) => {
+      const own = [...new BytesSet(channels)].filter((channel) => state.subscriptions[family].has(channel));
+      const lists = family === 'ssubscribe' ? own.map((channel) => [channel]) : own.length > 0 ? [own] : [];
+      return lists.map((list) => ({
+        to: shard,
+        args: [opposite(family), ...list],
+        kind: job.kind,
+        isMovable: true,
+      }));
+    });
+    job.ask(questions, (answers) => {
+      // A lane that may still have a subscription would refuse other commands in RESP2.
+      for (const { to } of questions) {
+        const lane = typeof to === 'number' ? undefined : this.routing.lanes.find(to);
+        const isDone = answers.some((answer) => answer.question.to === to);
+        if (lane !== undefined && !isDone) this.routing.lanes.close(lane);
+      }
+      job.end(this.confirm(family, channels, false));
+    });
+  }
+
+  /** Records the change, and returns the confirmations for the client. */
+  private confirm(family: SubscribeCommand, channels: readonly string[], isSubscribed: boolean): Buffer {
+    const { wanted } = this;
+    const { protocol } = this.routing.lanes.identity;
+    const confirmation = (name: Buffer): Buffer => {
+      const count =
+        family === 'ssubscribe' ? wanted.ssubscribe.size : wanted.subscribe.size + wanted.psubscribe.size;
+      const elements = [bulk(isSubscribed ? family : opposite(family)), name, integer(count)];
+      return aggregate(elements, protocol === 3 ? '>' : '*');
+    };
+    if (channels.length === 0) return confirmation(nullReply(protocol, '$'));
+    return Buffer.concat(
+      channels.map((channel) => {
+        if (isSubscribed) wanted[family].add(channel);
+        else wanted[family].delete(channel);
+        return confirmation(bulk(channel));
+      }),
+    );
+  }
+
+  /** The new owner of a slot does not know what the client has cached. */
+  private dropCache(): void {
+    const { lanes, replies } = this.routing;
+    if (lanes.tracking.length > 0 && lanes.identity.protocol === 3) replies.message(FLUSH_PUSH);
+  }
+}
+
+function opposite(family: SubscribeCommand): string {
+  return family.replace('subscribe', 'unsubscribe');
+}
+
+/** Whether a channel is one of keyspace events, or a pattern may match one. */
+function mayBeEvent(family: SubscribeCommand, name: string): boolean {
+  const literalEnd = family === 'psubscribe' ? name.search(/[*?[\\]/) : -1;
+  return EVENT_PREFIXES.some(
+    (prefix) => name.startsWith(prefix) || (literalEnd >= 0 && prefix.startsWith(name.slice(0, literalEnd))),
+  );
+}

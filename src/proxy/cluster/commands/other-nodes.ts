@@ -1,0 +1,41 @@
+/** Sends a command that is not replicated to the nodes that no lane has reached, each on a short connection with the client's login. */
+import { formatAddress, sameAddress } from '../../../client/address.js';
+import { ClientConnection } from '../../../client/connection.js';
+import { reasonOf } from '../../../client/errors.js';
+import { ReplyError } from '../../../client/reply.js';
+import type { Answer, Job } from './job.js';
+
+const TIMEOUT_MS = 2000;
+
+/** @param then gets the nodes at which the command has failed, with the reasons */
+export function askOtherNodes(
+  job: Job,
+  answers: readonly Answer[],
+  then: (failures: [place: string, error: string][]) => void,
+): void {
+  const { context, map, lanes } = job.routing;
+  const reached = answers.flatMap(({ lane }) => lane?.shard.server.address ?? []);
+  const others = [...map.nodes.values()].filter(
+    ({ address }) => !reached.some((each) => sameAddress(each, address)),
+  );
+  const given = lanes.identity.login;
+  const login = given === null ? [] : (context.settings.renewLogin?.(given) ?? given);
+  const failures: [string, string][] = [];
+  let missing = others.length;
+  if (missing === 0) return then(failures);
+  for (const { address } of others) {
+    const connection = new ClientConnection(context.platform, {
+      address,
+      username: login.at(-2),
+      password: login.at(-1),
+      connectTimeoutMs: TIMEOUT_MS,
+      callTimeoutMs: TIMEOUT_MS,
+    });
+    connection.ask(job.args, (error, reply) => {
+      const failure = error ?? (reply instanceof ReplyError ? reply : null);
+      if (failure !== null) failures.push([formatAddress(address), reasonOf(failure)]);
+      connection.close();
+      if (--missing === 0) job.later(() => then(failures))();
+    });
+  }
+}

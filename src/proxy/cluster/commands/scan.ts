@@ -1,0 +1,72 @@
+/**
+ * SCAN over the shards, one after the other. The low 21 bits of a cursor are a tag: a hash of the cluster's layout, the shard and its
+ * process. A cursor whose tag fits no shard starts the scan again, so no key is missed. The proxy keeps nothing, so a scan may go on
+ * through any proxy. A cursor stays below 2^53 while that of the node is below 2^32.
+ */
+import { Kind } from '../../commands/kinds.js';
+import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
+import type { Shard } from '../map/shard.js';
+import { ANY_SHARD } from '../order/part.js';
+import type { Job, Routing } from './job.js';
+import { aggregate, bulk, textIn } from './replies.js';
+
+const TAG_BITS = 21n;
+const TAG_COUNT = 2 ** 21 - 1;
+
+/** A shard with the tags of a scan that begins there, and of one that goes on in its present process. */
+interface Stop {
+  readonly shard: Shard;
+  readonly startTag: number;
+  readonly tag: number;
+}
+
+export function scan(job: Job): void {
+  const cursor = job.args[1] ?? '';
+  // A server has the error for this.
+  if (!/^[0-9]{1,30}$/.test(cursor)) return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply));
+  if (BigInt(cursor) === 0n) job.withFreshMap(() => step(job, 0n));
+  else job.withShard(() => step(job, BigInt(cursor)));
+}
+
+function step(job: Job, cursor: bigint): void {
+  const { routing } = job;
+  const stops = stopsOf(routing);
+  const given = Number(cursor & BigInt(TAG_COUNT));
+  const found = stops.findIndex(({ startTag, tag }) => given === startTag || given === tag);
+  const index = Math.max(0, found);
+  const { shard, startTag, tag } = stops[index];
+  const position = given === tag ? cursor >> TAG_BITS : 0n;
+  const args = job.args.with(1, String(position));
+  // The kind keeps the lane from tagging the cursor.
+  job.ask([{ to: shard, args, kind: Kind.Read, isMovable: false }], ([{ reply }]) => {
+    if (isErrorReply(reply)) return job.end(reply);
+    const [nextReply, keys] = elementsOf(reply);
+    const next = BigInt(textIn(nextReply));
+    const end = (value: bigint | number): void => job.end(aggregate([bulk(String(value)), keys]));
+    const now = stopsOf(routing);
+    // Another process may have got the cursor.
+    if (now.at(index)?.tag !== tag) return end(startTag);
+    if (next !== 0n) return end((next << TAG_BITS) + BigInt(tag));
+    if (index + 1 < now.length) return end(now[index + 1].startTag);
+    job.withFreshMap(() => end(stopsOf(routing).at(index)?.startTag === startTag ? 0 : startTag));
+  });
+}
+
+function stopsOf({ map, context }: Routing): Stop[] {
+  const { hash } = context.platform;
+  const layout = hash.sha1(map.layout).toString('hex');
+  const taken = new Set<number>();
+  const tagOf = (text: string): number => {
+    let tag = hash.sha1(`${layout} ${text}`).readUInt32BE(0) % TAG_COUNT;
+    while (taken.has(tag)) tag = (tag + 1) % TAG_COUNT;
+    taken.add(tag);
+    return tag + 1;
+  };
+  return map.masters
+    .filter(({ slotCount, importing }) => slotCount + importing.length > 0)
+    .map((shard) => ({
+      shard,
+      startTag: tagOf(shard.masterId),
+      tag: tagOf(`${shard.masterId} ${shard.server.term.cursorTag}`),
+    }));
+}

@@ -1,0 +1,73 @@
+/** Splits MGET, MSET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic. */
+import { keySlot } from '../../../resp/key-slot.js';
+import { Kind } from '../../commands/kinds.js';
+import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import { commandOf, Company, Part } from '../order/part.js';
+import type { Routing } from './job.js';
+import { SPLIT_STEPS } from './keys.js';
+import { aggregate, isUnconfirmed, partlyExecuted, sum } from './replies.js';
+
+interface Piece {
+  readonly slot: number;
+  readonly args: string[];
+  /** The places of its keys among the command's keys. */
+  readonly places: number[];
+}
+
+/** Returns false if the command has no keys in several slots, or has the wrong number of arguments. */
+export function sendSplit(
+  { dispatcher, replies }: Routing,
+  number: number,
+  name: string,
+  args: readonly string[],
+  kind: Kind,
+): boolean {
+  const step = SPLIT_STEPS.get(name);
+  if (step === undefined || (args.length - 1) % step !== 0) return false;
+  const pieces = piecesOf(args, step);
+  if (pieces.length < 2) return false;
+  const answers = new Array<Buffer>(pieces.length);
+  let missing = pieces.length;
+  for (const [index, { slot, args: own }] of pieces.entries()) {
+    const onReplies = ([reply]: readonly Buffer[]): void => {
+      answers[index] = reply;
+      if (--missing === 0)
+        replies.reply(number, failureOf(pieces, answers, kind) ?? join(name, pieces, answers));
+    };
+    dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [commandOf(own, kind)], onReplies }));
+  }
+  return true;
+}
+
+function piecesOf(args: readonly string[], step: number): Piece[] {
+  const pieces = new Map<number, Piece>();
+  for (let at = 1; at < args.length; at += step) {
+    const slot = keySlot(args[at]);
+    const piece = pieces.get(slot) ?? { slot, args: [args[0]], places: [] };
+    pieces.set(slot, piece);
+    piece.args.push(...args.slice(at, at + step));
+    piece.places.push((at - 1) / step);
+  }
+  return [...pieces.values()];
+}
+
+function failureOf(pieces: readonly Piece[], answers: readonly Buffer[], kind: Kind): Buffer | null {
+  const errors = answers.filter(isErrorReply);
+  if (errors.length === 0) return null;
+  if (kind === Kind.Read || (errors.length === answers.length && !errors.some(isUnconfirmed)))
+    return errors[0];
+  return partlyExecuted(
+    pieces.flatMap(({ slot }, at) =>
+      isErrorReply(answers[at]) ? [[`slot ${slot}`, errorTextOf(answers[at])]] : [],
+    ),
+  );
+}
+
+function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer {
+  if (name === 'mset') return answers[0];
+  if (name !== 'mget') return sum(answers);
+  const values = new Array<Buffer>(pieces.reduce((count, { places }) => count + places.length, 0));
+  for (const [index, { places }] of pieces.entries())
+    for (const [at, value] of elementsOf(answers[index]).entries()) values[places[at]] = value;
+  return aggregate(values);
+}

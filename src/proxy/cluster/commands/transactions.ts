@@ -1,0 +1,202 @@
+/**
+ * A client's transaction and its WATCH. The proxy collects the commands, and sends them with EXEC as one part, so that a redirection
+ * moves the whole. The first key fixes the slot.
+ */
+import { keySlot } from '../../../resp/key-slot.js';
+import { Kind } from '../../commands/kinds.js';
+import { errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../own-replies.js';
+import type { Lane } from '../lanes/lane.js';
+import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, Part, type PartCommand } from '../order/part.js';
+import type { Job, Routing } from './job.js';
+import { NO_SLOT } from './keys.js';
+import { CROSS_SLOT, nullReply, withHint } from './replies.js';
+
+const MULTI = commandOf(['MULTI'], Kind.Multi);
+const EXEC = commandOf(['EXEC'], Kind.Exec);
+const UNWATCH = commandOf(['UNWATCH'], Kind.Unwatch);
+const TOO_LARGE = errorReply("ERR The transaction is larger than the proxy's limit for one client");
+const REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN) /;
+/** The objects around the bytes of a command. */
+const OVERHEAD_BYTES = 128;
+
+interface Open {
+  /** From MULTI on. */
+  readonly commands: PartCommand[];
+  /** The commands that have no reply yet: their numbers by their places. They get the server's own if EXEC has arrived with them. */
+  readonly unanswered: Map<number, number>;
+  slot: number;
+  sizeBytes: number;
+  hasFailed: boolean;
+}
+
+interface Watch {
+  readonly slot: number;
+  readonly lanes: Set<Lane>;
+  readonly wasAsked: boolean;
+  /** The reply to EXEC, if it must not run. */
+  verdict: 'changed' | 'several slots' | null;
+}
+
+export class Transactions {
+  /** A server has accepted a MULTI of the present user. After a refused one the commands would run one by one. */
+  isPermitted = false;
+  private open: Open | null = null;
+  private watch: Watch | null = null;
+
+  constructor(private readonly routing: Routing) {}
+
+  get isOpen(): boolean {
+    return this.open !== null;
+  }
+
+  get isWatching(): boolean {
+    return this.watch !== null;
+  }
+
+  isWatchingAt(lane: Lane): boolean {
+    return this.watch?.lanes.has(lane) === true;
+  }
+
+  /** @param number null if MULTI has its reply */
+  begin(number: number | null): void {
+    const unanswered = new Map(number === null ? [] : [[0, number]]);
+    this.open = {
+      commands: [MULTI],
+      unanswered,
+      slot: this.watch?.slot ?? NO_SLOT,
+      sizeBytes: 0,
+      hasFailed: false,
+    };
+  }
+
+  /** Tries an empty transaction before the first one of a user. */
+  beginFirst(job: Job): void {
+    const onReplies = ([reply]: readonly Buffer[]): void => {
+      this.isPermitted = !isErrorReply(reply);
+      if (this.isPermitted) this.begin(null);
+      else if (errorTextOf(reply).startsWith('MASTERDOWN ')) this.fail();
+      job.end(this.isOpen ? OK : reply);
+    };
+    const part = new Part(job.number, ANY_SHARD, Company.Job, { commands: [MULTI, EXEC], onReplies });
+    part.isMovable = true;
+    this.routing.dispatcher.submit(part);
+  }
+
+  add(number: number, command: PartCommand, slot: number): void {
+    const { open, routing } = this;
+    const { memory, settings } = routing.context;
+    if (open === null) return;
+    if (slot !== NO_SLOT && open.slot !== NO_SLOT && slot !== open.slot)
+      return this.refuse(number, CROSS_SLOT);
+    if (open.hasFailed) return routing.replies.reply(number, QUEUED);
+    const sizeBytes = command.bytes.length + OVERHEAD_BYTES;
+    if (open.sizeBytes + sizeBytes > settings.maxClientBytes) return this.refuse(number, TOO_LARGE);
+    if (slot !== NO_SLOT) open.slot = slot;
+    open.sizeBytes += sizeBytes;
+    memory.usedBytes += sizeBytes;
+    open.unanswered.set(open.commands.length, number);
+    open.commands.push(command);
+  }
+
+  /** Answers a command of the transaction with an error, which makes EXEC fail. */
+  refuse(number: number, error: Buffer): void {
+    this.fail();
+    this.routing.replies.reply(number, error);
+  }
+
+  /** Answers the commands so far, because the client waits for that before it sends EXEC. */
+  answerQueued(): void {
+    if (this.open === null) return;
+    const { unanswered } = this.open;
+    for (const [place, number] of unanswered) this.routing.replies.reply(number, place === 0 ? OK : QUEUED);
+    unanswered.clear();
+  }
+
+  execute(number: number): void {
+    const { open, watch, routing } = this;
+    if (open === null) return;
+    const changed = nullReply(routing.lanes.identity.protocol, '*');
+    if (open.hasFailed) return this.discard(number, TRANSACTION_FAILED);
+    if (watch?.verdict === 'several slots') return this.discard(number, transactionFailedFor(CROSS_SLOT));
+    const [lane] = watch?.lanes ?? [];
+    if (watch !== null && (watch.verdict !== null || watch.lanes.size > 1))
+      return this.discard(number, changed);
+    const onReplies = (replies: readonly Buffer[], answerer: Lane | null): void => {
+      // Only a part for a fixed shard gets its redirection.
+      const isMoved = answerer === null && REDIRECTED.test(errorTextOf(replies[0]));
+      for (const [place, own] of open.unanswered) {
+        const reply = answerer === null ? (place === 0 ? OK : QUEUED) : withHint(replies[place]);
+        routing.replies.reply(own, reply);
+      }
+      routing.replies.reply(number, isMoved ? changed : execReplyOf(open, replies, answerer !== null));
+    };
+    const slot = open.slot === NO_SLOT ? MESSAGE_SHARD : open.slot;
+    const commands = [...open.commands, EXEC];
+    const publishes = commands.some(({ kind }) => kind === Kind.Publish);
+    const company = watch !== null || publishes || slot < 0 ? Company.None : Company.Slots;
+    const part = new Part(number, slot, company, { commands, onReplies });
+    if (watch !== null) part.shard = lane.shard;
+    if (watch?.wasAsked === true) part.importer = lane.shard;
+    this.watch = null;
+    this.free();
+    routing.dispatcher.submit(part);
+  }
+
+  discard(number: number, reply: Buffer): void {
+    this.answerQueued();
+    this.free();
+    this.unwatch();
+    this.routing.replies.reply(number, reply);
+  }
+
+  watchKeys(job: Job): void {
+    const slots = new Set(job.args.slice(1).map(keySlot));
+    const [slot = ANY_SHARD] = slots;
+    if (this.watch !== null && slot >= 0) slots.add(this.watch.slot);
+    if (slots.size > 1) {
+      // A client that has not waited for this reply must not get a transaction without its protection.
+      this.watch ??= { slot, lanes: new Set(), wasAsked: false, verdict: null };
+      this.watch.verdict = 'several slots';
+      return job.end(CROSS_SLOT);
+    }
+    job.askOne(slot, false, ({ reply, lane, wasAsked }) => {
+      if (lane !== null && isErrorReply(reply)) return job.end(reply);
+      const watch = (this.watch ??= { slot, lanes: new Set(), wasAsked, verdict: null });
+      if (lane === null) watch.verdict ??= 'changed';
+      else watch.lanes.add(lane);
+      job.end(OK);
+    });
+  }
+
+  unwatch(): void {
+    for (const lane of this.watch?.lanes ?? []) lane.sendCommand(null, UNWATCH);
+    this.watch = null;
+  }
+
+  onLaneClosed(lane: Lane): void {
+    const { watch } = this;
+    if (watch?.lanes.delete(lane) === true) watch.verdict ??= 'changed';
+  }
+
+  /** Forgets the open transaction. */
+  free(): void {
+    this.routing.context.memory.usedBytes -= this.open?.sizeBytes ?? 0;
+    this.open = null;
+  }
+
+  private fail(): void {
+    if (this.open === null) this.begin(null);
+    if (this.open !== null) this.open.hasFailed = true;
+  }
+}
+
+/** A command that has got QUEUED from the proxy may have been refused by the server. EXEC then tells why. */
+function execReplyOf({ unanswered }: Open, replies: readonly Buffer[], isFromServer: boolean): Buffer {
+  const reply = replies[replies.length - 1];
+  if (!isFromServer) return transactionFailedFor(reply);
+  const hidden = replies.slice(0, -1).find((each, place) => isErrorReply(each) && !unanswered.has(place));
+  if (hidden === undefined || !reply.equals(TRANSACTION_FAILED)) return withHint(reply);
+  const reason = withHint(hidden).latin1Slice().slice(1, -2).replace(/^ERR /, '');
+  return errorReply(`EXECABORT Transaction discarded because of: ${reason}`);
+}

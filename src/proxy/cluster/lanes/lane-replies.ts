@@ -1,0 +1,51 @@
+/** Sorts the output of a lane into replies, one for each command, and messages. */
+import type { ReplyOutput } from '../../framing/output.js';
+import { OK } from '../../own-replies.js';
+import { ClientReplies } from '../../state/client-replies.js';
+import type { CommandQueue } from '../../state/command-queue.js';
+import type { ConnectionState } from '../../state/connection-state.js';
+import type { StateRecorder } from '../../state/state-recorder.js';
+import type { Confirmation } from '../../state/subscriptions.js';
+
+/** `add` gets one whole reply to the oldest command. */
+export interface LaneOutput extends ReplyOutput {
+  onMessage(bytes: Buffer): void;
+}
+
+export class LaneReplies extends ClientReplies {
+  private passes: 'reply' | 'confirmation' | 'message' = 'message';
+
+  constructor(
+    private readonly commands: CommandQueue,
+    state: ConnectionState,
+    recorder: StateRecorder,
+    private readonly lane: LaneOutput,
+  ) {
+    super(commands, state, recorder, lane, () => undefined);
+  }
+
+  override answer(reply: Buffer, cursorTag: number): void {
+    this.passes = 'reply';
+    super.answer(reply, cursorTag);
+    this.passes = 'message';
+  }
+
+  /** The counts in a shard's confirmations are not those of the client, so the command only gets OK. */
+  override confirm(confirmation: Confirmation, reply: Buffer): void {
+    const { head } = this.commands;
+    this.passes = 'confirmation';
+    super.confirm(confirmation, reply);
+    this.passes = 'message';
+    if (this.commands.head !== head) this.lane.add(OK, 0, OK.length);
+  }
+
+  override pass(bytes: Buffer): void {
+    if (this.passes === 'reply') this.lane.add(bytes, 0, bytes.length);
+    else if (this.passes === 'message') this.lane.onMessage(bytes);
+  }
+
+  override push(bytes: Buffer): void {
+    this.lane.onMessage(bytes);
+    this.lane.flush();
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * A client's way to one shard. It has the parts of a client before a group, so it has a session, and outlasts failovers with its state.
+ * It adds the fence: after a redirection no later command of the lane runs, until the redirected one is sent again.
+ */
+import { encodeCommand } from '../../../resp/command-writer.js';
+import { Kind } from '../../commands/kinds.js';
+import { isScriptCall, RefusalJudge } from '../../commands/refusals.js';
+import type { ProxyContext } from '../../context.js';
+import { argumentsOf } from '../../framing/command-scanner.js';
+import { isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
+import { CommandQueue } from '../../state/command-queue.js';
+import { ConnectionState } from '../../state/connection-state.js';
+import type { LaneHooks } from '../../state/conversation.js';
+import { StateRecorder } from '../../state/state-recorder.js';
+import { confirmationIn } from '../../state/subscriptions.js';
+import { TrackingPeer } from '../../state/tracking.js';
+import type { Shard } from '../map/shard.js';
+import { Fifo } from '../order/fifo.js';
+import type { Part, PartCommand } from '../order/part.js';
+import { fencedReply, redirectionIn, type Redirection } from '../order/redirections.js';
+import { LaneReplies, type LaneOutput } from './lane-replies.js';
+
+const IDLE_PURPOSE = /^(?:timeout|it was idle)$/;
+
+/** The client of a lane. The calls come in the middle of the lane's work, so the client acts on them in its next `advance`. */
+export interface LaneOwner extends UpstreamOwner {
+  readonly context: ProxyContext;
+  readonly name: string;
+  readonly needsProtection: boolean;
+  /** See `ShardMap.mark`. */
+  readonly mark: string;
+  /** A reply to a part without an errand. The bytes stay until {@link flush}. */
+  onReply(part: Part, bytes: Buffer, start: number, end: number): void;
+  onErrandDone(part: Part, lane: Lane, replies: readonly Buffer[]): void;
+  onRedirected(part: Part, lane: Lane, redirection: Redirection): void;
+  onMessage(lane: Lane, bytes: Buffer): void;
+  onShardChannelsLost(): void;
+  /** The lane has something to do. */
+  wake(lane: Lane): void;
+  isLatest(lane: Lane): boolean;
+  flush(): void;
+}
+
+export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
+  readonly state = new ConnectionState();
+  readonly upstream: Upstream;
+  /** Whether the server keeps the order after a redirection. */
+  hasFence = false;
+  /** Without a fence: the slots that have a part in flight. */
+  readonly busySlots = new Set<number>();
+  /** It has carried a command for a slot. */
+  isUsed = false;
+  /** The shard's count of losses before the writes that no WAIT has covered; null without any write. */
+  lossCountAtWrite: number | null = null;
+  isAwake = false;
+  isClosed = false;
+
+  private readonly queue: CommandQueue;
+  private readonly peer: TrackingPeer;
+  /** The part of each command in the queue; null for a command whose reply is dropped. */
+  private readonly parts = new Fifo<Part | null>();
+  private isFenced = false;
+  /** The first redirection among the replies of the present errand. */
+  private redirection: Redirection | null = null;
+
+  constructor(
+    private readonly owner: LaneOwner,
+    readonly shard: Shard,
+  ) {
+    const { context, name, needsProtection } = owner;
+    const { state } = this;
+    const queue = (this.queue = new CommandQueue(context.memory));
+    // Redirected invalidations are refused, so no other client looks for this peer.
+    const peer = (this.peer = new TrackingPeer(new Map(), state, {
+      push: (message) => replies.push(message),
+      onReceiverLost: () => undefined,
+    }));
+    const replies = new LaneReplies(queue, state, new StateRecorder(context, queue, state, peer), this);
+    const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
+    this.upstream = new Upstream(
+      { context, route: shard, name, needsProtection, queue, state, replies, peer, refusals, lane: this },
+      this,
+    );
+    shard.laneCount++;
+  }
+
+  get isSlow(): boolean {
+    return this.owner.isSlow;
+  }
+
+  get isEmpty(): boolean {
+    return this.parts.length === 0;
+  }
+
+  /** The client's command that the next reply is for; -1 if there is none. */
+  get awaitedNumber(): number {
+    return this.isEmpty ? -1 : (this.parts.at(0)?.number ?? -1);
+  }
+
+  /** The parts in flight, oldest first. */
+  get partsInFlight(): Part[] {
+    return [...new Set(Array.from({ length: this.parts.length }, (_, at) => this.parts.at(at) ?? []).flat())];
+  }
+
+  /** The server's id of the lane's connection; null if it has none at the moment. */
+  get serverId(): number | null {
+    return this.upstream.leg?.link.clientId ?? null;
+  }
+
+  send(part: Part | null, bytes: Buffer, start: number, end: number, kind: Kind): void {
+    this.queue.appendCommand(bytes, start, end, kind);
+    this.parts.push(part);
+    if (!this.isAwake) this.owner.wake(this);
+  }
+
+  sendCommand(part: Part | null, { bytes, kind }: PartCommand): void {
+    this.send(part, bytes, 0, bytes.length, kind);
+  }
+
+  /** Lets commands run again after a redirection. No part is in flight. */
+  openFence(): void {
+    if (!this.isFenced) return;
+    this.isFenced = false;
+    const { leg, phase } = this.upstream;
+    // A new link begins with an open fence.
+    if (leg === null || phase === 'preparing' || !this.hasFence) return;
+    leg.link.request(this.fenceCommand, this.queue.sent, () => undefined);
+    leg.link.output.flush();
+  }
+
+  /** Sends what can be sent. */
+  work(): void {
+    if ((this.isFenced || this.queue.settled.size > 0) && this.upstream.usableLeg !== null) this.withdraw();
+    this.upstream.advance();
+  }
+
+  tick(): void {
+    this.queue.trim();
+    this.upstream.tick();
+    this.owner.wake(this);
+  }
+
+  release(): void {
+    if (this.upstream.phase === 'closed') return;
+    this.isClosed = true;
+    this.shard.laneCount--;
+    this.upstream.close();
+    this.queue.free();
+    this.state.endTransaction();
+    this.peer.close();
+  }
+
+  // The following methods are for the parts that the lane has in common with a client before a group.
+
+  advance(): void {
+    this.owner.wake(this);
+    this.owner.advance();
+  }
+
+  close(lastReply?: Buffer): void {
+    if (!this.isClosed) this.owner.close(lastReply);
+  }
+
+  /** The hot path. */
+  add(bytes: Buffer, start = 0, end = bytes.length): void {
+    if (this.isClosed) return;
+    const part = this.parts.shift();
+    if (part === null) return;
+    const isError = (bytes[start] as ReplyType) === ReplyType.Error;
+    if (isError) this.redirection ??= this.redirectionOf(bytes.subarray(start, end), this.queue.head);
+    const { redirection } = this;
+    if (redirection !== null) this.isFenced = true;
+    if (part.errand !== null) {
+      (part.replies ??= []).push(Buffer.from(bytes.subarray(start, end)));
+      if (part.replies.length < part.errand.commands.length) return;
+    }
+    const { replies } = part;
+    part.replies = this.redirection = null;
+    if (this.busySlots.size > 0) this.busySlots.delete(part.slot);
+    if (redirection !== null) this.owner.onRedirected(part, this, redirection);
+    else if (replies !== null) this.owner.onErrandDone(part, this, replies);
+    else this.owner.onReply(part, bytes, start, end);
+  }
+
+  flush(): void {
+    this.owner.flush();
+  }
+
+  onMessage(bytes: Buffer): void {
+    if (this.isClosed) return;
+    const ended = this.isForcedUnsubscription(bytes) ? confirmationIn(bytes)?.channel : undefined;
+    if (ended === undefined) return this.owner.onMessage(this, bytes);
+    if (ended !== null) this.state.subscriptions.ssubscribe.delete(ended);
+    this.owner.onShardChannelsLost();
+  }
+
+  onNewLink(): ReturnType<LaneHooks['onNewLink']> {
+    const { ssubscribe } = this.state.subscriptions;
+    // Their slots may have moved, so the client subscribes again wherever they are.
+    if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
+    ssubscribe.clear();
+    return { command: this.fenceCommand, onReply: (reply) => (this.hasFence = !isErrorReply(reply)) };
+  }
+
+  isForcedUnsubscription(reply: Buffer): boolean {
+    const { queue, state } = this;
+    const type: ReplyType = reply[0];
+    const mayBeOne = type === ReplyType.Push || (type === ReplyType.Array && state.isSubscribed);
+    const confirmation = mayBeOne ? confirmationIn(reply) : null;
+    if (confirmation?.family !== 'ssubscribe' || confirmation.isSubscribed) return false;
+    if (queue.head === queue.sent || queue.kindOf(queue.head) !== Kind.Subscription) return true;
+    const [name, channel] = argumentsOf(queue.bytesOf(queue.head));
+    return name !== 'sunsubscribe' || channel !== confirmation.channel;
+  }
+
+  /** A client that is busy with other shards is not idle. */
+  outlasts(purpose: string): boolean {
+    return IDLE_PURPOSE.test(purpose) && !this.owner.isLatest(this);
+  }
+
+  private get fenceCommand(): Buffer {
+    return encodeCommand(['SESSION', 'FENCE', this.owner.mark]);
+  }
+
+  /** A script may write and then return any error. A stock server does not mark its own, so there the script must not have the word. */
+  private redirectionOf(reply: Buffer, number: number): Redirection | null {
+    const { queue, owner } = this;
+    const redirection = redirectionIn(reply, owner.mark);
+    if (redirection === null || redirection.isMarked) return redirection;
+    const command = queue.bytesOf(number);
+    if (!isScriptCall(queue.kindOf(number), command) || this.state.transaction !== null) return redirection;
+    const { scripts, platform } = owner.context;
+    const [code] = redirection.text.split(' ');
+    const source = scripts.find(argumentsOf(command)[1].toLowerCase(), platform.hash);
+    return this.hasFence || command.includes(code) || source?.includes(code) === true ? null : redirection;
+  }
+
+  /** The fence of a server ends with its link. So the lane itself refuses the commands after a redirection that it has not sent. */
+  private withdraw(): void {
+    const { queue, parts } = this;
+    let isBehindFence = this.isFenced;
+    for (let number = queue.head; number < queue.tail; number++) {
+      const reply = queue.settled.get(number);
+      const part = parts.at(number - queue.head);
+      if (reply !== undefined) isBehindFence ||= this.redirectionOf(reply, number) !== null;
+      else if (isBehindFence && number >= queue.sent && part !== null && part.slot >= 0)
+        queue.settled.set(number, fencedReply(this.owner.mark));
+    }
+  }
+}

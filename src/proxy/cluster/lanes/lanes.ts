@@ -1,0 +1,95 @@
+/** The lanes of one client. Each is opened when it is first needed, and gets the login and the settings of the client. */
+import { Kind } from '../../commands/kinds.js';
+import { ConnectionState } from '../../state/connection-state.js';
+import type { Shard } from '../map/shard.js';
+import { commandOf } from '../order/part.js';
+import { Lane, type LaneOwner } from './lane.js';
+
+export class Lanes {
+  all: readonly Lane[] = [];
+  /** The lane of the last part. */
+  latest: Lane | null = null;
+  /** The login, the protocol, the name and the settings that a server has accepted. */
+  readonly identity = new ConnectionState();
+  /** The commands that have switched tracking on. */
+  tracking: readonly (readonly string[])[] = [];
+  /** The client has asked for OPTIN or OPTOUT. */
+  choosesCaching = false;
+  /** A lane with writes has ended since the last WAIT. */
+  hasLostWrites = false;
+  /** By the number of the shard. */
+  private readonly byShard: (Lane | undefined)[] = [];
+  private readonly awake: Lane[] = [];
+
+  /** @param onClosed called for a lane that ends before its client */
+  constructor(
+    private readonly owner: LaneOwner,
+    private readonly onClosed: (lane: Lane) => void,
+  ) {}
+
+  find(shard: Shard): Lane | undefined {
+    return this.byShard[shard.number];
+  }
+
+  open(shard: Shard): Lane {
+    const lane = new Lane(this.owner, shard);
+    copyIdentity(this.identity, lane.state);
+    for (const args of this.tracking) lane.sendCommand(null, commandOf(args, Kind.Tracking));
+    this.byShard[shard.number] = lane;
+    this.all = [...this.all, lane];
+    return lane;
+  }
+
+  /** Takes over the identity that the server of a lane has just accepted. */
+  adopt({ state }: Lane): void {
+    copyIdentity(state, this.identity);
+  }
+
+  /** The lane gets no further part. It ends in {@link work}, because it may be in the middle of a reply now. */
+  close(lane: Lane): void {
+    if (this.find(lane.shard) !== lane) return;
+    lane.isClosed = true;
+    this.wake(lane);
+    this.hasLostWrites ||= lane.lossCountAtWrite !== null;
+    this.byShard[lane.shard.number] = undefined;
+    this.all = this.all.filter((other) => other !== lane);
+    if (this.latest === lane) this.latest = null;
+    this.onClosed(lane);
+  }
+
+  /** As RESET does. */
+  reset(): void {
+    this.identity.reset();
+    this.tracking = [];
+    this.choosesCaching = false;
+    for (const lane of this.all) this.close(lane);
+  }
+
+  wake(lane: Lane): void {
+    if (lane.isAwake) return;
+    lane.isAwake = true;
+    this.awake.push(lane);
+  }
+
+  /** Lets the lanes send that have something to do. */
+  work(): void {
+    for (let lane; (lane = this.awake.pop()) !== undefined;) {
+      lane.isAwake = false;
+      if (lane.isClosed) lane.release();
+      else lane.work();
+    }
+  }
+
+  release(): void {
+    for (const lane of [...this.all, ...this.awake.splice(0)]) lane.release();
+    this.all = [];
+  }
+}
+
+function copyIdentity(from: ConnectionState, to: ConnectionState): void {
+  to.login = from.login;
+  to.protocol = from.protocol;
+  to.name = from.name;
+  to.settings.clear();
+  for (const [name, args] of from.settings) to.settings.set(name, args);
+}

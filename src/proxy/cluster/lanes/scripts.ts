@@ -1,0 +1,28 @@
+/** A client that has run a script at one shard expects EVALSHA to work at all. So a shard gets a script before its first call. */
+import { toLowerAscii } from '../../../resp/ascii.js';
+import { Kind } from '../../commands/kinds.js';
+import type { ProxyContext } from '../../context.js';
+import { commandOf } from '../order/part.js';
+import type { Lane } from './lane.js';
+
+const CALL = /^\*\d+\r\n\$(?:7\r\nevalsha|10\r\nevalsha_ro)\r\n\$40\r\n(\w{40})/i;
+const LONGEST_CALL_BYTES = 80;
+const MOST_DIGESTS = 10_000;
+
+/** The digest that a command calls; null if it calls none. */
+export function digestIn(bytes: Buffer, start: number, end: number): string | null {
+  const match = CALL.exec(bytes.latin1Slice(start, Math.min(end, start + LONGEST_CALL_BYTES)));
+  return match === null ? null : toLowerAscii(match[1]);
+}
+
+/** Returns false if the proxy does not know the script. */
+export function loadScript({ scripts, platform }: ProxyContext, lane: Lane, digest: string): boolean {
+  const known = lane.shard.scripts;
+  const state = known.get(digest);
+  if (state === 'loaded' || state === scripts.additions) return state === 'loaded';
+  if (known.size >= MOST_DIGESTS) known.clear();
+  const source = scripts.find(digest, platform.hash);
+  known.set(digest, source === null ? scripts.additions : 'loaded');
+  if (source !== null) lane.sendCommand(null, commandOf(['SCRIPT', 'LOAD', source], Kind.Read));
+  return source !== null;
+}

@@ -1,0 +1,62 @@
+/** Asks the nodes of a cluster for their views. Each node has one question at a time, so a node that hangs delays no other. */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { NodeView } from '../../../client/cluster-nodes.js';
+import { ClusterQuery } from '../../../client/cluster-query.js';
+import type { ProxyContext } from '../../context.js';
+
+const TIMEOUT_MS = 1000;
+
+interface Asked {
+  readonly query: ClusterQuery;
+  isAwaited: boolean;
+  /** They wait for a question that has not been sent. */
+  callbacks: (() => void)[];
+}
+
+export class NodePoll {
+  private readonly nodes = new Map<string, Asked>();
+
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly onAnswer: (address: HostAndPort, answer: Error | readonly NodeView[]) => void,
+  ) {}
+
+  /** @param callback called when a question that was sent after this call has been answered or has failed */
+  ask(address: HostAndPort, callback?: () => void): void {
+    const { platform, credentials } = this.context;
+    const name = formatAddress(address);
+    const node = this.nodes.get(name) ?? {
+      query: new ClusterQuery(platform, address, credentials, TIMEOUT_MS),
+      isAwaited: false,
+      callbacks: [],
+    };
+    this.nodes.set(name, node);
+    if (callback !== undefined) node.callbacks.push(callback);
+    if (node.isAwaited) return;
+    const callbacks = node.callbacks.splice(0);
+    node.isAwaited = true;
+    node.query.ask((answer) => {
+      if (this.nodes.get(name) !== node) return;
+      node.isAwaited = false;
+      this.onAnswer(address, answer);
+      for (const each of callbacks) each();
+      if (node.callbacks.length > 0) this.ask(address);
+    });
+  }
+
+  /** Closes the idle connections to all other addresses. */
+  keepOnly(addresses: readonly HostAndPort[]): void {
+    const kept = new Set(addresses.map(formatAddress));
+    for (const [name, { query, isAwaited, callbacks }] of this.nodes) {
+      if (kept.has(name) || isAwaited || callbacks.length > 0) continue;
+      this.nodes.delete(name);
+      query.close();
+    }
+  }
+
+  close(): void {
+    const nodes = [...this.nodes.values()];
+    this.nodes.clear();
+    for (const { query } of nodes) query.close();
+  }
+}

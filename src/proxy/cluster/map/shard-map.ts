@@ -1,0 +1,323 @@
+/**
+ * Knows the shards of a cluster, and the shard of each slot. It asks one node after the other, and the nodes of a shard without a
+ * master more often. A slot keeps its last shard until another one claims it.
+ */
+import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
+import type { NodeView } from '../../../client/cluster-nodes.js';
+import { reasonOf } from '../../../client/errors.js';
+import { ReplyError } from '../../../client/reply.js';
+import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js';
+import type { Timer } from '../../../platform/platform.js';
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
+import type { ProxyContext } from '../../context.js';
+import { NodePoll } from './node-poll.js';
+import { Shard } from './shard.js';
+
+const POLL_MS = 100;
+/** The successor of a master that has ended comes soon, so the rounds are quicker for a time. */
+const HURRIED_POLL_MS = 15;
+const HURRY_MS = 1000;
+
+/** A node in the latest view. */
+export interface ClusterNode {
+  readonly view: NodeView;
+  readonly address: HostAndPort;
+}
+
+export class ShardMap {
+  readonly owners = new Array<Shard | null>(SLOT_COUNT).fill(null);
+  /** Counts the changes of {@link owners}. */
+  version = 0;
+  /** All clients publish and subscribe here, so that PUBLISH counts them. Null while no shard is available. */
+  messageShard: Shard | null = null;
+  /** The available shards that have slots. */
+  available: readonly Shard[] = [];
+  nodes: ReadonlyMap<string, ClusterNode> = new Map();
+  problem = 'No node of the cluster has answered yet.';
+  /** Ends the redirections of Vedette nodes (cluster/redirection/fence.ts). */
+  readonly mark: string;
+
+  private shards: Shard[] = [];
+  private shardCount = 0;
+  private readonly claims = new SlotMap();
+  private lastAnswer = '';
+  private readonly poll: NodePoll;
+  private readonly toReachable: (announced: HostAndPort) => HostAndPort;
+  private timer: Timer | null = null;
+  private turn = 0;
+  private polledAtMs = -Infinity;
+  private lastWarning = '';
+
+  /** @param onChange called when an answer of this map or of one of its shards may have changed */
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly seeds: readonly HostAndPort[],
+    private readonly onChange: () => void,
+  ) {
+    this.mark = context.platform.random.hex(16);
+    this.toReachable = addressTranslation(context.settings.addressMap);
+    this.poll = new NodePoll(context, (address, answer) =>
+      answer instanceof Error ? this.onFailure(address, answer) : this.onViews(address, answer),
+    );
+  }
+
+  get master(): HostAndPort | null {
+    const isWhole = this.shards.every((shard) => shard.slotCount === 0 || shard.choose() !== null);
+    return (isWhole ? this.owners[0]?.choose()?.address : null) ?? null;
+  }
+
+  /** The shards that may have keys, in an order that all proxies agree on. Keys that move one by one move towards its end. */
+  get masters(): Shard[] {
+    return this.shards
+      .filter((shard) => shard.slotCount > 0 || ((shard.isAvailable || shard.isNew) && !shard.isRetired))
+      .sort(
+        (a, b) =>
+          Math.sign(a.importing.length) - Math.sign(b.importing.length) || (a.masterId < b.masterId ? -1 : 1),
+      );
+  }
+
+  /** Changes whenever keys may have moved against the order of {@link masters}. */
+  get layout(): string {
+    return this.masters
+      .filter(({ slotCount, importing }) => slotCount + importing.length > 0)
+      .map(({ masterId, claim, importing }) => `${masterId} ${claim} ${importing.join()}`)
+      .join('\n');
+  }
+
+  start(): void {
+    this.schedule();
+    for (const seed of this.seeds) this.poll.ask(seed);
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    this.poll.close();
+    for (const shard of this.shards) shard.close();
+  }
+
+  /** Asks the masters of these shards for their views. Calls back when all have answered or failed. */
+  refresh(shards: readonly Shard[], callback: () => void): void {
+    let missing = shards.length;
+    if (missing === 0) return callback();
+    for (const { server } of shards) this.poll.ask(server.address, () => --missing === 0 && callback());
+  }
+
+  /** A node has named another one for a slot. The two know best who owns it. */
+  noteRedirection(source: Shard, announced: HostAndPort): void {
+    const address = this.toReachable(announced);
+    this.poll.ask(source.server.address);
+    if (this.addresses.some((known) => sameAddress(known, address))) this.poll.ask(address);
+  }
+
+  /** The shard that imports a slot from another one; null if it is not known yet. @param announced its address in ASK */
+  importerOf(source: Shard, slot: number, announced: HostAndPort): Shard | null {
+    const address = this.toReachable(announced);
+    // ASK may have a host name where the views have a number.
+    const node =
+      [...this.nodes.values()].find((each) => sameAddress(each.address, address)) ??
+      this.nodes.get(source.migrating.get(slot) ?? '');
+    if (node === undefined) return null;
+    const { id, masterId } = node.view;
+    const shard = this.shardOfMaster(id) ?? this.shards.find(({ members }) => members.has(id));
+    if (shard !== undefined && shard !== source) return shard;
+    return masterId === null ? this.addShard(id, node.address) : null;
+  }
+
+  shardOfNumber(number: number): Shard | undefined {
+    return this.shards.find((shard) => shard.number === number);
+  }
+
+  private get addresses(): HostAndPort[] {
+    const known = [...this.nodes.values()].map(({ address }) => address);
+    return [...known, ...this.seeds.filter((seed) => !known.some((each) => sameAddress(each, seed)))];
+  }
+
+  private get nowMs(): number {
+    return this.context.platform.clock.monotonicMs();
+  }
+
+  private get troubled(): Shard[] {
+    return this.shards.filter(({ slotCount, isAvailable }) => slotCount > 0 && !isAvailable);
+  }
+
+  private schedule(): void {
+    const isHurried = this.troubled.some(({ lostAtMs }) => this.nowMs - lostAtMs < HURRY_MS);
+    this.timer?.cancel();
+    this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : POLL_MS, () => this.tick());
+  }
+
+  private tick(): void {
+    this.review(false);
+    if (this.nowMs - this.polledAtMs >= POLL_MS) {
+      const { addresses } = this;
+      this.polledAtMs = this.nowMs;
+      this.poll.keepOnly(addresses);
+      this.poll.ask(addresses[this.turn++ % addresses.length]);
+    }
+    this.askSuccessors();
+    this.schedule();
+  }
+
+  private askSuccessors(): void {
+    for (const { members, server } of this.troubled) {
+      if (server.report !== null) server.recheck(() => undefined);
+      for (const id of members) {
+        const node = this.nodes.get(id);
+        if (node !== undefined) this.poll.ask(node.address);
+      }
+    }
+  }
+
+  private onNews(): void {
+    const count = this.available.length;
+    this.review(false);
+    if (this.timer === null || this.available.length >= count) return;
+    this.askSuccessors();
+    this.schedule();
+  }
+
+  private onFailure(address: HostAndPort, error: Error): void {
+    const problem = `${formatAddress(address)} does not tell the nodes of the cluster: ${reasonOf(error)}.`;
+    const isUnknown = this.nodes.size === 0;
+    if (isUnknown) this.problem = problem;
+    const kind = error instanceof ReplyError ? error.code : 'no answer';
+    if (kind === this.lastWarning || !(isUnknown || kind === 'NOPERM')) return;
+    this.lastWarning = kind;
+    this.context.log.warning(problem);
+  }
+
+  private onViews(source: HostAndPort, views: readonly NodeView[]): void {
+    const myself = views.find(({ flags }) => flags.has('myself'));
+    const members = views.filter(({ flags }) => !flags.has('handshake'));
+    // A node that was reset, or has not joined yet, knows nothing of the cluster.
+    const isAlone = members.length === 1 && myself?.slots.length === 0;
+    this.problem = 'The slot has no owner.';
+    const answer = members
+      .map(({ id, address, masterId, configEpoch, flags, slots }) =>
+        [id, address?.host, address?.port, masterId, configEpoch, flags.has('fail'), ...slots].join(),
+      )
+      .sort()
+      .join('\n');
+    let hasChanged = false;
+    if (answer !== this.lastAnswer && !isAlone) {
+      this.lastAnswer = answer;
+      this.noteNodes(source, members);
+      this.claims.take(members, source);
+      hasChanged = this.followClaims(this.claims.owners());
+    }
+    const own = this.shardOfMaster(myself?.id ?? '');
+    if (own !== undefined && myself !== undefined) {
+      own.importing = [...myself.importing.keys()];
+      own.migrating = myself.migrating;
+    }
+    this.review(hasChanged);
+  }
+
+  private noteNodes(source: HostAndPort, views: readonly NodeView[]): void {
+    const nodes = new Map<string, ClusterNode>();
+    for (const view of views) {
+      const own = view.flags.has('myself') ? source : null;
+      const address = view.address === null ? own : this.toReachable(view.address);
+      if (address !== null) nodes.set(view.id, { view, address });
+    }
+    this.nodes = nodes;
+  }
+
+  /** Returns true if a slot has another shard, or a shard another server. */
+  private followClaims(claims: ReadonlyMap<string, SlotOwner>): boolean {
+    const { owners } = this;
+    const losers = new Set<Shard | null>();
+    let hasNewServer = false;
+    for (const { id, address, source, configEpoch, slots } of claims.values()) {
+      const reachable =
+        this.nodes.get(id)?.address ?? (address === source ? source : this.toReachable(address));
+      const shard =
+        this.shardOfMaster(id) ??
+        this.shards.find(({ members, masterId }) => members.has(id) && !claims.has(masterId)) ??
+        this.addShard(id, reachable);
+      hasNewServer = shard.setMaster(id, reachable) || hasNewServer;
+      shard.claim = `${configEpoch} ${slotsText(slots)}`;
+      for (const { first, last } of slots) {
+        for (let slot = first; slot <= last; slot++) {
+          const former = owners[slot];
+          if (former === shard) continue;
+          losers.add(former);
+          if (former !== null) former.slotCount--;
+          shard.slotCount++;
+          owners[slot] = shard;
+        }
+      }
+    }
+    for (const loser of losers) if (loser !== null) loser.lossCount++;
+    if (losers.size > 0) this.version++;
+    return this.followMembers() || hasNewServer || losers.size > 0;
+  }
+
+  /** Notes the replicas of each shard, and the masters without slots. Returns true if a shard has another server. */
+  private followMembers(): boolean {
+    const { nodes, shards } = this;
+    const isMaster = (id: string): boolean => {
+      const view = nodes.get(id)?.view;
+      return view?.masterId === null && !view.flags.has('fail');
+    };
+    let hasNewServer = false;
+    for (const [id, { view, address }] of nodes) {
+      const home = shards.find(({ members }) => members.has(id));
+      const own = this.shardOfMaster(id);
+      const followed = this.shardOfMaster(view.masterId ?? '');
+      if (followed !== undefined) {
+        home?.members.delete(id);
+        followed.members.add(id);
+      } else if (isMaster(id)) {
+        const succeeds = home?.slotCount === 0 && !isMaster(home.masterId);
+        const shard = own ?? (succeeds ? home : undefined);
+        if (shard?.slotCount === 0) hasNewServer = shard.setMaster(id, address) || hasNewServer;
+        else if (shard === undefined && home === undefined) this.addShard(id, address);
+      }
+    }
+    for (const shard of shards) {
+      for (const id of shard.members) if (!nodes.has(id)) shard.members.delete(id);
+      shard.isRetired = shard.slotCount === 0 && !isMaster(shard.masterId);
+    }
+    return hasNewServer;
+  }
+
+  /** A node that was a master without slots may have joined another shard since. */
+  private shardOfMaster(id: string): Shard | undefined {
+    const shard = this.shards.find(({ masterId }) => masterId === id);
+    const hasJoined = shard?.slotCount === 0 && this.shards.some(({ members }) => members.has(id));
+    return hasJoined ? undefined : shard;
+  }
+
+  private addShard(id: string, address: HostAndPort): Shard {
+    for (const { members } of this.shards) members.delete(id);
+    const known = this.shardOfMaster(id);
+    if (known !== undefined) return known;
+    const shard = new Shard(this.context, ++this.shardCount, id, address, () => this.onNews());
+    this.shards.push(shard);
+    return shard;
+  }
+
+  private review(hasChanged: boolean): void {
+    if (this.timer === null) return;
+    let mustTell = hasChanged;
+    for (const shard of this.shards) mustTell = shard.review(this.messageShard) || mustTell;
+    const isUnused = ({ isRetired, laneCount }: Shard): boolean => isRetired && laneCount === 0;
+    for (const shard of this.shards.filter(isUnused)) shard.close();
+    this.shards = this.shards.filter((shard) => !isUnused(shard));
+    const { messageShard } = this;
+    this.available = this.shards.filter(({ isAvailable, slotCount }) => isAvailable && slotCount > 0);
+    this.messageShard = this.chooseMessageShard();
+    if (mustTell || this.messageShard !== messageShard) this.onChange();
+  }
+
+  /** It changes only when it must, because messages are lost while the subscribers move. */
+  private chooseMessageShard(): Shard | null {
+    const { available, messageShard, owners } = this;
+    if (messageShard !== null && available.includes(messageShard)) return messageShard;
+    // All proxies begin with the same shard, whichever answers first.
+    const first = owners.find((owner) => owner !== null && (owner.isAvailable || owner.isNew));
+    return first?.isAvailable === true ? first : null;
+  }
+}

@@ -1,0 +1,318 @@
+/**
+ * Sends a client's parts to its lanes, so that they run in order within each slot.
+ *
+ * Parts leave in order. After a redirection, and after a change of the map, nothing leaves until all parts in flight have their
+ * replies. The redirected parts then go first. A client loses nothing by this wait, because its replies come in order anyway.
+ */
+import type { Timer } from '../../../platform/platform.js';
+import { encodeCommand } from '../../../resp/command-writer.js';
+import { Effect, effectOf, isBlocking, Kind } from '../../commands/kinds.js';
+import { withRemainingTimeout } from '../../commands/timeouts.js';
+import type { ProxyContext } from '../../context.js';
+import { argumentsOf } from '../../framing/command-scanner.js';
+import { errorReply, noMaster } from '../../own-replies.js';
+import type { CommandQueue } from '../../state/command-queue.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Lanes } from '../lanes/lanes.js';
+import { digestIn, loadScript } from '../lanes/scripts.js';
+import type { ShardMap } from '../map/shard-map.js';
+import type { Shard } from '../map/shard.js';
+import { Fifo } from './fifo.js';
+import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, type Part } from './part.js';
+import type { Redirection } from './redirections.js';
+import type { ReplyOrder } from './reply-order.js';
+
+/** A redirection makes all later parts in flight useless. So only one follows it, and each reply permits one more. */
+const LARGEST_WINDOW = 4096;
+/** The attempts that follow a redirection at once, and the longest delay of the others. */
+const QUICK_ATTEMPTS = 3;
+const LONGEST_DELAY_MS = 50;
+const LEAST_BLOCKED_MS = 500;
+/** It applies to the next command, as CLIENT CACHING does, so the proxy puts nothing between them. */
+const ASKING = commandOf(['ASKING'], Kind.Caching);
+
+export class Dispatcher {
+  private readonly waiting = new Fifo<Part>();
+  private redirected: Part[] = [];
+  private inFlight = 0;
+  private sequence = 0;
+  private window = LARGEST_WINDOW;
+  /** The company of the parts in flight, the version of the map that has routed them, and the shard of messages among them. */
+  private company = Company.None;
+  private version = 0;
+  private messageShard: Shard | null = null;
+  /** The redirections in a row, and when the first came or the wait for a shard began. */
+  private attempts = 0;
+  private troubleSinceMs: number | null = null;
+  private mustOpenFences = false;
+  private mustRest = false;
+  /** When the last blocking command was sent. */
+  private sentAtMs = 0;
+  private rest: Timer | null = null;
+
+  /** @param spread chooses among the shards when any will do @param advance called after a wait */
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly map: ShardMap,
+    private readonly queue: CommandQueue,
+    private readonly lanes: Lanes,
+    private readonly replies: ReplyOrder,
+    private readonly spread: number,
+    private readonly advance: () => void,
+  ) {}
+
+  /** Whether a further part could leave at once. */
+  get isFlowing(): boolean {
+    return this.waiting.length === 0 && this.redirected.length === 0;
+  }
+
+  get isIdle(): boolean {
+    return this.inFlight === 0 && this.isFlowing;
+  }
+
+  /** Whether the client's oldest command needs only the replies that are on their way for it. */
+  get isOldestInFlight(): boolean {
+    return this.redirected.length === 0 && (this.isFlowing || this.waiting.at(0).number > this.queue.head);
+  }
+
+  /** Whether the client waits for something that may never come: an element, or a shard. */
+  get isBlocked(): boolean {
+    if (this.rest !== null && this.attempts === 0) return true;
+    return this.lanes.all.some(
+      ({ isEmpty, upstream }) =>
+        !isEmpty && (upstream.hasNoServer || (upstream.leg?.sender.blockedKind ?? null) !== null),
+    );
+  }
+
+  /** The part leaves in {@link pump}. */
+  submit(part: Part): void {
+    part.sequence = this.sequence++;
+    this.waiting.push(part);
+  }
+
+  pump(): void {
+    const { waiting } = this;
+    if (this.redirected.length > 0) {
+      if (this.inFlight > 0) return;
+      this.takeBack();
+    }
+    while (waiting.length > 0 && this.rest === null && this.trySend(waiting.at(0))) waiting.shift();
+  }
+
+  /** A part has its replies. */
+  onAnswered(): void {
+    this.inFlight--;
+    if (this.window < LARGEST_WINDOW) this.window++;
+    if (this.redirected.length === 0) this.endTrouble();
+  }
+
+  onRedirected(part: Part, lane: Lane, { kind, text, slot, address }: Redirection): void {
+    const { map } = this;
+    const source = lane.shard;
+    this.inFlight--;
+    this.mustOpenFences = true;
+    if (part.shard !== null) return this.answer(part, errorReply(text));
+    // A command that has been blocked since the last redirection has not waited for a shard.
+    if (part.blockedAtMs !== null && this.nowMs - this.sentAtMs > LEAST_BLOCKED_MS) this.endTrouble();
+    if (kind !== 'fenced' && this.hasExpired()) return this.expire(part, `${text}.`);
+    this.redirected.push(part);
+    if (kind === 'fenced') return;
+    this.window = 1;
+    if (this.redirected.length === 1) this.attempts++;
+    if (address === null) {
+      this.mustRest = true;
+      return;
+    }
+    part.slot = slot;
+    if (kind === 'ask') part.importer = map.importerOf(source, slot, address);
+    const knowsWay = part.importer !== null || map.owners[slot] !== source;
+    const isRepeated = this.attempts > QUICK_ATTEMPTS;
+    if (!knowsWay || isRepeated) map.noteRedirection(source, address);
+    this.mustRest ||= !knowsWay || isRepeated;
+  }
+
+  /** The map has changed. A lane to a failed shard is given up if no part has to wait for that shard. */
+  review(): void {
+    this.rest?.cancel();
+    this.rest = null;
+    for (const lane of this.lanes.all) {
+      const { shard } = lane;
+      if ((shard.isAvailable && !shard.isRetired) || shard.isNew) continue;
+      const parts = lane.partsInFlight;
+      const isUseless = parts.length === 0 ? shard.isRetired : parts.every(({ isMovable }) => isMovable);
+      if (!isUseless) continue;
+      this.lanes.close(lane);
+      this.inFlight -= parts.length;
+      for (const part of parts) {
+        part.replies = null;
+        if (part.shard === null) this.redirected.push(part);
+        else part.errand?.onReplies([], null);
+      }
+    }
+  }
+
+  close(): void {
+    this.rest?.cancel();
+    this.waiting.takeAll();
+    this.redirected = [];
+  }
+
+  private takeBack(): void {
+    const { waiting } = this;
+    const parts = this.redirected.sort((a, b) => a.sequence - b.sequence).concat(waiting.takeAll());
+    this.redirected = [];
+    for (const part of parts) waiting.push(part);
+    if (this.mustRest) this.restFor(Math.min(LONGEST_DELAY_MS, 2 ** (this.attempts - 1)));
+    this.mustRest = false;
+  }
+
+  private restFor(delayMs: number): void {
+    this.rest = this.context.platform.timers.after(delayMs, () => {
+      this.rest = null;
+      this.advance();
+    });
+  }
+
+  /** The hot path. Returns false if the part has to wait. */
+  private trySend(part: Part): boolean {
+    const { map, lanes } = this;
+    // The commands after a part for an importing node would go to the owner, which does not know that this one was refused.
+    const company = part.importer === null ? part.company : Company.None;
+    if (this.inFlight === 0) {
+      this.begin(company);
+    } else if (company !== this.company || company === Company.None || this.version !== map.version) {
+      return false;
+    } else if (this.mustOpenFences || (this.inFlight >= this.window && part.shard === null)) {
+      return false;
+    }
+    const { slot } = part;
+    const shard = part.shard ?? part.importer ?? (slot >= 0 ? map.owners[slot] : this.shardFor(slot));
+    if (shard === null) return this.waitForShard(part);
+    if (part.isMovable && part.shard !== null && !shard.isAvailable && !shard.isNew) {
+      part.errand?.onReplies([], null);
+      return true;
+    }
+    const lane = lanes.find(shard) ?? lanes.open(shard);
+    if (slot >= 0 && !lane.hasFence && lane.busySlots.has(slot)) return false;
+    if (!this.write(part, lane)) return false;
+    if (slot >= 0) lane.isUsed = true;
+    if (slot >= 0 && !lane.hasFence) lane.busySlots.add(slot);
+    lanes.latest = lane;
+    this.inFlight++;
+    return true;
+  }
+
+  private begin(company: Company): void {
+    this.company = company;
+    this.version = this.map.version;
+    this.messageShard = null;
+    if (!this.mustOpenFences) return;
+    this.mustOpenFences = false;
+    for (const lane of this.lanes.all) lane.openFence();
+  }
+
+  private shardFor(slot: number): Shard | null {
+    const { map, lanes } = this;
+    if (slot === MESSAGE_SHARD) return (this.messageShard ??= map.messageShard);
+    const { available } = map;
+    const isGood = (lane: Lane | null): boolean =>
+      lane?.shard.isAvailable === true && lane.shard.slotCount > 0;
+    const lane = isGood(lanes.latest) ? lanes.latest : lanes.all.find(isGood);
+    return lane?.shard ?? available.at(this.spread % Math.max(1, available.length)) ?? null;
+  }
+
+  /** Returns false if the part calls a script that an earlier part may be bringing. */
+  private write(part: Part, lane: Lane): boolean {
+    const { queue } = this;
+    const { errand, number } = part;
+    if (errand !== null) {
+      for (const { bytes } of errand.commands)
+        if (!this.provideScript(lane, bytes, 0, bytes.length)) return false;
+      this.ask(part, lane);
+      for (const command of errand.commands) {
+        noteWrite(lane, command.kind);
+        lane.sendCommand(part, command);
+      }
+      return true;
+    }
+    const kind = queue.kindOf(number);
+    const { buffer } = queue;
+    const start = queue.offsetOf(number);
+    const end = queue.offsetOf(number + 1);
+    if (part.callsScript && !this.provideScript(lane, buffer, start, end)) return false;
+    if (part.importer !== null) this.ask(part, lane);
+    noteWrite(lane, kind);
+    if (isBlocking(kind)) lane.sendCommand(part, { bytes: this.withRestOfTimeout(part), kind });
+    else lane.send(part, buffer, start, end, kind);
+    return true;
+  }
+
+  private provideScript(lane: Lane, bytes: Buffer, start: number, end: number): boolean {
+    const digest = digestIn(bytes, start, end);
+    return digest === null || loadScript(this.context, lane, digest) || this.inFlight === 0;
+  }
+
+  private ask(part: Part, lane: Lane): void {
+    if (part.importer !== null) lane.sendCommand(null, ASKING);
+    part.wasAsked = part.importer !== null;
+    part.importer = null;
+  }
+
+  private withRestOfTimeout(part: Part): Buffer {
+    const nowMs = (this.sentAtMs = this.nowMs);
+    const command = this.queue.bytesOf(part.number);
+    if (part.blockedAtMs !== null)
+      return encodeCommand(withRemainingTimeout(argumentsOf(command), nowMs - part.blockedAtMs));
+    part.blockedAtMs = nowMs;
+    return command;
+  }
+
+  /** Returns true if the part has waited too long, and has its error. */
+  private waitForShard(part: Part): boolean {
+    const { map } = this;
+    if (!this.hasExpired()) {
+      this.restFor(LONGEST_DELAY_MS);
+      return false;
+    }
+    const hasShards = part.slot === ANY_SHARD || part.slot === MESSAGE_SHARD;
+    this.expire(
+      part,
+      (hasShards ? map.owners.find((owner) => owner !== null)?.problem : null) ?? map.problem,
+    );
+    return true;
+  }
+
+  private hasExpired(): boolean {
+    const { nowMs } = this;
+    return nowMs - (this.troubleSinceMs ??= nowMs) >= this.context.settings.maxWaitMs;
+  }
+
+  private expire(part: Part, reason: string): void {
+    const { counters, settings } = this.context;
+    counters.expiredCommands++;
+    this.answer(part, noMaster(`within ${settings.maxWaitMs} ms`, reason));
+    // The commands that have waited behind it fail with it. Later ones have their own time.
+    if (this.queue.sent === this.queue.tail && this.waiting.length <= 1) this.endTrouble();
+  }
+
+  private endTrouble(): void {
+    this.attempts = 0;
+    this.troubleSinceMs = null;
+  }
+
+  private get nowMs(): number {
+    return this.context.platform.clock.monotonicMs();
+  }
+
+  private answer({ errand, number }: Part, error: Buffer): void {
+    if (errand === null) return this.replies.reply(number, error);
+    errand.onReplies(
+      errand.commands.map(() => error),
+      null,
+    );
+  }
+}
+
+function noteWrite(lane: Lane, kind: Kind): void {
+  if (kind !== Kind.Read && effectOf(kind) === Effect.Data) lane.lossCountAtWrite ??= lane.shard.lossCount;
+}

@@ -1,0 +1,46 @@
+const LEAST_COMPACTED = 1024;
+
+/** A queue whose `shift` takes constant time. */
+export class Fifo<Item> {
+  private items: (Item | undefined)[] = [];
+  private start = 0;
+  private end = 0;
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  /** The caller knows that the item is there. */
+  at(index: number): Item {
+    return this.items[this.start + index] as Item;
+  }
+
+  set(index: number, item: Item): void {
+    this.items[this.start + index] = item;
+  }
+
+  push(item: Item): void {
+    this.items[this.end++] = item;
+  }
+
+  shift(): Item {
+    const item = this.items[this.start] as Item;
+    this.items[this.start++] = undefined;
+    if (this.start >= LEAST_COMPACTED && this.start >= this.length) {
+      this.items = this.items.slice(this.start, this.end);
+      this.end -= this.start;
+      this.start = 0;
+    } else if (this.start === this.end) {
+      this.start = this.end = 0;
+    }
+    return item;
+  }
+
+  /** Empties the queue. */
+  takeAll(): Item[] {
+    const items = this.items.slice(this.start, this.end) as Item[];
+    this.items = [];
+    this.start = this.end = 0;
+    return items;
+  }
+}

@@ -1,0 +1,66 @@
+/** The work that goes to one shard as a whole: a client's command, a piece of a split one, or a transaction. */
+import { encodeCommand } from '../../../resp/command-writer.js';
+import type { Kind } from '../../commands/kinds.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Shard } from '../map/shard.js';
+
+/** Any available shard; one that the client uses already is preferred. */
+export const ANY_SHARD = -1;
+/** The shard for publishing and subscribing. */
+export const MESSAGE_SHARD = -2;
+
+/** Only parts of the same company are in flight together. */
+export const enum Company {
+  /** Their order matters only within a slot. */
+  Slots,
+  Messages,
+  /** The parts of one command for several shards. */
+  Job,
+  None,
+}
+
+export interface PartCommand {
+  readonly bytes: Buffer;
+  readonly kind: Kind;
+}
+
+/** Commands of the proxy in the place of the client's bytes. */
+export interface Errand {
+  readonly commands: readonly PartCommand[];
+  /** Gets a reply for each command, or none if the part was movable and its fixed shard has failed. */
+  readonly onReplies: (replies: readonly Buffer[], lane: Lane | null) => void;
+}
+
+export class Part {
+  /** The order of the client's parts. */
+  sequence = 0;
+  /** Overrides {@link slot}. Such a part is never redirected. */
+  shard: Shard | null = null;
+  /** It does not wait for a shard that has failed, because it may run twice. */
+  isMovable = false;
+  /** After ASK: the shard that gets the next attempt. */
+  importer: Shard | null = null;
+  /** The last attempt had ASKING. */
+  wasAsked = false;
+  callsScript = false;
+  /** The replies so far of an errand in flight. */
+  replies: Buffer[] | null = null;
+  /** For a blocking command: when it was first sent. */
+  blockedAtMs: number | null = null;
+
+  /**
+   * @param number the client's command that waits for it
+   * @param slot a slot, {@link ANY_SHARD} or {@link MESSAGE_SHARD}
+   * @param errand null: the client's command goes as it is, and the client gets its reply
+   */
+  constructor(
+    readonly number: number,
+    public slot: number,
+    readonly company: Company,
+    readonly errand: Errand | null,
+  ) {}
+}
+
+export function commandOf(args: readonly string[], kind: Kind): PartCommand {
+  return { bytes: encodeCommand(args), kind };
+}

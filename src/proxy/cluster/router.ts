@@ -1,0 +1,267 @@
+/** Takes a client's commands in order, and decides what each becomes: a part for one slot, several parts, a job, or a reply of the proxy. */
+import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { encodeCommand } from '../../resp/command-writer.js';
+import { isBlocking, Kind } from '../commands/kinds.js';
+import { argumentsOf } from '../framing/command-scanner.js';
+import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
+import type { CommandQueue } from '../state/command-queue.js';
+import { ALL_SHARDS, type Handler } from './commands/all-shards.js';
+import { CONNECTIONS } from './commands/connections.js';
+import { changeIdentity, changeTracking } from './commands/identity.js';
+import { Job, NO_COMMAND, type Routing } from './commands/job.js';
+import { isScript, NO_SLOT, slotOf, slotOfPlainCommand } from './commands/keys.js';
+import { Listening } from './commands/listening.js';
+import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
+import { scan } from './commands/scan.js';
+import { sendSplit } from './commands/splitting.js';
+import { Transactions } from './commands/transactions.js';
+import type { Lane } from './lanes/lane.js';
+import { ANY_SHARD, Company, MESSAGE_SHARD, Part } from './order/part.js';
+
+const CONTAINERS: ReadonlySet<string> = new Set(
+  'client script function config memory slowlog acl pubsub'.split(' '),
+);
+const CLUSTER_COMMANDS: ReadonlySet<string> = new Set(
+  'cluster asking readonly readwrite clusterscan'.split(' '),
+);
+const NODE_COMMANDS: ReadonlySet<string> = new Set(
+  'replicaof slaveof failover shutdown debug migrate restore-asking trimslots sync psync replconf script|debug'.split(
+    ' ',
+  ),
+);
+const REPLY_MODES = ['on', 'off', 'skip'] as const;
+const NO_DATABASE = errorReply('ERR DB index is out of range');
+const EXEC_WITH_ARGUMENTS = errorReply(
+  "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
+);
+const RESET = encodeReply('+RESET');
+
+interface Command {
+  readonly number: number;
+  readonly args: readonly string[];
+  readonly kind: Kind;
+  /** In lower case. The full name has the subcommand too. */
+  readonly name: string;
+  readonly fullName: string;
+}
+
+export class Router {
+  readonly transactions: Transactions;
+  readonly listening: Listening;
+  private hasJob = false;
+  private replyMode: (typeof REPLY_MODES)[number] = 'on';
+  /** Whether reads and writes need no look at the state of the connection. */
+  private isPlain = true;
+
+  constructor(
+    private readonly routing: Routing,
+    private readonly queue: CommandQueue,
+  ) {
+    this.transactions = new Transactions(routing);
+    this.listening = new Listening(routing);
+  }
+
+  /** Takes the commands that can leave. */
+  advance(): void {
+    const { queue, routing, listening } = this;
+    const { dispatcher } = routing;
+    for (dispatcher.pump(); !this.hasJob && dispatcher.isFlowing && !routing.isClosed; dispatcher.pump()) {
+      const number = queue.sent;
+      if (listening.needsRepair && dispatcher.isIdle)
+        this.start(NO_COMMAND, [], Kind.Other, (job) => listening.repair(job, NO_REPLY));
+      else if (number === queue.tail) return this.transactions.answerQueued();
+      else if (listening.needsRepair || !(this.takePlain(number) || this.take(number))) return;
+    }
+  }
+
+  onLaneClosed(lane: Lane): void {
+    this.transactions.onLaneClosed(lane);
+    this.listening.onLaneClosed(lane);
+  }
+
+  /** The hot path. */
+  private takePlain(number: number): boolean {
+    const { queue } = this;
+    if (!this.isPlain || queue.kindOf(number) > Kind.Write) return false;
+    const slot = slotOfPlainCommand(queue.buffer, queue.offsetOf(number));
+    if (slot === NO_SLOT) return false;
+    queue.skip();
+    this.routing.dispatcher.submit(new Part(number, slot, Company.Slots, null));
+    return true;
+  }
+
+  /** Returns false if the command has to wait for the replies to the earlier ones. */
+  private take(number: number): boolean {
+    const { queue, transactions, routing } = this;
+    const kind = queue.kindOf(number);
+    const args = kind === Kind.Empty ? [''] : argumentsOf(queue.bytesOf(number));
+    const name = toLowerAscii(args[0]);
+    const fullName = CONTAINERS.has(name) && args.length > 1 ? `${name}|${toLowerAscii(args[1])}` : name;
+    const command = { number, args, kind, name, fullName };
+    const refusal = this.refusalOf(command);
+    const handler = refusal === null ? this.handlerOf(command) : undefined;
+    const isQueued = transactions.isOpen && kind !== Kind.Quit && kind !== Kind.Reset && kind !== Kind.Http;
+    if (handler !== undefined && !isQueued && !routing.dispatcher.isIdle) return false;
+    queue.skip();
+    if (kind !== Kind.Empty) this.followReplyMode(command, refusal === null && !isQueued);
+    if (kind === Kind.Empty) routing.replies.reply(number, NO_REPLY);
+    else if (isQueued) this.takeInTransaction(command, refusal ?? (handler && notInTransaction(fullName)));
+    else if (refusal !== null) routing.replies.reply(number, refusal);
+    else if (handler !== undefined) this.start(number, args, kind, handler);
+    else this.takeOrdinary(command);
+    this.noteState();
+    return true;
+  }
+
+  private noteState(): void {
+    this.isPlain = !this.transactions.isOpen && this.replyMode === 'on' && !this.isOnlySubscriber;
+  }
+
+  private get isOnlySubscriber(): boolean {
+    return this.listening.isSubscribed && this.routing.lanes.identity.protocol === 2;
+  }
+
+  /** The reply to a command that goes to no server. */
+  private refusalOf({ args, kind, name, fullName }: Command): Buffer | null {
+    if (this.isOnlySubscriber && kind !== Kind.Subscription && kind !== Kind.Quit && kind !== Kind.Reset) {
+      if (name === 'ping' && args.length < 3) return aggregate([bulk('pong'), bulk(args[1] ?? '')]);
+      return errorReply(
+        `ERR Can't execute '${fullName.slice(0, 128)}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
+      );
+    }
+    if (kind === Kind.Reserved) return RESERVED_COMMAND;
+    if (CLUSTER_COMMANDS.has(name)) return NO_CLUSTER;
+    if (NODE_COMMANDS.has(fullName)) return needsOneNode(fullName);
+    return kind === Kind.Select && args.length === 2 && /^-?[1-9][0-9]{0,8}$/.test(args[1])
+      ? NO_DATABASE
+      : null;
+  }
+
+  private handlerOf({ kind, name, fullName }: Command): Handler | undefined {
+    const { transactions, listening, routing } = this;
+    switch (kind) {
+      case Kind.Login:
+        return (job) => {
+          transactions.isPermitted = false;
+          changeIdentity(job, (reply) => job.end(reply));
+        };
+      case Kind.Setting:
+        return (job) => changeIdentity(job, (reply) => job.end(reply));
+      case Kind.Tracking:
+        return (job) => changeTracking(job, (reply) => listening.repair(job, reply));
+      case Kind.Subscription:
+        return (job) => listening.change(job);
+      case Kind.Monitor:
+        return (job) => listening.monitor(job);
+      case Kind.Watch:
+        return (job) => transactions.watchKeys(job);
+      case Kind.Multi:
+        return transactions.isPermitted || transactions.isWatching
+          ? undefined
+          : (job) => transactions.beginFirst(job);
+      case Kind.Reset:
+        return (job) => this.reset(job);
+      case Kind.Quit:
+      case Kind.Http:
+        return (job) => {
+          transactions.answerQueued();
+          job.end(kind === Kind.Quit ? OK : NO_REPLY);
+          routing.close();
+        };
+      default:
+        return name === 'scan' ? scan : (ALL_SHARDS.get(fullName) ?? CONNECTIONS.get(fullName));
+    }
+  }
+
+  private start(number: number, args: readonly string[], kind: Kind, handler: Handler): void {
+    this.hasJob = true;
+    const lanesBefore = this.routing.lanes.all;
+    const onEnd = (): void => {
+      this.hasJob = false;
+      this.noteState();
+      this.closeUnused(lanesBefore);
+    };
+    handler(new Job(this.routing, number, args, kind, onEnd));
+  }
+
+  /** A command for all shards must not leave the client with a connection to each. */
+  private closeUnused(lanesBefore: readonly Lane[]): void {
+    const { lanes } = this.routing;
+    for (const lane of lanes.all) {
+      const isNeeded = lane.isUsed || lane.lossCountAtWrite !== null || this.listening.needs(lane);
+      if (!isNeeded && lane.isEmpty && lanes.all.length > 1 && !lanesBefore.includes(lane)) lanes.close(lane);
+    }
+  }
+
+  private takeOrdinary({ number, args, kind, name }: Command): void {
+    const { routing, transactions } = this;
+    const { replies, lanes, dispatcher } = routing;
+    if (kind === Kind.Multi) return transactions.begin(number);
+    if (kind === Kind.Unwatch && transactions.isWatching) return transactions.discard(number, OK);
+    if ((kind === Kind.Exec && args.length === 1) || kind === Kind.Discard)
+      return replies.reply(number, errorReply(`ERR ${name.toUpperCase()} without MULTI`));
+    const choosesCaching =
+      kind === Kind.Caching && lanes.choosesCaching && /^(?:yes|no)$/i.test(args.slice(2).join());
+    if (choosesCaching || (kind === Kind.ReplyMode && replyModeIn(args) !== undefined))
+      return replies.reply(number, OK);
+    if (routing.context.settings.splitCommands && sendSplit(routing, number, name, args, kind)) return;
+    const slot = slotOf(name, args, kind);
+    let part: Part;
+    if (name === 'publish') part = new Part(number, MESSAGE_SHARD, Company.Messages, null);
+    else if (slot !== NO_SLOT)
+      part = new Part(number, slot, isBlocking(kind) ? Company.None : Company.Slots, null);
+    else if (isScript(name)) part = new Part(number, MESSAGE_SHARD, Company.None, null);
+    // A command that the proxy does not know may have keys. The node then names its slot.
+    else part = new Part(number, ANY_SHARD, kind === Kind.Read ? Company.Slots : Company.None, null);
+    part.isMovable = part.slot === ANY_SHARD && kind !== Kind.Other && kind !== Kind.Write;
+    part.callsScript = isScript(name);
+    dispatcher.submit(part);
+  }
+
+  /** @param refusal the error, if the command cannot be queued */
+  private takeInTransaction(
+    { number, args, kind, name, fullName }: Command,
+    refusal: Buffer | undefined,
+  ): void {
+    const { transactions } = this;
+    const { replies } = this.routing;
+    if (kind === Kind.Multi) return replies.reply(number, errorReply('ERR MULTI calls can not be nested'));
+    if (kind === Kind.Watch)
+      return replies.reply(number, errorReply('ERR WATCH inside MULTI is not allowed'));
+    if (kind === Kind.Discard) return transactions.discard(number, OK);
+    if (kind === Kind.Exec && args.length === 1) return transactions.execute(number);
+    if (kind === Kind.Exec) return transactions.discard(number, EXEC_WITH_ARGUMENTS);
+    if (kind === Kind.ReplyMode || kind === Kind.Caching)
+      return transactions.refuse(number, notInTransaction(fullName));
+    // The other shards get such a script before its first call.
+    if (refusal !== undefined && kind !== Kind.ScriptLoad) return transactions.refuse(number, refusal);
+    transactions.add(number, { bytes: encodeCommand(args), kind }, slotOf(name, args, kind));
+  }
+
+  /** The servers always reply, and the proxy drops the replies. */
+  private followReplyMode({ number, args, kind }: Command, runs: boolean): void {
+    const wasMuted = this.replyMode !== 'on';
+    if (this.replyMode === 'skip') this.replyMode = 'on';
+    const mode = kind === Kind.Reset ? 'on' : kind === Kind.ReplyMode && runs ? replyModeIn(args) : undefined;
+    if (mode !== undefined && !(mode === 'skip' && this.replyMode === 'off')) this.replyMode = mode;
+    const isMuted = mode === undefined ? wasMuted && kind !== Kind.Subscription : this.replyMode !== 'on';
+    if (isMuted) this.routing.replies.muted.add(number);
+  }
+
+  /** New lanes have none of the state. */
+  private reset(job: Job): void {
+    const { transactions, listening } = this;
+    const { lanes } = this.routing;
+    transactions.answerQueued();
+    transactions.free();
+    transactions.unwatch();
+    transactions.isPermitted = false;
+    listening.reset();
+    lanes.reset();
+    job.end(RESET);
+  }
+}
+
+function replyModeIn(args: readonly string[]): (typeof REPLY_MODES)[number] | undefined {
+  return args.length === 3 ? REPLY_MODES.find((mode) => isWord(args[2], mode)) : undefined;
+}

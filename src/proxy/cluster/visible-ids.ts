@@ -1,0 +1,37 @@
+/**
+ * The ids of connections as the clients of a proxy see them. A client of this proxy has one small id for all its lanes. The id of any
+ * other connection has the number of its shard in its high bits, because two nodes use the same ids.
+ */
+import type { Lanes } from './lanes/lanes.js';
+import type { ShardMap } from './map/shard-map.js';
+import type { Shard } from './map/shard.js';
+
+const SHARD_UNIT = 2 ** 40;
+
+export class VisibleIds {
+  private readonly clients = new Map<number, Lanes>();
+  private lastId = 0;
+
+  add(lanes: Lanes): number {
+    this.clients.set(++this.lastId, lanes);
+    return this.lastId;
+  }
+
+  delete(id: number): void {
+    this.clients.delete(id);
+  }
+
+  /** The connections that an id stands for. */
+  resolve(id: number, map: ShardMap): { readonly shard: Shard; readonly serverId: number }[] {
+    const shard = map.shardOfNumber(Math.floor(id / SHARD_UNIT));
+    if (shard !== undefined) return [{ shard, serverId: id % SHARD_UNIT }];
+    const lanes = this.clients.get(id)?.all ?? [];
+    return lanes.flatMap(({ shard, serverId }) => (serverId === null ? [] : [{ shard, serverId }]));
+  }
+
+  /** Translates the ids of one shard. */
+  at(shard: Shard): (serverId: number) => number {
+    const own = new Map([...this.clients].map(([id, lanes]) => [lanes.find(shard)?.serverId, id]));
+    return (serverId) => own.get(serverId) ?? shard.number * SHARD_UNIT + serverId;
+  }
+}

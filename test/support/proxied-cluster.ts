@@ -1,0 +1,160 @@
+/** A durable cluster in virtual time with a proxy before it, and clients that take the proxy for one server. */
+import type { HostAndPort } from '../../src/client/address.js';
+import { createLogger } from '../../src/log/logger.js';
+import type { Connection } from '../../src/platform/platform.js';
+import type { WorldOptions } from '../../src/platform/virtual/index.js';
+import { Proxy } from '../../src/proxy/proxy.js';
+import type { ProxySettings } from '../../src/proxy/settings.js';
+import { keySlot } from '../../src/resp/key-slot.js';
+import { ALL_STEPS, ownerOf, SlotOperator } from '../../src/simulator/run/slot-move.js';
+import { moveWholeSlots } from '../../src/simulator/run/whole-slot-move.js';
+import type { SimulatedWorld } from '../../src/simulator/world/simulated-world.js';
+import { ClusterWorld, PORT } from './cluster-world.js';
+import { encodeRequest, ErrorReply, parseReply, type TestReply } from './resp.js';
+
+/** The settings of `vedette serve --cluster`. */
+export const SERVED = [
+  'min-replicas-to-acknowledge 1',
+  'cluster-down-when-refused yes',
+  'cluster-election-delay fast',
+  'cluster-allow-replica-migration no',
+  'cluster-require-full-coverage no',
+];
+
+/** Words with blanks between them, or the words themselves. */
+export type Words = string | readonly string[];
+
+export class VirtualClient {
+  readonly received: TestReply[] = [];
+  readonly connection: Connection;
+  isClosed = false;
+  private input = Buffer.alloc(0);
+
+  constructor(
+    private readonly world: SimulatedWorld,
+    name: string,
+    address: HostAndPort,
+  ) {
+    let isConnected = false;
+    this.connection = world.virtualWorld.createProcess(name).network.connect(
+      address,
+      {},
+      {
+        onConnect: () => (isConnected = true),
+        onData: (chunk) => this.read(chunk),
+        onDrain: () => undefined,
+        onEnd: () => (this.isClosed = true),
+        onClose: () => (this.isClosed = true),
+      },
+    );
+    world.until(() => isConnected);
+  }
+
+  send(...commands: Words[]): void {
+    const encoded = commands.map((words) =>
+      encodeRequest(typeof words === 'string' ? words.split(' ') : words),
+    );
+    this.connection.write(Buffer.concat(encoded));
+  }
+
+  /** Waits for so many replies or messages. */
+  take(count: number, limitMs = 20_000): TestReply[] {
+    this.world.until(() => this.received.length >= count || this.isClosed, limitMs);
+    return this.received.splice(0, count);
+  }
+
+  pipeline(...commands: Words[]): TestReply[] {
+    this.send(...commands);
+    return this.take(commands.length);
+  }
+
+  call(command: Words): TestReply {
+    return this.pipeline(command)[0];
+  }
+
+  /** As {@link pipeline}. An error is shown by its code. */
+  codes(...commands: Words[]): TestReply[] {
+    return this.pipeline(...commands).map((reply) =>
+      reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply,
+    );
+  }
+
+  private read(chunk: Buffer): void {
+    this.input = Buffer.concat([this.input, chunk]);
+    for (let parsed; (parsed = parseReply(this.input)) !== null;) {
+      this.received.push(parsed.value);
+      this.input = this.input.subarray(parsed.end);
+    }
+  }
+}
+
+interface Options extends WorldOptions {
+  /** Default: 2 for each of the three masters. With fewer the cluster is not durable. */
+  readonly replicas?: number;
+  readonly directives?: readonly string[];
+  readonly settings?: Partial<ProxySettings>;
+}
+
+/** The keys `{b}`, `{c}` and `{a}` begin at m1, m2 and m3. */
+export class ProxiedCluster {
+  readonly world: ClusterWorld;
+  readonly proxy: Proxy;
+  readonly logLines: string[] = [];
+  private clientCount = 0;
+
+  constructor({ replicas = 2, directives = [], settings, ...options }: Options = {}) {
+    const lines = [...SERVED.slice(replicas === 2 ? 0 : 1), ...directives];
+    const world = (this.world = ClusterWorld.of(3, replicas, lines, { latency: 0.5, ...options }));
+    if (replicas === 2) this.untilDurable();
+    const platform = world.virtualWorld.createProcess('proxy');
+    world.virtualWorld.onLogLine = (process, line) => process === platform && this.logLines.push(line);
+    const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
+    const cluster = [{ host: world.address('m1'), port: PORT }];
+    this.proxy = new Proxy(
+      platform,
+      { cluster, host: '0.0.0.0', port: 6380, protectedMode: false, ...settings },
+      log,
+    );
+    this.proxy.start(() => undefined);
+    world.advance(50);
+  }
+
+  get network(): ClusterWorld['virtualWorld']['network'] {
+    return this.world.virtualWorld.network;
+  }
+
+  get masters(): string[] {
+    return this.world.names.filter((name) => this.world.cluster(name).view.myself.isMaster);
+  }
+
+  connect(): VirtualClient {
+    return new VirtualClient(this.world, `client-${++this.clientCount}`, {
+      host: this.world.address('proxy'),
+      port: 6380,
+    });
+  }
+
+  ownerOf(key: string): string {
+    return ownerOf(this.world, keySlot(key)) ?? '';
+  }
+
+  untilDurable(): void {
+    const { world } = this;
+    world.untilHolds(
+      () =>
+        world.isConverged() &&
+        this.masters.every((name) => world.cluster(name).replication.group.survivesFailure),
+    );
+  }
+
+  /** Begins to move the slot of a key as a whole. */
+  moveWhole(key: string, target: string): void {
+    moveWholeSlots(this.world, { slot: keySlot(key), count: 1, target });
+  }
+
+  /** Begins to move the slot of a key, one key at a time. @param steps 2 only opens the slot */
+  moveByKeys(key: string, target: string, then?: () => void, steps = ALL_STEPS): void {
+    const options = { slot: keySlot(key), steps, keysPerMigrate: 1 };
+    new SlotOperator(this.world, options, () => undefined).move(this.ownerOf(key), target, then);
+  }
+}
